@@ -20,7 +20,8 @@ const DISK_WATCH: &str = "cluster.info.update.interval=10s";
 /// The setting that names the zone of a node.
 pub const ZONE_SETTING: &str = "node.attr.zone";
 
-/// Returns the zone of the node with this number. The nodes go to the zones in turn, if there are several.
+/// Returns the zone of the node with this number. The nodes go to the zones in turn, if there are
+/// several.
 pub fn zone_of(node: usize, zones: usize) -> Option<String> {
     (zones > 1).then(|| format!("zone-{}", node % zones))
 }
@@ -29,7 +30,8 @@ pub fn zone_of(node: usize, zones: usize) -> Option<String> {
 pub struct TestCluster {
     /// The nodes. A killed node keeps its position.
     pub nodes: Vec<TestNode>,
-    /// The cluster's private network, if any. Declared after `nodes` so that it is dropped after them.
+    /// The cluster's private network, if any. Declared after `nodes` so that it is dropped after
+    /// them.
     pub network: Option<Network>,
     /// The link to each node, if the plan asks for links.
     pub links: Vec<Link>,
@@ -66,7 +68,15 @@ impl TestCluster {
     /// # Panics
     /// When the cluster does not form.
     pub fn start_with(program: &str, name: &str, count: usize, settings: &[&str]) -> Self {
-        Self::start_as(program, name, count, &Plan { settings, ..Plan::default() })
+        Self::start_as(
+            program,
+            name,
+            count,
+            &Plan {
+                settings,
+                ..Plan::default()
+            },
+        )
     }
 
     /// Like `start_with`, but with TLS and users. The clients of the nodes sign in as `admin`.
@@ -75,25 +85,51 @@ impl TestCluster {
     /// When the cluster does not form.
     pub fn start_secured(program: &str, name: &str, count: usize, settings: &[&str]) -> Self {
         let authority = Authority::generate().expect("a certificate authority");
-        Self::start_under(program, name, count, &Plan { settings, ..Plan::default() }, &[], Some(&authority))
+        Self::start_under(
+            program,
+            name,
+            count,
+            &Plan {
+                settings,
+                ..Plan::default()
+            },
+            &[],
+            Some(&authority),
+        )
     }
 
     /// Like `start`, configured by `plan`.
     ///
     /// # Panics
-    /// When the cluster does not form, or the plan needs network namespaces and this machine cannot create them.
+    /// When the cluster does not form, or the plan needs network namespaces and this machine cannot
+    /// create them.
     pub fn start_as(program: &str, name: &str, count: usize, plan: &Plan<'_>) -> Self {
-        let network =
-            plan.own_network.then(|| Network::create(count).unwrap_or_else(|error| panic!("network faults cannot be made here: {error}")));
-        let places: Vec<Placement> = network.iter().flat_map(|network| (0..count).map(|node| network.place(node))).collect();
-        Self { network, ..Self::start_at(program, name, count, plan, &places) }
+        let network = plan.own_network.then(|| {
+            Network::create(count)
+                .unwrap_or_else(|error| panic!("network faults cannot be made here: {error}"))
+        });
+        let places: Vec<Placement> = network
+            .iter()
+            .flat_map(|network| (0..count).map(|node| network.place(node)))
+            .collect();
+        Self {
+            network,
+            ..Self::start_at(program, name, count, plan, &places)
+        }
     }
 
-    /// Like `start_as`, but places the nodes in a network that the caller owns. With no `places`, they run on the loopback address.
+    /// Like `start_as`, but places the nodes in a network that the caller owns. With no `places`,
+    /// they run on the loopback address.
     ///
     /// # Panics
     /// When the cluster does not form.
-    pub fn start_at(program: &str, name: &str, count: usize, plan: &Plan<'_>, places: &[Placement]) -> Self {
+    pub fn start_at(
+        program: &str,
+        name: &str,
+        count: usize,
+        plan: &Plan<'_>,
+        places: &[Placement],
+    ) -> Self {
         Self::start_under(program, name, count, plan, places, None)
     }
 
@@ -109,15 +145,33 @@ impl TestCluster {
         places: &[Placement],
         authority: Option<&Authority>,
     ) -> Self {
-        assert!(count <= LETTERS.len(), "a cluster has at most {} nodes", LETTERS.len());
-        let names: Vec<String> = LETTERS.chars().take(count).map(|letter| format!("{name}-{letter}")).collect();
-        let own = || plan.settings.iter().map(|setting| (*setting).to_owned()).collect();
-        let mut nodes: Vec<TestNode> = names.iter().map(|node| TestNode::new(Path::new(program), name, node, own())).collect();
+        assert!(
+            count <= LETTERS.len(),
+            "a cluster has at most {} nodes",
+            LETTERS.len()
+        );
+        let names: Vec<String> = LETTERS
+            .chars()
+            .take(count)
+            .map(|letter| format!("{name}-{letter}"))
+            .collect();
+        let own = || {
+            plan.settings
+                .iter()
+                .map(|setting| (*setting).to_owned())
+                .collect()
+        };
+        let mut nodes: Vec<TestNode> = names
+            .iter()
+            .map(|node| TestNode::new(Path::new(program), name, node, own()))
+            .collect();
         for (number, node) in nodes.iter_mut().enumerate() {
             for (variable, value) in plan.variables {
                 node.set_variable(variable, value);
             }
-            node.configure(zone_of(number, plan.zones).map(|zone| format!("{ZONE_SETTING}={zone}")));
+            node.configure(
+                zone_of(number, plan.zones).map(|zone| format!("{ZONE_SETTING}={zone}")),
+            );
             if let Some(place) = places.get(number) {
                 node.put(place.clone());
             }
@@ -131,9 +185,15 @@ impl TestCluster {
                 node.secure_with(authority);
             }
         }
-        let links: Vec<Link> = nodes.iter_mut().filter_map(|node| Some(Link::to(node, plan.links?))).collect();
-        let seeds: Vec<String> =
-            if links.is_empty() { nodes.iter().map(TestNode::seed).collect() } else { links.iter().map(Link::address).collect() };
+        let links: Vec<Link> = nodes
+            .iter_mut()
+            .filter_map(|node| Some(Link::to(node, plan.links?)))
+            .collect();
+        let seeds: Vec<String> = if links.is_empty() {
+            nodes.iter().map(TestNode::seed).collect()
+        } else {
+            links.iter().map(Link::address).collect()
+        };
         for node in &mut nodes {
             node.configure([
                 format!("discovery.seed_hosts={}", seeds.join(",")),
@@ -141,7 +201,11 @@ impl TestCluster {
             ]);
             node.spawn();
         }
-        let cluster = Self { nodes, network: None, links };
+        let cluster = Self {
+            nodes,
+            network: None,
+            links,
+        };
         cluster.wait_for_nodes(count);
         cluster
     }
@@ -170,9 +234,17 @@ impl TestCluster {
     /// When they do not find each other.
     pub fn wait_for_nodes(&self, count: usize) {
         let target = format!("/_cluster/health?wait_for_nodes={count}&timeout=1s");
-        eventually(Duration::from_secs(30), &format!("{count} nodes are one cluster"), || {
-            self.running().all(|node| node.client().json("GET", &target, None).is_ok_and(|(status, _)| status == 200))
-        });
+        eventually(
+            Duration::from_secs(30),
+            &format!("{count} nodes are one cluster"),
+            || {
+                self.running().all(|node| {
+                    node.client()
+                        .json("GET", &target, None)
+                        .is_ok_and(|(status, _)| status == 200)
+                })
+            },
+        );
     }
 
     /// Waits until the cluster is green.
@@ -181,7 +253,11 @@ impl TestCluster {
     /// When that takes longer than [`GREEN_LIMIT`].
     pub fn wait_for_green(&self) {
         eventually(GREEN_LIMIT, "every copy serves", || {
-            let answer = self.any().client().json("GET", "/_cluster/health?wait_for_status=green&timeout=1s", None);
+            let answer = self.any().client().json(
+                "GET",
+                "/_cluster/health?wait_for_status=green&timeout=1s",
+                None,
+            );
             answer.is_ok_and(|(status, health)| status == 200 && health["status"] == "green")
         });
     }
@@ -191,7 +267,10 @@ impl TestCluster {
     /// # Panics
     /// When no node has that name.
     pub fn place_of(&self, name: &str) -> usize {
-        self.nodes.iter().position(|node| node.name() == name).expect("a node of this cluster")
+        self.nodes
+            .iter()
+            .position(|node| node.name() == name)
+            .expect("a node of this cluster")
     }
 
     /// Returns the position in `nodes` of the node that holds a shard's primary.
@@ -199,10 +278,20 @@ impl TestCluster {
     /// # Panics
     /// When the request fails, or the shard has no assigned primary.
     pub fn primary_of(&self, index: &str, shard: u32) -> usize {
-        let rows = self.any().must(200, "GET", &format!("/_cat/shards/{index}?format=json"), None);
+        let rows = self.any().must(
+            200,
+            "GET",
+            &format!("/_cat/shards/{index}?format=json"),
+            None,
+        );
         let number = shard.to_string();
         let is_it = |row: &&Value| row["shard"] == number.as_str() && row["prirep"] == "p";
-        let row = rows.as_array().into_iter().flatten().find(is_it).expect("the shard has a primary");
+        let row = rows
+            .as_array()
+            .into_iter()
+            .flatten()
+            .find(is_it)
+            .expect("the shard has a primary");
         // A relocating copy is listed as `source -> target`.
         let node = row["node"].as_str().expect("it is on a node");
         self.place_of(node.split_once(" -> ").map_or(node, |(from, _)| from))
@@ -213,8 +302,18 @@ impl TestCluster {
     /// # Panics
     /// When no cluster manager is known.
     pub fn manager(&self) -> usize {
-        let rows = self.any().must(200, "GET", "/_cat/nodes?format=json&h=name,cluster_manager", None);
-        let row = rows.as_array().into_iter().flatten().find(|row| row["cluster_manager"] == "*").expect("a node manages the cluster");
+        let rows = self.any().must(
+            200,
+            "GET",
+            "/_cat/nodes?format=json&h=name,cluster_manager",
+            None,
+        );
+        let row = rows
+            .as_array()
+            .into_iter()
+            .flatten()
+            .find(|row| row["cluster_manager"] == "*")
+            .expect("a node manages the cluster");
         self.place_of(row["name"].as_str().expect("it has a name"))
     }
 }

@@ -1,4 +1,5 @@
-//! Delays the packets that enter a network namespace, by a latency and by the time that they take on a thin link.
+//! Delays the packets that enter a network namespace, by a latency and by the time that they take
+//! on a thin link.
 //!
 //! An NFQUEUE rule hands each packet to this process, which accepts it later.
 
@@ -32,20 +33,30 @@ pub(crate) struct Delay {
 
 impl Delay {
     /// Opens the queue. Add the NFQUEUE rule afterwards.
-    pub(crate) fn begin(namespace: &str, by: Duration, megabits_per_second: Option<u64>) -> io::Result<Self> {
+    pub(crate) fn begin(
+        namespace: &str,
+        by: Duration,
+        megabits_per_second: Option<u64>,
+    ) -> io::Result<Self> {
         let path = format!("/run/netns/{namespace}");
         let stop = Arc::new(AtomicBool::new(false));
         let (begun, has_begun) = mpsc::channel();
         let seen = Arc::clone(&stop);
         let thread = std::thread::spawn(move || {
             let queue = open(&path);
-            let failure = queue.as_ref().err().map(|error| io::Error::new(error.kind(), format!("the queue of {path}: {error}")));
+            let failure = queue
+                .as_ref()
+                .err()
+                .map(|error| io::Error::new(error.kind(), format!("the queue of {path}: {error}")));
             let _ = begun.send(failure);
             if let Ok(mut queue) = queue {
                 hold_back(&mut queue, by, megabits_per_second, &seen);
             }
         });
-        let delay = Self { stop, thread: Some(thread) };
+        let delay = Self {
+            stop,
+            thread: Some(thread),
+        };
         match has_begun.recv() {
             Ok(None) => Ok(delay),
             Ok(Some(error)) => Err(error),
@@ -93,8 +104,13 @@ fn hold_back(queue: &mut Queue, by: Duration, megabits_per_second: Option<u64>, 
             packet.set_verdict(Verdict::Accept);
             held.push_back((free_at + by, packet));
         }
-        while held.front().is_some_and(|(due, _)| over || *due <= Instant::now()) {
-            let Some((_, packet)) = held.pop_front() else { break };
+        while held
+            .front()
+            .is_some_and(|(due, _)| over || *due <= Instant::now())
+        {
+            let Some((_, packet)) = held.pop_front() else {
+                break;
+            };
             // The packet's connection may be gone by now.
             let _ = queue.verdict(packet);
         }

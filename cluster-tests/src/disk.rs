@@ -1,4 +1,5 @@
-//! Faulty disks for a node's data: a small one that a test can fill, or one with a [`DiskCondition`].
+//! Faulty disks for a node's data: a small one that a test can fill, or one with a
+//! [`DiskCondition`].
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -15,7 +16,10 @@ const BALLAST: &str = "ballast";
 
 /// Lets the test that started this process set the condition of its disk.
 pub fn control_from_environment() {
-    if let (Some(data), Some(file)) = (std::env::var_os(DATA_VARIABLE), std::env::var_os(CONDITION_VARIABLE)) {
+    if let (Some(data), Some(file)) = (
+        std::env::var_os(DATA_VARIABLE),
+        std::env::var_os(CONDITION_VARIABLE),
+    ) {
         DiskCondition::control_with_file(data.into(), file.into());
     }
 }
@@ -34,9 +38,15 @@ impl SmallDisk {
     pub fn create(folder: PathBuf, megabytes: u32) -> io::Result<Self> {
         std::fs::create_dir_all(&folder)?;
         let size = format!("size={megabytes}m");
-        let output = Command::new("mount").args(["-t", "tmpfs", "-o", &size, "tmpfs"]).arg(&folder).output()?;
+        let output = Command::new("mount")
+            .args(["-t", "tmpfs", "-o", &size, "tmpfs"])
+            .arg(&folder)
+            .output()?;
         if !output.status.success() {
-            return Err(io::Error::other(format!("mount: {}", String::from_utf8_lossy(&output.stderr).trim())));
+            return Err(io::Error::other(format!(
+                "mount: {}",
+                String::from_utf8_lossy(&output.stderr).trim()
+            )));
         }
         Ok(Self { folder })
     }
@@ -48,7 +58,10 @@ impl SmallDisk {
 
     /// Fills the free space. Files that are deleted later free some again.
     pub fn fill(&self) {
-        let ballast = std::fs::OpenOptions::new().append(true).create(true).open(self.folder.join(BALLAST));
+        let ballast = std::fs::OpenOptions::new()
+            .append(true)
+            .create(true)
+            .open(self.folder.join(BALLAST));
         // Creating the file fails on a disk that is already full.
         if let Ok(mut ballast) = ballast {
             while ballast.write_all(&[1; 4096]).is_ok() {}
@@ -60,8 +73,13 @@ impl SmallDisk {
     /// # Panics
     /// When the filler file cannot be truncated.
     pub fn free(&self) {
-        // Truncate instead of deleting: a child process that is being spawned may briefly hold the file open.
-        match std::fs::OpenOptions::new().write(true).truncate(true).open(self.folder.join(BALLAST)) {
+        // Truncate instead of deleting: a child process that is being spawned may briefly hold the
+        // file open.
+        match std::fs::OpenOptions::new()
+            .write(true)
+            .truncate(true)
+            .open(self.folder.join(BALLAST))
+        {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             emptied => drop(emptied.expect("the ballast can be emptied")),
         }
@@ -71,7 +89,10 @@ impl SmallDisk {
 impl Drop for SmallDisk {
     fn drop(&mut self) {
         // Unmount lazily: a killed process may still hold a file open.
-        let _ = Command::new("umount").arg("--lazy").arg(&self.folder).status();
+        let _ = Command::new("umount")
+            .arg("--lazy")
+            .arg(&self.folder)
+            .status();
     }
 }
 
@@ -87,7 +108,12 @@ mod tests {
         let file = disk.folder().join("file");
         std::fs::write(&file, "before").unwrap();
         disk.fill();
-        assert_eq!(std::fs::write(disk.folder().join("more"), "x").unwrap_err().kind(), io::ErrorKind::StorageFull);
+        assert_eq!(
+            std::fs::write(disk.folder().join("more"), "x")
+                .unwrap_err()
+                .kind(),
+            io::ErrorKind::StorageFull
+        );
         assert_eq!(std::fs::read(&file).unwrap(), b"before");
         disk.free();
         std::fs::write(disk.folder().join("more"), "x").unwrap();

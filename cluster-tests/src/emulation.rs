@@ -1,4 +1,5 @@
-//! A program for another architecture, which `scripts/check/arm.sh` gives to the tests as a script that starts an emulator.
+//! A program for another architecture, which `scripts/check/arm.sh` gives to the tests as a script
+//! that starts an emulator.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -13,5 +14,9 @@ pub fn emulated_program() -> Option<PathBuf> {
 
 /// Returns `limit`, or more if the program is emulated.
 pub(crate) fn stretched(limit: Duration) -> Duration {
-    if emulated_program().is_some() { limit * PATIENCE } else { limit }
+    if emulated_program().is_some() {
+        limit * PATIENCE
+    } else {
+        limit
+    }
 }

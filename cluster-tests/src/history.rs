@@ -1,8 +1,9 @@
 //! The requests of clients and their outcomes, as input for the checkers.
 //!
-//! Times are microseconds since the run began. Clients record them before and after each request, which gives the real-time order of the
-//! requests. If a request gets no response, or an inconclusive one, its outcome is *unknown*: it may be applied now, later or never, but at
-//! most once.
+//! Times are microseconds since the run began. Clients record them before and after each request,
+//! which gives the real-time order of the requests. If a request gets no response, or an
+//! inconclusive one, its outcome is *unknown*: it may be applied now, later or never, but at most
+//! once.
 
 use crate::client::SimTransport;
 use std::sync::Arc;
@@ -75,7 +76,11 @@ impl Written {
     /// Reads `_seq_no`, `_primary_term` and `_version` of an answer or a hit.
     pub fn of(answer: &serde_json::Value) -> Option<Self> {
         let number = |name: &str| answer[name].as_i64();
-        Some(Self { seq_no: number("_seq_no")?, primary_term: number("_primary_term")?, version: number("_version")? })
+        Some(Self {
+            seq_no: number("_seq_no")?,
+            primary_term: number("_primary_term")?,
+            version: number("_version")?,
+        })
     }
 }
 

@@ -1,6 +1,8 @@
-//! A proxy in front of a node's transport port that adds latency and limits bandwidth. It needs no privileges.
+//! A proxy in front of a node's transport port that adds latency and limits bandwidth. It needs no
+//! privileges.
 //!
-//! The node listens on one loopback address and publishes another, at which the proxy listens on the same port.
+//! The node listens on one loopback address and publishes another, at which the proxy listens on
+//! the same port.
 
 use crate::process::TestNode;
 use std::io::{self, Read, Write};
@@ -21,7 +23,8 @@ pub struct Shape {
     pub megabits_per_second: u64,
 }
 
-/// Sees the bytes sent to the node and decides whether they pass. If not, their connection is closed.
+/// Sees the bytes sent to the node and decides whether they pass. If not, their connection is
+/// closed.
 type Filter = Box<dyn FnMut(&str) -> bool + Send>;
 
 /// A proxy that accepts connections until it is dropped.
@@ -47,16 +50,35 @@ impl Link {
         node.configure([format!("transport.publish_host={PUBLISHED_HOST}")]);
         let port = node.transport_port();
         let target = node.seed();
-        let listener = TcpListener::bind((PUBLISHED_HOST, port)).expect("the node's port at another loopback address");
-        let direction = || Arc::new(Direction { shape, free_at: Mutex::new(Instant::now()), filter: Mutex::default() });
-        let link = Self { port, inbound: direction(), closed: Arc::default() };
+        let listener = TcpListener::bind((PUBLISHED_HOST, port))
+            .expect("the node's port at another loopback address");
+        let direction = || {
+            Arc::new(Direction {
+                shape,
+                free_at: Mutex::new(Instant::now()),
+                filter: Mutex::default(),
+            })
+        };
+        let link = Self {
+            port,
+            inbound: direction(),
+            closed: Arc::default(),
+        };
         let inbound = Arc::clone(&link.inbound);
         let outbound = direction();
         let closed = Arc::clone(&link.closed);
         thread::spawn(move || {
-            for caller in listener.incoming().flatten().take_while(|_| !closed.load(Ordering::Relaxed)) {
+            for caller in listener
+                .incoming()
+                .flatten()
+                .take_while(|_| !closed.load(Ordering::Relaxed))
+            {
                 // If the node is down, the caller's connection is closed.
-                let _ = TcpStream::connect(&target).and_then(|node| inbound.carry(&caller, &node).and(outbound.carry(&node, &caller)));
+                let _ = TcpStream::connect(&target).and_then(|node| {
+                    inbound
+                        .carry(&caller, &node)
+                        .and(outbound.carry(&node, &caller))
+                });
             }
         });
         link
@@ -67,7 +89,8 @@ impl Link {
         format!("{PUBLISHED_HOST}:{}", self.port)
     }
 
-    /// Filters what is sent to the node, as text. A connection is closed when `passes` returns `false`.
+    /// Filters what is sent to the node, as text. A connection is closed when `passes` returns
+    /// `false`.
     ///
     /// # Panics
     /// When the previous filter has panicked.
@@ -112,7 +135,13 @@ impl Direction {
 
     /// Waits for bandwidth. Returns the arrival time of the bytes, if the filter lets them pass.
     fn transmit(&self, bytes: &[u8]) -> Option<Instant> {
-        if self.filter.lock().ok()?.as_mut().is_some_and(|passes| !passes(&String::from_utf8_lossy(bytes))) {
+        if self
+            .filter
+            .lock()
+            .ok()?
+            .as_mut()
+            .is_some_and(|passes| !passes(&String::from_utf8_lossy(bytes)))
+        {
             return None;
         }
         let takes = Duration::from_micros(bytes.len() as u64 * 8 / self.shape.megabits_per_second);

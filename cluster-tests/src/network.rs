@@ -1,8 +1,8 @@
 //! A private network for a test cluster, in which any link can be cut, in one direction or both.
 //!
-//! Each node has a network namespace with one address. All are attached to a bridge, which has its own namespace. The test process is
-//! attached too, so it always reaches every node. A cut is an iptables rule in the receiver's namespace. Dropping the `Network` removes
-//! everything.
+//! Each node has a network namespace with one address. All are attached to a bridge, which has its
+//! own namespace. The test process is attached too, so it always reaches every node. A cut is an
+//! iptables rule in the receiver's namespace. Dropping the `Network` removes everything.
 
 use crate::delay::{self, Delay};
 use crate::process::Placement;
@@ -43,28 +43,68 @@ impl Network {
     pub fn create(count: usize) -> io::Result<Self> {
         let number = NEXT.fetch_add(1, Ordering::Relaxed);
         let process = std::process::id();
-        // The process id keeps the addresses and names of concurrent tests apart. Interface names have at most 15 characters.
+        // The process id keeps the addresses and names of concurrent tests apart. Interface names
+        // have at most 15 characters.
         let name = format!("t{:x}{number:x}", process % 0x10_0000);
-        let prefix = format!("10.{}.{}", 64 + process % 128, (process / 128 + number) % 256);
-        let network = Self { name, prefix, count };
+        let prefix = format!(
+            "10.{}.{}",
+            64 + process % 128,
+            (process / 128 + number) % 256
+        );
+        let network = Self {
+            name,
+            prefix,
+            count,
+        };
         let bridge = network.bridge();
         ip(&["netns", "add", &bridge])?;
         ip(&["-n", &bridge, "link", "set", "lo", "up"])?;
-        ip(&["-n", &bridge, "link", "add", "name", "bridge0", "type", "bridge"])?;
+        ip(&[
+            "-n", &bridge, "link", "add", "name", "bridge0", "type", "bridge",
+        ])?;
         ip(&["-n", &bridge, "link", "set", "bridge0", "up"])?;
         for node in 0..count {
             let namespace = network.namespace(node);
             ip(&["netns", "add", &namespace])?;
             ip(&["-n", &namespace, "link", "set", "lo", "up"])?;
-            ip(&["-n", &bridge, "link", "add", &format!("n{node}"), "type", "veth", "peer", "name", "eth0", "netns", &namespace])?;
+            ip(&[
+                "-n",
+                &bridge,
+                "link",
+                "add",
+                &format!("n{node}"),
+                "type",
+                "veth",
+                "peer",
+                "name",
+                "eth0",
+                "netns",
+                &namespace,
+            ])?;
             network.plug_in(&format!("n{node}"))?;
-            ip(&["-n", &namespace, "addr", "add", &format!("{}/24", network.address(node)), "dev", "eth0"])?;
+            ip(&[
+                "-n",
+                &namespace,
+                "addr",
+                "add",
+                &format!("{}/24", network.address(node)),
+                "dev",
+                "eth0",
+            ])?;
             ip(&["-n", &namespace, "link", "set", "eth0", "up"])?;
         }
         let here = network.name.clone();
-        ip(&["link", "add", &here, "type", "veth", "peer", "name", "here", "netns", &bridge])?;
+        ip(&[
+            "link", "add", &here, "type", "veth", "peer", "name", "here", "netns", &bridge,
+        ])?;
         network.plug_in("here")?;
-        ip(&["addr", "add", &format!("{}.254/24", network.prefix), "dev", &here])?;
+        ip(&[
+            "addr",
+            "add",
+            &format!("{}.254/24", network.prefix),
+            "dev",
+            &here,
+        ])?;
         ip(&["link", "set", &here, "up"])?;
         // Fail early if the kernel cannot filter packets; otherwise cuts would have no effect.
         network.cut(0, 1 % count.max(1), Cut::Silent, None)?;
@@ -74,10 +114,14 @@ impl Network {
 
     /// Returns the namespace and address of a node.
     pub fn place(&self, node: usize) -> Placement {
-        Placement::Namespace { name: self.namespace(node), address: self.address(node) }
+        Placement::Namespace {
+            name: self.namespace(node),
+            address: self.address(node),
+        }
     }
 
-    /// Gives a node the address that ends in `number` instead of its present one, and returns it. Cuts know only the first addresses.
+    /// Gives a node the address that ends in `number` instead of its present one, and returns it.
+    /// Cuts know only the first addresses.
     ///
     /// # Errors
     /// The address cannot be changed.
@@ -85,11 +129,20 @@ impl Network {
         let namespace = self.namespace(node);
         let address = format!("{}.{number}", self.prefix);
         ip(&["-n", &namespace, "-4", "addr", "flush", "dev", "eth0"])?;
-        ip(&["-n", &namespace, "addr", "add", &format!("{address}/24"), "dev", "eth0"])?;
+        ip(&[
+            "-n",
+            &namespace,
+            "addr",
+            "add",
+            &format!("{address}/24"),
+            "dev",
+            "eth0",
+        ])?;
         Ok(address)
     }
 
-    /// Cuts traffic from `from` to `to`, but not the reverse. With a `port`, cuts only packets with that source or destination port.
+    /// Cuts traffic from `from` to `to`, but not the reverse. With a `port`, cuts only packets with
+    /// that source or destination port.
     ///
     /// # Errors
     /// The rule cannot be added.
@@ -101,13 +154,26 @@ impl Network {
     ///
     /// # Errors
     /// The rules cannot be added.
-    pub fn cut_from(&self, from: &[usize], to: usize, cut: Cut, port: Option<u16>) -> io::Result<()> {
+    pub fn cut_from(
+        &self,
+        from: &[usize],
+        to: usize,
+        cut: Cut,
+        port: Option<u16>,
+    ) -> io::Result<()> {
         let source = self.addresses(from);
         let ports: Vec<Vec<String>> = match port {
             None => vec![Vec::new()],
-            Some(port) => {
-                ["--dport", "--sport"].map(|side| vec!["-p".to_owned(), "tcp".to_owned(), side.to_owned(), port.to_string()]).to_vec()
-            }
+            Some(port) => ["--dport", "--sport"]
+                .map(|side| {
+                    vec![
+                        "-p".to_owned(),
+                        "tcp".to_owned(),
+                        side.to_owned(),
+                        port.to_string(),
+                    ]
+                })
+                .to_vec(),
         };
         for port in ports {
             let mut rule: Vec<String> = ["-I", "INPUT", "-s", &source].map(str::to_owned).to_vec();
@@ -118,10 +184,26 @@ impl Network {
                 }
                 Cut::Slow => {
                     rule.extend(port);
-                    rule.extend(["-m", "statistic", "--mode", "random", "--probability", "0.33", "-j", "DROP"].map(str::to_owned));
+                    rule.extend(
+                        [
+                            "-m",
+                            "statistic",
+                            "--mode",
+                            "random",
+                            "--probability",
+                            "0.33",
+                            "-j",
+                            "DROP",
+                        ]
+                        .map(str::to_owned),
+                    );
                 }
                 Cut::Refused => {
-                    rule.extend(if port.is_empty() { ["-p", "tcp"].map(str::to_owned).to_vec() } else { port });
+                    rule.extend(if port.is_empty() {
+                        ["-p", "tcp"].map(str::to_owned).to_vec()
+                    } else {
+                        port
+                    });
                     rule.extend(["-j", "REJECT", "--reject-with", "tcp-reset"].map(str::to_owned));
                 }
             }
@@ -131,16 +213,37 @@ impl Network {
         Ok(())
     }
 
-    /// Drops what some nodes send to one port of another. The connections that the other opens to them still work.
+    /// Drops what some nodes send to one port of another. The connections that the other opens to
+    /// them still work.
     pub(crate) fn close_port(&self, from: &[usize], to: usize, port: u16) -> io::Result<()> {
-        self.tables(to, &["-I", "INPUT", "-s", &self.addresses(from), "-p", "tcp", "--dport", &port.to_string(), "-j", "DROP"]).map(drop)
+        self.tables(
+            to,
+            &[
+                "-I",
+                "INPUT",
+                "-s",
+                &self.addresses(from),
+                "-p",
+                "tcp",
+                "--dport",
+                &port.to_string(),
+                "-j",
+                "DROP",
+            ],
+        )
+        .map(drop)
     }
 
     /// Runs `meanwhile` while packets from the other nodes to `node` are delayed.
     ///
     /// # Errors
     /// The kernel lacks NFQUEUE, or the rules cannot be added or removed.
-    pub fn delayed<T>(&self, node: usize, by: Duration, meanwhile: impl FnOnce() -> T) -> io::Result<T> {
+    pub fn delayed<T>(
+        &self,
+        node: usize,
+        by: Duration,
+        meanwhile: impl FnOnce() -> T,
+    ) -> io::Result<T> {
         let others: Vec<usize> = (0..self.count).filter(|other| *other != node).collect();
         let held = self.throttle(&others, node, by, None)?;
         let outcome = meanwhile();
@@ -150,32 +253,70 @@ impl Network {
         Ok(outcome)
     }
 
-    /// Delays the packets from some nodes to another, and may limit their bandwidth. Call `heal` before dropping the result.
-    pub(crate) fn throttle(&self, from: &[usize], to: usize, by: Duration, megabits_per_second: Option<u64>) -> io::Result<Delay> {
+    /// Delays the packets from some nodes to another, and may limit their bandwidth. Call `heal`
+    /// before dropping the result.
+    pub(crate) fn throttle(
+        &self,
+        from: &[usize],
+        to: usize,
+        by: Duration,
+        megabits_per_second: Option<u64>,
+    ) -> io::Result<Delay> {
         let held = Delay::begin(&self.namespace(to), by, megabits_per_second)?;
         let queue = delay::QUEUE.to_string();
-        self.tables(to, &["-I", "INPUT", "-s", &self.addresses(from), "-j", "NFQUEUE", "--queue-num", &queue])?;
+        self.tables(
+            to,
+            &[
+                "-I",
+                "INPUT",
+                "-s",
+                &self.addresses(from),
+                "-j",
+                "NFQUEUE",
+                "--queue-num",
+                &queue,
+            ],
+        )?;
         Ok(held)
     }
 
-    /// Runs `meanwhile` while all packets between `node` and the other nodes are duplicated. Also returns the number of duplicates.
+    /// Runs `meanwhile` while all packets between `node` and the other nodes are duplicated. Also
+    /// returns the number of duplicates.
     ///
     /// # Errors
     /// The kernel lacks the TEE target, or the rules cannot be added or removed.
     pub fn doubled<T>(&self, node: usize, meanwhile: impl FnOnce() -> T) -> io::Result<(T, u64)> {
         let others = (0..self.count).filter(|other| *other != node);
-        let ways: Vec<(usize, usize)> = others.flat_map(|other| [(node, other), (other, node)]).collect();
+        let ways: Vec<(usize, usize)> = others
+            .flat_map(|other| [(node, other), (other, node)])
+            .collect();
         for (from, to) in &ways {
             // The duplicate takes the same route as the original and is not duplicated again.
             let to = self.address(*to);
-            self.tables(*from, &["-t", "mangle", "-A", "POSTROUTING", "-d", &to, "-j", "TEE", "--gateway", &to])?;
+            self.tables(
+                *from,
+                &[
+                    "-t",
+                    "mangle",
+                    "-A",
+                    "POSTROUTING",
+                    "-d",
+                    &to,
+                    "-j",
+                    "TEE",
+                    "--gateway",
+                    &to,
+                ],
+            )?;
         }
         let outcome = meanwhile();
         let mut copied = 0;
         for sender in 0..self.count {
             let told = self.tables(sender, &["-t", "mangle", "-nvxL", "POSTROUTING"])?;
             let rules = told.lines().filter(|line| line.contains("TEE"));
-            copied += rules.filter_map(|rule| rule.split_whitespace().next()?.parse::<u64>().ok()).sum::<u64>();
+            copied += rules
+                .filter_map(|rule| rule.split_whitespace().next()?.parse::<u64>().ok())
+                .sum::<u64>();
             self.tables(sender, &["-t", "mangle", "-F"])?;
         }
         Ok((outcome, copied))
@@ -213,7 +354,11 @@ impl Network {
 
     /// Returns the nodes' addresses as a list for an iptables rule.
     fn addresses(&self, nodes: &[usize]) -> String {
-        nodes.iter().map(|node| self.address(*node)).collect::<Vec<_>>().join(",")
+        nodes
+            .iter()
+            .map(|node| self.address(*node))
+            .collect::<Vec<_>>()
+            .join(",")
     }
 
     fn address(&self, node: usize) -> String {
@@ -223,7 +368,8 @@ impl Network {
 
 impl Drop for Network {
     fn drop(&mut self) {
-        // Deleting either end removes a veth pair. Errors are ignored: some parts may never have been created.
+        // Deleting either end removes a veth pair. Errors are ignored: some parts may never have
+        // been created.
         let _ = ip(&["link", "del", &self.name]);
         for node in 0..self.count {
             let _ = ip(&["netns", "del", &self.namespace(node)]);
@@ -239,7 +385,11 @@ fn ip(arguments: &[&str]) -> io::Result<String> {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
     }
     let told = String::from_utf8_lossy(&output.stderr).into_owned();
-    Err(io::Error::other(format!("ip {}: {}", arguments.join(" "), told.trim())))
+    Err(io::Error::other(format!(
+        "ip {}: {}",
+        arguments.join(" "),
+        told.trim()
+    )))
 }
 
 #[cfg(test)]
@@ -251,7 +401,10 @@ mod tests {
         let address = network.address(to);
         // Nothing listens on this port, so "refused" proves that the node is reachable.
         let connect = format!("timeout 1 bash -c '</dev/tcp/{address}/9' 2>&1");
-        let output = Command::new("ip").args(["netns", "exec", &namespace, "sh", "-c", &connect]).output().unwrap();
+        let output = Command::new("ip")
+            .args(["netns", "exec", &namespace, "sh", "-c", &connect])
+            .output()
+            .unwrap();
         String::from_utf8_lossy(&output.stdout).contains("refused")
     }
 
@@ -264,9 +417,15 @@ mod tests {
             assert!(hears(&network, 0, 1));
             let told = network.tables(1, &["-nvxL", "INPUT"]).unwrap();
             let rule = told.lines().nth(2).expect("the rule that counts");
-            rule.split_whitespace().next().unwrap().parse::<u64>().unwrap()
+            rule.split_whitespace()
+                .next()
+                .unwrap()
+                .parse::<u64>()
+                .unwrap()
         };
-        network.tables(1, &["-A", "INPUT", "-s", &network.address(0)]).unwrap();
+        network
+            .tables(1, &["-A", "INPUT", "-s", &network.address(0)])
+            .unwrap();
         assert_eq!(heard(), 1, "one packet asks for a connection");
         let (heard_twice, copied) = network.doubled(1, heard).unwrap();
         assert_eq!(heard_twice, 2);
@@ -280,17 +439,26 @@ mod tests {
         let network = Network::create(3).unwrap();
         assert!(hears(&network, 0, 1) && hears(&network, 1, 0));
         network.cut(0, 1, Cut::Silent, None).unwrap();
-        assert!(!hears(&network, 0, 1) && !hears(&network, 1, 0), "without an answer there is no connection");
+        assert!(
+            !hears(&network, 0, 1) && !hears(&network, 1, 0),
+            "without an answer there is no connection"
+        );
         assert!(hears(&network, 0, 2) && hears(&network, 1, 2));
         network.heal().unwrap();
         assert!(hears(&network, 0, 1));
         network.cut(0, 1, Cut::Silent, Some(9)).unwrap();
-        assert!(!hears(&network, 0, 1) && !hears(&network, 1, 0), "either side of the port");
+        assert!(
+            !hears(&network, 0, 1) && !hears(&network, 1, 0),
+            "either side of the port"
+        );
         network.heal().unwrap();
         network.cut(0, 1, Cut::Silent, Some(10)).unwrap();
         assert!(hears(&network, 0, 1), "another port");
         network.close_port(&[0], 1, 9).unwrap();
-        assert!(!hears(&network, 0, 1) && hears(&network, 1, 0) && hears(&network, 2, 1), "a closed port stops one direction");
+        assert!(
+            !hears(&network, 0, 1) && hears(&network, 1, 0) && hears(&network, 2, 1),
+            "a closed port stops one direction"
+        );
         network.heal().unwrap();
         let late = Duration::from_millis(150);
         let took = network.delayed(1, late, || {

@@ -30,7 +30,8 @@ pub struct TestNode {
     settings: Vec<String>,
     http: u16,
     transport: u16,
-    /// The node's own data disk, if any. Declared before `folder`, which contains it, so that it is dropped first.
+    /// The node's own data disk, if any. Declared before `folder`, which contains it, so that it is
+    /// dropped first.
     disk: Option<SmallDisk>,
     folder: tempfile::TempDir,
     child: Option<Child>,
@@ -76,7 +77,10 @@ impl TestNode {
     /// # Panics
     /// When the node does not start.
     pub fn start_with(program: impl Into<PathBuf>, name: &str, settings: &[&str]) -> Self {
-        let settings = settings.iter().map(|setting| (*setting).to_owned()).collect();
+        let settings = settings
+            .iter()
+            .map(|setting| (*setting).to_owned())
+            .collect();
         let mut node = Self::new(program, name, &format!("{name}-1"), settings);
         node.restart();
         node
@@ -87,14 +91,18 @@ impl TestNode {
     /// # Panics
     /// When the node does not start.
     pub fn start_secured(program: impl Into<PathBuf>, name: &str, settings: &[&str]) -> Self {
-        let settings = settings.iter().map(|setting| (*setting).to_owned()).collect();
+        let settings = settings
+            .iter()
+            .map(|setting| (*setting).to_owned())
+            .collect();
         let mut node = Self::new(program, name, &format!("{name}-1"), settings);
         node.secure();
         node.restart();
         node
     }
 
-    /// Turns security on at the next start. The node makes its own certificate authority, unless it has one or a join token.
+    /// Turns security on at the next start. The node makes its own certificate authority, unless it
+    /// has one or a join token.
     pub fn secure(&mut self) {
         self.is_secured = true;
         self.configure(["plugins.security.disabled=false".to_owned()]);
@@ -107,7 +115,10 @@ impl TestNode {
     /// When the data folder cannot be written.
     pub fn secure_with(&mut self, authority: &Authority) {
         let folder = Folder::of(&self.data());
-        folder.secure().and_then(|()| folder.store(authority)).expect("the data folder can be written");
+        folder
+            .secure()
+            .and_then(|()| folder.store(authority))
+            .expect("the data folder can be written");
         self.secure();
     }
 
@@ -121,7 +132,10 @@ impl TestNode {
     /// # Panics
     /// When it has none.
     pub fn authority(&self) -> Authority {
-        Folder::of(&self.data()).authority().expect("it can be read").expect("the node has an authority")
+        Folder::of(&self.data())
+            .authority()
+            .expect("it can be read")
+            .expect("the node has an authority")
     }
 
     /// Issues a client certificate with the subject `CN=<name>,OU=client,O=Tandem`.
@@ -129,14 +143,21 @@ impl TestNode {
     /// # Panics
     /// When the node has no authority.
     pub fn client_certificate(&self, name: &str) -> Issued {
-        self.authority().issue_client(name, Duration::from_secs(3_600)).expect("a certificate")
+        self.authority()
+            .issue_client(name, Duration::from_secs(3_600))
+            .expect("a certificate")
     }
 
     /// Creates a node without starting it.
     ///
     /// # Panics
     /// When no temporary folder or free port is available.
-    pub fn new(program: impl Into<PathBuf>, cluster: &str, name: &str, settings: Vec<String>) -> Self {
+    pub fn new(
+        program: impl Into<PathBuf>,
+        cluster: &str,
+        name: &str,
+        settings: Vec<String>,
+    ) -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let http = free_port();
         let transport = free_port();
@@ -158,13 +179,19 @@ impl TestNode {
         }
     }
 
-    /// Returns a node that is configured as this one, with other ports and no data. It is not started.
+    /// Returns a node that is configured as this one, with other ports and no data. It is not
+    /// started.
     ///
     /// # Panics
     /// As [`Self::new`].
     #[must_use]
     pub fn twin(&self) -> Self {
-        let mut twin = Self::new(&self.program, &self.cluster, &self.name, self.settings.clone());
+        let mut twin = Self::new(
+            &self.program,
+            &self.cluster,
+            &self.name,
+            self.settings.clone(),
+        );
         (twin.environment, twin.is_secured) = (self.environment.clone(), self.is_secured);
         twin
     }
@@ -198,7 +225,9 @@ impl TestNode {
 
     /// Removes the settings that begin with `prefix` for the next start, and returns them.
     pub fn take_settings(&mut self, prefix: &str) -> Vec<String> {
-        self.settings.extract_if(.., |setting| setting.starts_with(prefix)).collect()
+        self.settings
+            .extract_if(.., |setting| setting.starts_with(prefix))
+            .collect()
     }
 
     /// Sets the executable for the next start.
@@ -222,7 +251,9 @@ impl TestNode {
     /// When the node already has a disk, or this process may not create one.
     pub fn give_disk(&mut self, megabytes: u32) {
         assert!(self.disk.is_none(), "the node has a disk");
-        self.disk = Some(SmallDisk::create(self.folder.path().join("disk"), megabytes).expect("a small disk"));
+        self.disk = Some(
+            SmallDisk::create(self.folder.path().join("disk"), megabytes).expect("a small disk"),
+        );
     }
 
     /// Returns the node's small disk, if any.
@@ -255,11 +286,19 @@ impl TestNode {
     /// When the node is already running, or does not start.
     pub fn restart(&mut self) {
         self.spawn();
-        eventually(START_LIMIT, &format!("the node {} answers", self.name), || {
-            self.client()
-                .json("GET", "/_cluster/health?wait_for_no_initializing_shards=true&timeout=1s", None)
-                .is_ok_and(|(status, _)| status == 200)
-        });
+        eventually(
+            START_LIMIT,
+            &format!("the node {} answers", self.name),
+            || {
+                self.client()
+                    .json(
+                        "GET",
+                        "/_cluster/health?wait_for_no_initializing_shards=true&timeout=1s",
+                        None,
+                    )
+                    .is_ok_and(|(status, _)| status == 200)
+            },
+        );
     }
 
     /// Spawns the process without waiting for it to be ready.
@@ -268,17 +307,26 @@ impl TestNode {
     /// When the node is already running, or cannot be spawned.
     pub fn spawn(&mut self) {
         assert!(self.child.is_none(), "the node runs");
-        let log = File::options().create(true).append(true).open(self.folder.path().join("log")).expect("a log file");
+        let log = File::options()
+            .create(true)
+            .append(true)
+            .open(self.folder.path().join("log"))
+            .expect("a log file");
         let mut command = match &self.place {
             Placement::Here => Command::new(&self.program),
             Placement::Namespace { name, .. } => {
                 // `ip` execs the node, so the process id stays the same.
                 let mut command = Command::new("ip");
-                command.args(["netns", "exec", name]).arg(&self.program).env("TANDEM_INSECURE", "true");
+                command
+                    .args(["netns", "exec", name])
+                    .arg(&self.program)
+                    .env("TANDEM_INSECURE", "true");
                 command
             }
         };
-        command.env(DATA_VARIABLE, self.data()).env(CONDITION_VARIABLE, self.disk_condition_file());
+        command
+            .env(DATA_VARIABLE, self.data())
+            .env(CONDITION_VARIABLE, self.disk_condition_file());
         command.envs(self.environment.iter().map(|(name, value)| (name, value)));
         for setting in [
             format!("network.host={}", self.place.address()),
@@ -294,10 +342,18 @@ impl TestNode {
             command.arg("-E").arg(setting);
         }
         let errors = log.try_clone().expect("the log file again");
-        self.child = Some(command.stdin(Stdio::null()).stdout(log).stderr(errors).spawn().expect("the node starts"));
+        self.child = Some(
+            command
+                .stdin(Stdio::null())
+                .stdout(log)
+                .stderr(errors)
+                .spawn()
+                .expect("the node starts"),
+        );
     }
 
-    /// Suspends the process with SIGSTOP. Like a hung machine, it keeps its connections open and does not respond.
+    /// Suspends the process with SIGSTOP. Like a hung machine, it keeps its connections open and
+    /// does not respond.
     ///
     /// # Panics
     /// When the node is not running, or does not stop.
@@ -305,10 +361,14 @@ impl TestNode {
         self.signal("STOP");
         // The other threads run on until the one that takes the signal is scheduled.
         let stat = format!("/proc/{}/stat", self.process_id().expect("the node runs"));
-        eventually(START_LIMIT, &format!("the node {} is suspended", self.name), || {
-            let stat = Stat::from_file(&stat).expect("the process has not been reaped");
-            matches!(stat.state, 'T' | 'Z')
-        });
+        eventually(
+            START_LIMIT,
+            &format!("the node {} is suspended", self.name),
+            || {
+                let stat = Stat::from_file(&stat).expect("the process has not been reaped");
+                matches!(stat.state, 'T' | 'Z')
+            },
+        );
     }
 
     /// Resumes the process with SIGCONT.
@@ -325,7 +385,11 @@ impl TestNode {
     /// When the node is not running.
     pub fn signal(&self, name: &str) {
         let id = self.process_id().expect("the node runs");
-        let sent = Command::new("sh").arg("-c").arg(format!("kill -{name} {id}")).status().expect("a shell runs");
+        let sent = Command::new("sh")
+            .arg("-c")
+            .arg(format!("kill -{name} {id}"))
+            .status()
+            .expect("a shell runs");
         assert!(sent.success(), "a signal can be sent");
     }
 
@@ -358,7 +422,10 @@ impl TestNode {
         let mut code = None;
         // Keep `child` set until the exit, so that `drop` kills the process after a timeout.
         eventually(Duration::from_secs(30), "the node ends", || {
-            code = self.child.as_mut().and_then(|child| child.try_wait().expect("the process can be asked"));
+            code = self
+                .child
+                .as_mut()
+                .and_then(|child| child.try_wait().expect("the process can be asked"));
             code.is_some()
         });
         self.child = None;
@@ -371,7 +438,10 @@ impl TestNode {
     /// When it does not.
     pub fn stop_in_order(&mut self) {
         let (code, _) = self.terminate();
-        assert!(code == Some(0) && !self.log().contains("did not stop in time"), "exit code {code:?}");
+        assert!(
+            code == Some(0) && !self.log().contains("did not stop in time"),
+            "exit code {code:?}"
+        );
     }
 
     /// Returns the process id, if the node is running.
@@ -384,10 +454,12 @@ impl TestNode {
     /// # Panics
     /// When the node is not running.
     pub fn cpu_time(&self) -> Duration {
-        cpu_time_of(self.process_id().expect("the node runs")).unwrap_or_else(|error| panic!("the node is gone: {error}\n{}", self.log()))
+        cpu_time_of(self.process_id().expect("the node runs"))
+            .unwrap_or_else(|error| panic!("the node is gone: {error}\n{}", self.log()))
     }
 
-    /// Returns the bytes that the process has asked of files, whatever the page cache had. A mapped block counts when it is verified.
+    /// Returns the bytes that the process has asked of files, whatever the page cache had. A mapped
+    /// block counts when it is verified.
     ///
     /// # Panics
     /// When the node is not running.
@@ -403,7 +475,8 @@ impl TestNode {
     pub fn set_disk(&self, condition: DiskCondition) {
         let file = self.disk_condition_file();
         let temporary = file.with_extension("tmp");
-        std::fs::write(&temporary, serde_json::to_vec(&condition).expect("JSON")).expect("a file can be written");
+        std::fs::write(&temporary, serde_json::to_vec(&condition).expect("JSON"))
+            .expect("a file can be written");
         std::fs::rename(temporary, file).expect("a file can be renamed");
     }
 
@@ -413,7 +486,10 @@ impl TestNode {
 
     /// Returns the data folder.
     pub fn data(&self) -> PathBuf {
-        self.disk.as_ref().map_or(self.folder.path(), SmallDisk::folder).join("data")
+        self.disk
+            .as_ref()
+            .map_or(self.folder.path(), SmallDisk::folder)
+            .join("data")
     }
 
     /// Returns the node's stdout and stderr.
@@ -423,7 +499,11 @@ impl TestNode {
 
     /// Returns a REST client for the node. On a secured node it signs in as `admin`.
     pub fn client(&self) -> Client {
-        if self.is_secured { self.client_as("admin", ADMIN_PASSWORD) } else { self.anonymous() }
+        if self.is_secured {
+            self.client_as("admin", ADMIN_PASSWORD)
+        } else {
+            self.anonymous()
+        }
     }
 
     /// Returns a REST client that signs in with a password.
@@ -434,12 +514,21 @@ impl TestNode {
     /// Returns a REST client that trusts the node and sends no credentials.
     pub fn anonymous(&self) -> Client {
         let client = Client::new(&self.url()).expect("a URL of our own");
-        if self.is_secured { client.trusting(&std::fs::read_to_string(self.ca_file()).unwrap_or_default()) } else { client }
+        if self.is_secured {
+            client.trusting(&std::fs::read_to_string(self.ca_file()).unwrap_or_default())
+        } else {
+            client
+        }
     }
 
     /// Returns the URL of the REST listener.
     pub fn url(&self) -> String {
-        format!("{}://{}:{}", if self.is_secured { "https" } else { "http" }, self.place.address(), self.http)
+        format!(
+            "{}://{}:{}",
+            if self.is_secured { "https" } else { "http" },
+            self.place.address(),
+            self.http
+        )
     }
 
     /// Returns the address of the gRPC listener.
@@ -452,8 +541,10 @@ impl TestNode {
     /// # Panics
     /// When the request fails or the status differs.
     pub fn must(&self, status: u16, method: &str, target: &str, body: Option<&Value>) -> Value {
-        let (found, answer) =
-            self.client().json(method, target, body).unwrap_or_else(|error| panic!("{method} {target}: {error}\n{}", self.log()));
+        let (found, answer) = self
+            .client()
+            .json(method, target, body)
+            .unwrap_or_else(|error| panic!("{method} {target}: {error}\n{}", self.log()));
         assert_eq!(found, status, "{method} {target}: {answer}");
         answer
     }
@@ -463,9 +554,17 @@ impl TestNode {
     /// # Panics
     /// When the request fails.
     pub fn scrape(&self) -> String {
-        let request =
-            Request { method: "GET".into(), target: "/_prometheus/metrics".into(), headers: Vec::new(), body: None, chunked: false };
-        self.client().send(&request).expect("the node answers").text()
+        let request = Request {
+            method: "GET".into(),
+            target: "/_prometheus/metrics".into(),
+            headers: Vec::new(),
+            body: None,
+            chunked: false,
+        };
+        self.client()
+            .send(&request)
+            .expect("the node answers")
+            .text()
     }
 
     /// Sends NDJSON to `_bulk` and returns the items of the response.
@@ -481,13 +580,21 @@ impl TestNode {
             chunked: false,
         })?;
         if response.status != 200 {
-            return Err(std::io::Error::other(format!("{}: {}", response.status, response.text())));
+            return Err(std::io::Error::other(format!(
+                "{}: {}",
+                response.status,
+                response.text()
+            )));
         }
         let mut answer: Value = serde_json::from_slice(&response.body)?;
-        Ok(answer["items"].as_array_mut().map(std::mem::take).unwrap_or_default())
+        Ok(answer["items"]
+            .as_array_mut()
+            .map(std::mem::take)
+            .unwrap_or_default())
     }
 
-    /// Returns every document of an index as (id, hit), sorted by id. The index needs a keyword field `id` equal to `_id`.
+    /// Returns every document of an index as (id, hit), sorted by id. The index needs a keyword
+    /// field `id` equal to `_id`.
     ///
     /// # Panics
     /// When a search fails.
@@ -497,8 +604,13 @@ impl TestNode {
         let mut body = serde_json::json!({"size": 5_000, "version": true, "seq_no_primary_term": true, "sort": ["id"]});
         loop {
             let mut answer = self.must(200, "POST", &format!("/{index}/_search"), Some(&body));
-            let hits = answer["hits"]["hits"].as_array_mut().map(std::mem::take).unwrap_or_default();
-            let Some(last) = hits.last() else { return found };
+            let hits = answer["hits"]["hits"]
+                .as_array_mut()
+                .map(std::mem::take)
+                .unwrap_or_default();
+            let Some(last) = hits.last() else {
+                return found;
+            };
             body["search_after"] = last["sort"].clone();
             for mut hit in hits {
                 if let Some(fields) = hit.as_object_mut() {
@@ -522,11 +634,13 @@ impl Drop for TestNode {
 /// Returns the CPU time that a process has used.
 pub(crate) fn cpu_time_of(process_id: u32) -> std::io::Result<Duration> {
     const CLOCK_TICK: Duration = Duration::from_millis(10);
-    let stat = Stat::from_file(format!("/proc/{process_id}/stat")).map_err(std::io::Error::other)?;
+    let stat =
+        Stat::from_file(format!("/proc/{process_id}/stat")).map_err(std::io::Error::other)?;
     Ok(CLOCK_TICK * u32::try_from(stat.utime + stat.stime).unwrap_or(u32::MAX))
 }
 
-/// Returns an unused port below the ephemeral range, so that no outgoing connection takes it while its node is down.
+/// Returns an unused port below the ephemeral range, so that no outgoing connection takes it while
+/// its node is down.
 ///
 /// # Panics
 /// When no port is free.
@@ -548,11 +662,16 @@ pub fn free_port() -> u16 {
 /// When `to` exists or the copy fails.
 pub fn copy_folder(from: &Path, to: &Path) {
     assert!(!to.exists(), "[{}] is there already", to.display());
-    let copied = Command::new("cp").arg("-a").args([from, to]).status().expect("cp runs");
+    let copied = Command::new("cp")
+        .arg("-a")
+        .args([from, to])
+        .status()
+        .expect("cp runs");
     assert!(copied.success(), "[{}] could not be copied", from.display());
 }
 
-/// Makes a file that stands for one on a hung mount. It is a named pipe: opening it waits for a writer.
+/// Makes a file that stands for one on a hung mount. It is a named pipe: opening it waits for a
+/// writer.
 ///
 /// # Panics
 /// The path exists, or its folder does not.
@@ -565,14 +684,24 @@ pub fn make_hung_file(path: &Path) {
 /// # Panics
 /// When it does not hold within `limit`.
 pub fn eventually(limit: Duration, what: &str, mut condition: impl FnMut() -> bool) {
-    eventually_seen(limit, what, || Value::Bool(condition()), |holds| *holds == true);
+    eventually_seen(
+        limit,
+        what,
+        || Value::Bool(condition()),
+        |holds| *holds == true,
+    );
 }
 
 /// Waits until `look` returns something that `is_awaited` accepts, and returns that.
 ///
 /// # Panics
 /// When it does not within `limit`. The message shows what it returned last.
-pub fn eventually_seen(limit: Duration, what: &str, mut look: impl FnMut() -> Value, is_awaited: impl Fn(&Value) -> bool) -> Value {
+pub fn eventually_seen(
+    limit: Duration,
+    what: &str,
+    mut look: impl FnMut() -> Value,
+    is_awaited: impl Fn(&Value) -> bool,
+) -> Value {
     let limit = stretched(limit);
     let end = Instant::now() + limit;
     loop {
@@ -580,17 +709,26 @@ pub fn eventually_seen(limit: Duration, what: &str, mut look: impl FnMut() -> Va
         if is_awaited(&seen) {
             return seen;
         }
-        assert!(Instant::now() < end, "waited {limit:?} in vain: {what}; last seen: {seen}");
+        assert!(
+            Instant::now() < end,
+            "waited {limit:?} in vain: {what}; last seen: {seen}"
+        );
         std::thread::sleep(POLL_PAUSE);
     }
 }
 
-/// Pairs two secured clusters, so that each trusts the other and `follower` knows `leader` under the alias `leader`.
+/// Pairs two secured clusters, so that each trusts the other and `follower` knows `leader` under
+/// the alias `leader`.
 ///
 /// # Panics
 /// When a request fails.
 pub fn pair(leader: &TestNode, follower: &TestNode) {
-    let invitation = leader.must(200, "POST", "/_plugins/_security/api/remote_clusters/_invite", None);
+    let invitation = leader.must(
+        200,
+        "POST",
+        "/_plugins/_security/api/remote_clusters/_invite",
+        None,
+    );
     let remote = serde_json::json!({"alias": "leader", "seeds": [leader.seed()], "code": invitation["code"]});
     follower.must(200, "POST", "/_remote/_add", Some(&remote));
 }
@@ -601,8 +739,16 @@ pub fn pair(leader: &TestNode, follower: &TestNode) {
 /// When a request fails.
 pub fn set_remote_roles(leader: &TestNode, follower: &TestNode, roles: &[&str]) {
     let root = follower.must(200, "GET", "/", None);
-    let target = format!("/_plugins/_security/api/remote_clusters/{}", root["cluster_uuid"].as_str().expect("a UUID"));
-    leader.must(200, "PUT", &target, Some(&serde_json::json!({"roles": roles})));
+    let target = format!(
+        "/_plugins/_security/api/remote_clusters/{}",
+        root["cluster_uuid"].as_str().expect("a UUID")
+    );
+    leader.must(
+        200,
+        "PUT",
+        &target,
+        Some(&serde_json::json!({"roles": roles})),
+    );
 }
 
 /// Connects `follower` to `leader` under the alias `leader` and starts following.
@@ -619,16 +765,28 @@ pub fn follow(leader: &TestNode, follower: &TestNode, leader_index: &str, follow
             "follower_cluster_role": "cross_cluster_replication_follower_full_access",
         });
     }
-    follower.must(200, "PUT", &format!("/_plugins/_replication/{follower_index}/_start"), Some(&start));
+    follower.must(
+        200,
+        "PUT",
+        &format!("/_plugins/_replication/{follower_index}/_start"),
+        Some(&start),
+    );
 }
 
-/// Stops following. The client gives up before the server's own timeout, so a stop that is held until then fails.
+/// Stops following. The client gives up before the server's own timeout, so a stop that is held
+/// until then fails.
 ///
 /// # Panics
 /// When the request fails.
 pub fn stop_following(follower: &TestNode, index: &str) {
-    let client = follower.client().with_silence_limit(Duration::from_secs(25));
-    let stopped = client.json("POST", &format!("/_plugins/_replication/{index}/_stop"), Some(&serde_json::json!({})));
+    let client = follower
+        .client()
+        .with_silence_limit(Duration::from_secs(25));
+    let stopped = client.json(
+        "POST",
+        &format!("/_plugins/_replication/{index}/_stop"),
+        Some(&serde_json::json!({})),
+    );
     assert!(matches!(stopped, Ok((200, _))), "{stopped:?}");
 }
 
@@ -637,20 +795,32 @@ pub fn stop_following(follower: &TestNode, index: &str) {
 /// # Panics
 /// When the request fails.
 pub fn replication_status(follower: &TestNode, index: &str) -> Value {
-    follower.must(200, "GET", &format!("/_plugins/_replication/{index}/_status"), None)
+    follower.must(
+        200,
+        "GET",
+        &format!("/_plugins/_replication/{index}/_status"),
+        None,
+    )
 }
 
-/// Waits until the follower has caught up with the leader at `max_seq_no`. There must be no concurrent writes.
+/// Waits until the follower has caught up with the leader at `max_seq_no`. There must be no
+/// concurrent writes.
 ///
 /// # Panics
 /// When the follower does not catch up within a minute.
 pub fn level(follower: &TestNode, index: &str, max_seq_no: i64) {
     let mut last = Value::Null;
-    eventually(Duration::from_secs(60), "the follower is level with its leader", || {
-        last = replication_status(follower, index);
-        let details = &last["syncing_details"];
-        details["follower_checkpoint"] == max_seq_no && details["leader_checkpoint"] == max_seq_no && last["status"] != "BOOTSTRAPPING"
-    });
+    eventually(
+        Duration::from_secs(60),
+        "the follower is level with its leader",
+        || {
+            last = replication_status(follower, index);
+            let details = &last["syncing_details"];
+            details["follower_checkpoint"] == max_seq_no
+                && details["leader_checkpoint"] == max_seq_no
+                && last["status"] != "BOOTSTRAPPING"
+        },
+    );
     assert_eq!(last["status"], "SYNCING", "{last}");
 }
 

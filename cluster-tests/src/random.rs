@@ -11,7 +11,8 @@ impl Random {
         Self(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1)
     }
 
-    /// Like `new`, which yields similar first numbers for neighbouring seeds, but without that likeness.
+    /// Like `new`, which yields similar first numbers for neighbouring seeds, but without that
+    /// likeness.
     pub const fn scrambled(seed: u64) -> Self {
         let mut first = Self::new(seed.wrapping_mul(2).wrapping_add(1));
         Self::new(first.draw())

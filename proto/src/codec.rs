@@ -54,7 +54,10 @@ impl Encoder for Erased {
     type Error = Status;
 
     fn encode(&mut self, message: Outgoing, buffer: &mut EncodeBuf<'_>) -> Result<(), Status> {
-        message.0.encode_into(buffer).map_err(|error| Status::internal(error.to_string()))
+        message
+            .0
+            .encode_into(buffer)
+            .map_err(|error| Status::internal(error.to_string()))
     }
 }
 

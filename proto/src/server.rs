@@ -44,7 +44,13 @@ pub struct Server<S> {
 
 impl<S> Server<S> {
     pub(crate) fn new(handlers: S) -> Self {
-        Self { handlers: Arc::new(handlers), options: Options { request_bytes_max: 4 << 20, response_bytes_max: usize::MAX } }
+        Self {
+            handlers: Arc::new(handlers),
+            options: Options {
+                request_bytes_max: 4 << 20,
+                response_bytes_max: usize::MAX,
+            },
+        }
     }
 
     /// Limits the size of a request.
@@ -64,7 +70,10 @@ impl<S> Server<S> {
 
 impl<S> Clone for Server<S> {
     fn clone(&self) -> Self {
-        Self { handlers: Arc::clone(&self.handlers), options: self.options }
+        Self {
+            handlers: Arc::clone(&self.handlers),
+            options: self.options,
+        }
     }
 }
 
@@ -82,7 +91,10 @@ impl<S: Dispatch> tower::Service<http::Request<Body>> for Server<S> {
     }
 
     fn call(&mut self, request: http::Request<Body>) -> Answer {
-        Arc::clone(&self.handlers).dispatch(Call { request, options: self.options })
+        Arc::clone(&self.handlers).dispatch(Call {
+            request,
+            options: self.options,
+        })
     }
 }
 
@@ -122,13 +134,21 @@ impl Call {
         Box::pin(async move { Ok(grpc.unary(Unary(handler), self.request).await) })
     }
 
-    pub(crate) fn server_streaming<S: Dispatch, Q: Message + Default + 'static, R: Message + 'static>(
+    pub(crate) fn server_streaming<
+        S: Dispatch,
+        Q: Message + Default + 'static,
+        R: Message + 'static,
+    >(
         self,
         service: Arc<S>,
         handler: Handler<S, Q, ResponseStream<R>>,
     ) -> Answer {
         let mut grpc = self.grpc(ProstCodec::default());
-        Box::pin(async move { Ok(grpc.server_streaming(Streamed { service, handler }, self.request).await) })
+        Box::pin(async move {
+            Ok(grpc
+                .server_streaming(Streamed { service, handler }, self.request)
+                .await)
+        })
     }
 
     pub(crate) fn streaming<S: Dispatch, Q: Message + Default + 'static, R: Message + 'static>(
@@ -137,12 +157,21 @@ impl Call {
         handler: Handler<S, Streaming<Q>, ResponseStream<R>>,
     ) -> Answer {
         let mut grpc = self.grpc(ProstCodec::default());
-        Box::pin(async move { Ok(grpc.streaming(Streamed { service, handler }, self.request).await) })
+        Box::pin(async move {
+            Ok(grpc
+                .streaming(Streamed { service, handler }, self.request)
+                .await)
+        })
     }
 
     fn grpc<C: Codec>(&self, codec: C) -> Grpc<C> {
-        let Options { request_bytes_max, response_bytes_max } = self.options;
-        Grpc::new(codec).max_decoding_message_size(request_bytes_max).max_encoding_message_size(response_bytes_max)
+        let Options {
+            request_bytes_max,
+            response_bytes_max,
+        } = self.options;
+        Grpc::new(codec)
+            .max_decoding_message_size(request_bytes_max)
+            .max_encoding_message_size(response_bytes_max)
     }
 }
 

@@ -42,7 +42,11 @@ enum Failure {
 /// # Errors
 /// A host has no address on this machine, or no port is free.
 pub(crate) async fn open(config: &Config, port: Port) -> Result<(TcpListener, PortAddresses)> {
-    let ports = if port == Port::Http { config.http_ports()? } else { config.transport_ports()? };
+    let ports = if port == Port::Http {
+        config.http_ports()?
+    } else {
+        config.transport_ports()?
+    };
     let deadline = clock::now() + NAME_WAIT;
     let mut is_told = false;
     let should_retry = |failure: &Failure| match failure {
@@ -54,22 +58,48 @@ pub(crate) async fn open(config: &Config, port: Port) -> Result<(TcpListener, Po
         }
         _ => false,
     };
-    let opened = retry(Backoff::constant(NAME_PAUSE), || try_open(config, port, ports), should_retry).await;
+    let opened = retry(
+        Backoff::constant(NAME_PAUSE),
+        || try_open(config, port, ports),
+        should_retry,
+    )
+    .await;
     opened.map_err(|(Failure::NotYet(error) | Failure::Final(error))| error)
 }
 
-async fn try_open(config: &Config, port: Port, ports: PortRange) -> Result<(TcpListener, PortAddresses), Failure> {
+async fn try_open(
+    config: &Config,
+    port: Port,
+    ports: PortRange,
+) -> Result<(TcpListener, PortAddresses), Failure> {
     let interfaces = net::interfaces();
     let mut ips = bind_addresses(config, port, &interfaces).await?;
     let (host, ip) = publish_host(config, port, &ips, &interfaces).await?;
     let listener = listen(&ips, ports).await.map_err(|error| {
-        let is_stale = error.kind() == ErrorKind::AddrNotAvailable && config.bind_hosts(port).iter().any(|host| is_name(host));
-        if is_stale { Failure::NotYet(error.into()) } else { Failure::Final(error.into()) }
+        let is_stale = error.kind() == ErrorKind::AddrNotAvailable
+            && config.bind_hosts(port).iter().any(|host| is_name(host));
+        if is_stale {
+            Failure::NotYet(error.into())
+        } else {
+            Failure::Final(error.into())
+        }
     })?;
-    let bound = listener.local_addr().map_err(|error| Failure::Final(error.into()))?;
+    let bound = listener
+        .local_addr()
+        .map_err(|error| Failure::Final(error.into()))?;
     ips.push(ip);
-    let published = format!("{host}:{}", config.publish_port(port).unwrap_or_else(|| bound.port()));
-    Ok((listener, PortAddresses { bound, published, ips }))
+    let published = format!(
+        "{host}:{}",
+        config.publish_port(port).unwrap_or_else(|| bound.port())
+    );
+    Ok((
+        listener,
+        PortAddresses {
+            bound,
+            published,
+            ips,
+        },
+    ))
 }
 
 /// Listens on the first port of `ports` that is free at all of `ips`.
@@ -83,7 +113,11 @@ async fn listen(ips: &[IpAddr], ports: PortRange) -> std::io::Result<TcpListener
 }
 
 async fn listen_at(ips: &[IpAddr], port: u16) -> std::io::Result<TcpListener> {
-    let mut listener = net::listen(SocketAddr::new(ips.first().copied().unwrap_or(LOOPBACK), port)).await?;
+    let mut listener = net::listen(SocketAddr::new(
+        ips.first().copied().unwrap_or(LOOPBACK),
+        port,
+    ))
+    .await?;
     let port = listener.local_addr()?.port();
     for ip in ips.iter().skip(1) {
         listener = listener.and(net::listen(SocketAddr::new(*ip, port)).await?);
@@ -92,14 +126,19 @@ async fn listen_at(ips: &[IpAddr], port: u16) -> std::io::Result<TcpListener> {
 }
 
 /// Returns the addresses to bind, the best one for others first.
-async fn bind_addresses(config: &Config, port: Port, interfaces: &[Interface]) -> Result<Vec<IpAddr>, Failure> {
+async fn bind_addresses(
+    config: &Config,
+    port: Port,
+    interfaces: &[Interface],
+) -> Result<Vec<IpAddr>, Failure> {
     let mut ips = Vec::new();
     for host in config.bind_hosts(port) {
         // Earlier releases bound these to everything, and clients on loopback may rely on it.
         let is_wildcard = config.is_upgraded && ["_site_", "_global_"].contains(&host.as_str());
         ips.extend(resolve(if is_wildcard { "0.0.0.0" } else { &host }, interfaces).await?);
     }
-    // A wildcard covers the other addresses, which could not be bound beside it. That of IPv6 covers IPv4 too.
+    // A wildcard covers the other addresses, which could not be bound beside it. That of IPv6
+    // covers IPv4 too.
     if let Some(wildcard) = ips.iter().copied().filter(IpAddr::is_unspecified).max() {
         ips.retain(|ip| *ip == wildcard || (wildcard.is_ipv4() && ip.is_ipv6()));
     }
@@ -109,12 +148,19 @@ async fn bind_addresses(config: &Config, port: Port, interfaces: &[Interface]) -
 }
 
 /// Returns the host to publish as it is written before a port, and its present address.
-async fn publish_host(config: &Config, port: Port, bound: &[IpAddr], interfaces: &[Interface]) -> Result<(String, IpAddr), Failure> {
+async fn publish_host(
+    config: &Config,
+    port: Port,
+    bound: &[IpAddr],
+    interfaces: &[Interface],
+) -> Result<(String, IpAddr), Failure> {
     let mut candidates = Vec::new();
     for host in config.publish_hosts(port) {
         let ips = resolve(&host, interfaces).await?;
-        let is_elsewhere = |ip: &&IpAddr| !ip.is_loopback() && !interfaces.is_empty() && !is_own(**ip, interfaces);
-        // Either a router forwards that address, or DNS still has the old one. Peers look a name up whenever they connect.
+        let is_elsewhere =
+            |ip: &&IpAddr| !ip.is_loopback() && !interfaces.is_empty() && !is_own(**ip, interfaces);
+        // Either a router forwards that address, or DNS still has the old one. Peers look a name up
+        // whenever they connect.
         if is_name(&host)
             && let Some(ip) = ips.first().filter(is_elsewhere)
         {
@@ -122,38 +168,83 @@ async fn publish_host(config: &Config, port: Port, bound: &[IpAddr], interfaces:
         }
         candidates.extend(ips);
     }
-    let told = candidates.into_iter().filter(|ip| !ip.is_unspecified()).min_by_key(|ip| rank(*ip, interfaces));
+    let told = candidates
+        .into_iter()
+        .filter(|ip| !ip.is_unspecified())
+        .min_by_key(|ip| rank(*ip, interfaces));
     let ip = match told.or(bound.first().copied()).unwrap_or(LOOPBACK) {
-        wildcard if wildcard.is_unspecified() => instead_of_wildcard(config, wildcard, interfaces).await,
+        wildcard if wildcard.is_unspecified() => {
+            instead_of_wildcard(config, wildcard, interfaces).await
+        }
         ip => ip,
     };
-    Ok((if ip.is_ipv6() { format!("[{ip}]") } else { ip.to_string() }, ip))
+    Ok((
+        if ip.is_ipv6() {
+            format!("[{ip}]")
+        } else {
+            ip.to_string()
+        },
+        ip,
+    ))
 }
 
-async fn instead_of_wildcard(config: &Config, wildcard: IpAddr, interfaces: &[Interface]) -> IpAddr {
+async fn instead_of_wildcard(
+    config: &Config,
+    wildcard: IpAddr,
+    interfaces: &[Interface],
+) -> IpAddr {
     let is_bound = |ip: &IpAddr| wildcard.is_ipv6() || ip.is_ipv4();
     // A container in several networks is known to the others by the address of its host name.
-    if let Some(name) = std::env::var("HOSTNAME").ok().filter(|name| !name.is_empty() && !interfaces.is_empty())
-        && let Some(Ok(found)) = clock::timeout(HOSTNAME_LIMIT, net::resolve_all(&format!("{name}:0"))).await
-        && let Some(ip) = found.iter().map(SocketAddr::ip).find(|ip| is_bound(ip) && is_routable(*ip) && is_own(*ip, interfaces))
+    if let Some(name) = std::env::var("HOSTNAME")
+        .ok()
+        .filter(|name| !name.is_empty() && !interfaces.is_empty())
+        && let Some(Ok(found)) =
+            clock::timeout(HOSTNAME_LIMIT, net::resolve_all(&format!("{name}:0"))).await
+        && let Some(ip) = found
+            .iter()
+            .map(SocketAddr::ip)
+            .find(|ip| is_bound(ip) && is_routable(*ip) && is_own(*ip, interfaces))
     {
         return ip;
     }
-    // Earlier releases published loopback. The certificates of a cluster on one machine may name nothing else.
-    let is_local =
-        |seed: &String| seed.starts_with("localhost") || with_port(seed).parse::<SocketAddr>().is_ok_and(|at| at.ip().is_loopback());
+    // Earlier releases published loopback. The certificates of a cluster on one machine may name
+    // nothing else.
+    let is_local = |seed: &String| {
+        seed.starts_with("localhost")
+            || with_port(seed)
+                .parse::<SocketAddr>()
+                .is_ok_and(|at| at.ip().is_loopback())
+    };
     let seeds = config.seed_hosts();
-    if config.is_upgraded && (!seeds.is_empty() || Options::are_given(&config.settings())) && seeds.iter().all(is_local) {
+    if config.is_upgraded
+        && (!seeds.is_empty() || Options::are_given(&config.settings()))
+        && seeds.iter().all(is_local)
+    {
         return LOOPBACK;
     }
-    let running = interfaces.iter().filter(|interface| interface.is_running).map(|interface| interface.ip);
-    running.filter(|ip| is_bound(ip) && is_routable(*ip)).min_by_key(|ip| rank(*ip, interfaces)).unwrap_or(LOOPBACK)
+    let running = interfaces
+        .iter()
+        .filter(|interface| interface.is_running)
+        .map(|interface| interface.ip);
+    running
+        .filter(|ip| is_bound(ip) && is_routable(*ip))
+        .min_by_key(|ip| rank(*ip, interfaces))
+        .unwrap_or(LOOPBACK)
 }
 
-/// Resolves once the machine has lost the published transport address and has another to publish, and returns that.
+/// Resolves once the machine has lost the published transport address and has another to publish,
+/// and returns that.
 pub(crate) async fn moved(config: &Config, transport: &PortAddresses) -> IpAddr {
-    let own = transport.published.parse::<SocketAddr>().map(|address| address.ip());
-    let Some(own) = own.ok().filter(|ip| !ip.is_loopback() && is_own(*ip, &net::interfaces())) else { return std::future::pending().await };
+    let own = transport
+        .published
+        .parse::<SocketAddr>()
+        .map(|address| address.ip());
+    let Some(own) = own
+        .ok()
+        .filter(|ip| !ip.is_loopback() && is_own(*ip, &net::interfaces()))
+    else {
+        return std::future::pending().await;
+    };
     loop {
         clock::sleep(WATCH_INTERVAL).await;
         let interfaces = net::interfaces();
@@ -171,15 +262,31 @@ pub(crate) async fn moved(config: &Config, transport: &PortAddresses) -> IpAddr 
 async fn resolve(host: &str, interfaces: &[Interface]) -> Result<Vec<IpAddr>, Failure> {
     if is_name(host) {
         return match net::resolve_all(&format!("{host}:0")).await {
-            // A name may also have addresses of other machines, or of a protocol that this one lacks.
-            Ok(found) => Ok(found.iter().map(SocketAddr::ip).min_by_key(|ip| !is_own(*ip, interfaces)).into_iter().collect()),
-            Err(error) => Err(Failure::NotYet(Error::illegal_argument(format!("the host [{host}] has no address: {error}")))),
+            // A name may also have addresses of other machines, or of a protocol that this one
+            // lacks.
+            Ok(found) => Ok(found
+                .iter()
+                .map(SocketAddr::ip)
+                .min_by_key(|ip| !is_own(*ip, interfaces))
+                .into_iter()
+                .collect()),
+            Err(error) => Err(Failure::NotYet(Error::illegal_argument(format!(
+                "the host [{host}] has no address: {error}"
+            )))),
         };
     }
-    let ips = host.parse().map_or_else(|_| special(host, interfaces), |ip| vec![ip]);
+    let ips = host
+        .parse()
+        .map_or_else(|_| special(host, interfaces), |ip| vec![ip]);
     if ips.is_empty() {
-        let known: Vec<String> = interfaces.iter().map(|interface| format!("{} {}", interface.name, interface.ip)).collect();
-        let reason = format!("no interface has an address for [{host}]; this machine has [{}]", known.join(", "));
+        let known: Vec<String> = interfaces
+            .iter()
+            .map(|interface| format!("{} {}", interface.name, interface.ip))
+            .collect();
+        let reason = format!(
+            "no interface has an address for [{host}]; this machine has [{}]",
+            known.join(", ")
+        );
         return Err(Failure::Final(Error::illegal_argument(reason)));
     }
     Ok(ips)
@@ -187,19 +294,31 @@ async fn resolve(host: &str, interfaces: &[Interface]) -> Result<Vec<IpAddr>, Fa
 
 /// Whether `host` is for DNS to resolve.
 fn is_name(host: &str) -> bool {
-    host.parse::<IpAddr>().is_err() && !["0", "localhost"].contains(&host) && !(host.starts_with('_') && host.ends_with('_'))
+    host.parse::<IpAddr>().is_err()
+        && !["0", "localhost"].contains(&host)
+        && !(host.starts_with('_') && host.ends_with('_'))
 }
 
-/// Returns the addresses of one of OpenSearch's special values: `_local_`, `_site_`, `_global_` or `_INTERFACE_`, each also with `:ipv4`
-/// or `:ipv6`.
+/// Returns the addresses of one of OpenSearch's special values: `_local_`, `_site_`, `_global_` or
+/// `_INTERFACE_`, each also with `:ipv4` or `:ipv6`.
 fn special(host: &str, interfaces: &[Interface]) -> Vec<IpAddr> {
     let value = host.trim_matches('_');
-    let (name, family) = value.rsplit_once(':').filter(|(_, family)| ["ipv4", "ipv6"].contains(family)).unwrap_or((value, ""));
+    let (name, family) = value
+        .rsplit_once(':')
+        .filter(|(_, family)| ["ipv4", "ipv6"].contains(family))
+        .unwrap_or((value, ""));
     let fits = |interface: &&Interface| match name {
         "site" => interface.is_running && is_site_local(interface.ip),
-        "global" => interface.is_running && is_routable(interface.ip) && !is_site_local(interface.ip),
+        "global" => {
+            interface.is_running && is_routable(interface.ip) && !is_site_local(interface.ip)
+        }
         // An address that is local to a link cannot be bound without its scope.
-        _ => interface.name == name && (interface.ip.is_ipv4() || interface.ip.is_loopback() || is_routable(interface.ip)),
+        _ => {
+            interface.name == name
+                && (interface.ip.is_ipv4()
+                    || interface.ip.is_loopback()
+                    || is_routable(interface.ip))
+        }
     };
     match (name, family) {
         ("0" | "all", _) => vec![Ipv4Addr::UNSPECIFIED.into()],
@@ -207,15 +326,26 @@ fn special(host: &str, interfaces: &[Interface]) -> Vec<IpAddr> {
         ("local" | "localhost", _) => vec![LOOPBACK],
         _ => {
             let ips = interfaces.iter().filter(fits).map(|interface| interface.ip);
-            ips.filter(|ip| family.is_empty() || ip.is_ipv4() == (family == "ipv4")).collect()
+            ips.filter(|ip| family.is_empty() || ip.is_ipv4() == (family == "ipv4"))
+                .collect()
         }
     }
 }
 
-/// Orders addresses as OpenSearch does, but prefers the interface of the default route to, say, a bridge of containers.
+/// Orders addresses as OpenSearch does, but prefers the interface of the default route to, say, a
+/// bridge of containers.
 fn rank(ip: IpAddr, interfaces: &[Interface]) -> (bool, bool, bool, bool, bool, IpAddr) {
-    let is_default = interfaces.iter().any(|interface| interface.ip == ip && interface.is_default);
-    (ip.is_loopback(), !is_routable(ip), ip.is_ipv6(), !is_default, is_site_local(ip), ip)
+    let is_default = interfaces
+        .iter()
+        .any(|interface| interface.ip == ip && interface.is_default);
+    (
+        ip.is_loopback(),
+        !is_routable(ip),
+        ip.is_ipv6(),
+        !is_default,
+        is_site_local(ip),
+        ip,
+    )
 }
 
 fn is_own(ip: IpAddr, interfaces: &[Interface]) -> bool {
@@ -241,17 +371,49 @@ mod tests {
     use super::*;
 
     fn machine() -> Vec<Interface> {
-        let all = [("lo", "127.0.0.1"), ("docker0", "172.17.0.1"), ("eth0", "fe80::1"), ("eth0", "192.168.1.5"), ("eth1", "2001:db8::5")];
-        all.map(|(name, ip)| Interface { name: name.into(), ip: ip.parse().unwrap(), is_running: true, is_default: name == "eth0" }).into()
+        let all = [
+            ("lo", "127.0.0.1"),
+            ("docker0", "172.17.0.1"),
+            ("eth0", "fe80::1"),
+            ("eth0", "192.168.1.5"),
+            ("eth1", "2001:db8::5"),
+        ];
+        all.map(|(name, ip)| Interface {
+            name: name.into(),
+            ip: ip.parse().unwrap(),
+            is_running: true,
+            is_default: name == "eth0",
+        })
+        .into()
     }
 
     #[tokio::test]
     async fn the_first_free_port_of_a_range_is_bound() {
-        let taken = listen(&[LOOPBACK], PortRange { first: 0, last: 0 }).await.unwrap();
+        let taken = listen(&[LOOPBACK], PortRange { first: 0, last: 0 })
+            .await
+            .unwrap();
         let port = taken.local_addr().unwrap().port();
-        assert!(listen(&[LOOPBACK], PortRange { first: port, last: port }).await.is_err());
-        let range = PortRange { first: port, last: port.saturating_add(50) };
-        let next = listen(&[LOOPBACK], range).await.unwrap().local_addr().unwrap().port();
+        assert!(
+            listen(
+                &[LOOPBACK],
+                PortRange {
+                    first: port,
+                    last: port
+                }
+            )
+            .await
+            .is_err()
+        );
+        let range = PortRange {
+            first: port,
+            last: port.saturating_add(50),
+        };
+        let next = listen(&[LOOPBACK], range)
+            .await
+            .unwrap()
+            .local_addr()
+            .unwrap()
+            .port();
         assert!(next > port && next <= range.last);
     }
 
@@ -259,16 +421,53 @@ mod tests {
     async fn hosts_are_bound_and_published_as_in_opensearch() {
         for (settings, bound, published) in [
             (&[("network.host", "0")][..], "0.0.0.0", "192.168.1.5"),
-            (&[("network.host", "_local_,_site_")], "192.168.1.5 172.17.0.1 127.0.0.1", "192.168.1.5"),
-            (&[("network.host", "_global:ipv6_")], "2001:db8::5", "[2001:db8::5]"),
+            (
+                &[("network.host", "_local_,_site_")],
+                "192.168.1.5 172.17.0.1 127.0.0.1",
+                "192.168.1.5",
+            ),
+            (
+                &[("network.host", "_global:ipv6_")],
+                "2001:db8::5",
+                "[2001:db8::5]",
+            ),
             (&[("network.host", "_eth0_")], "192.168.1.5", "192.168.1.5"),
-            (&[("network.bind_host", "0.0.0.0"), ("network.publish_host", "_docker0_")], "0.0.0.0", "172.17.0.1"),
-            (&[("transport.host", "0.0.0.0"), ("network.publish_host", "10.1.2.3")], "0.0.0.0", "10.1.2.3"),
+            (
+                &[
+                    ("network.bind_host", "0.0.0.0"),
+                    ("network.publish_host", "_docker0_"),
+                ],
+                "0.0.0.0",
+                "172.17.0.1",
+            ),
+            (
+                &[
+                    ("transport.host", "0.0.0.0"),
+                    ("network.publish_host", "10.1.2.3"),
+                ],
+                "0.0.0.0",
+                "10.1.2.3",
+            ),
         ] {
             let config = Config::of(settings.iter().copied()).unwrap();
-            let ips = bind_addresses(&config, Port::Transport, &machine()).await.ok().unwrap();
-            let (host, _) = publish_host(&config, Port::Transport, &ips, &machine()).await.ok().unwrap();
-            assert_eq!((ips.iter().map(IpAddr::to_string).collect::<Vec<_>>().join(" "), host), (bound.into(), published.into()));
+            let ips = bind_addresses(&config, Port::Transport, &machine())
+                .await
+                .ok()
+                .unwrap();
+            let (host, _) = publish_host(&config, Port::Transport, &ips, &machine())
+                .await
+                .ok()
+                .unwrap();
+            assert_eq!(
+                (
+                    ips.iter()
+                        .map(IpAddr::to_string)
+                        .collect::<Vec<_>>()
+                        .join(" "),
+                    host
+                ),
+                (bound.into(), published.into())
+            );
         }
     }
 }

@@ -1,4 +1,5 @@
-//! The allocator of a node. Indexing makes many small allocations on many threads, where mimalloc clearly beats the system's.
+//! The allocator of a node. Indexing makes many small allocations on many threads, where mimalloc
+//! clearly beats the system's.
 
 use tandem_common::env::heap::Counting;
 
@@ -14,17 +15,20 @@ pub(crate) fn release_free_pages() {
     unsafe { libmimalloc_sys::mi_collect(true) }
 }
 
-/// mimalloc's `mi_option_purge_delay`, which its bindings do not name: for how many milliseconds free pages are kept.
+/// mimalloc's `mi_option_purge_delay`, which its bindings do not name: for how many milliseconds
+/// free pages are kept.
 const PURGE_DELAY: libmimalloc_sys::mi_option_t = 15;
 
 /// Kept pages add about 100 MB to a busy node, which one with less memory than this cannot spare.
 const SMALL_NODE_BYTES: u64 = 1 << 30;
 
-/// Makes a small node return free pages to the kernel at once. That costs page faults, so a larger one keeps them for a moment.
+/// Makes a small node return free pages to the kernel at once. That costs page faults, so a larger
+/// one keeps them for a moment.
 #[allow(unsafe_code, reason = "mimalloc has a C interface")]
 pub(crate) fn fit_to(memory_bytes: u64) {
     if memory_bytes < SMALL_NODE_BYTES {
-        // SAFETY: setting an option is not thread safe, and the caller has started no other thread yet.
+        // SAFETY: setting an option is not thread safe, and the caller has started no other thread
+        // yet.
         unsafe { libmimalloc_sys::mi_option_set(PURGE_DELAY, 0) }
     }
 }

@@ -1,8 +1,8 @@
 //! Tandem: a search cluster with cross-cluster replication.
 //!
-//! The top crate: the APIs (`rest`, `grpc`), the command line, and [`Server`], a node with its listeners. Below it, `tandem_node` runs the
-//! actions, `tandem_cluster` replicates the cluster state with Raft, `tandem_shard` stores the shards, and `tandem_common`
-//! has the shared types.
+//! The top crate: the APIs (`rest`, `grpc`), the command line, and [`Server`], a node with its
+//! listeners. Below it, `tandem_node` runs the actions, `tandem_cluster` replicates the cluster
+//! state with Raft, `tandem_shard` stores the shards, and `tandem_common` has the shared types.
 #![warn(missing_docs)]
 
 mod addresses;

@@ -15,8 +15,8 @@ use tokio::signal::unix::{SignalKind, signal};
 
 /// How long abandoned blocking work may delay the exit of the process.
 const LEFTOVER_WAIT_MAX: Duration = Duration::from_millis(100);
-/// How long an idle thread of the blocking pool lives. Tokio wakes idle threads in turn, so with its default of 10 s a few requests a
-/// second keep all the threads of the largest burst so far.
+/// How long an idle thread of the blocking pool lives. Tokio wakes idle threads in turn, so with
+/// its default of 10 s a few requests a second keep all the threads of the largest burst so far.
 const IDLE_THREAD_LIFETIME: Duration = Duration::from_secs(1);
 
 /// The most that `node.processors` may be.
@@ -30,9 +30,12 @@ pub fn main() -> ExitCode {
     // These must run before any other thread starts.
     memory::use_ordinary_pages();
     allocator::fit_to(memory::total());
-    // The pools are sized before the node starts. It reads its configuration again, and reports what is wrong with it.
+    // The pools are sized before the node starts. It reads its configuration again, and reports
+    // what is wrong with it.
     if arguments.command_verb().is_none()
-        && let Ok(Ok(Some(count))) = arguments.config().map(|config| configured_processors(&config.settings()))
+        && let Ok(Ok(Some(count))) = arguments
+            .config()
+            .map(|config| configured_processors(&config.settings()))
     {
         blocking::allocate_processors(count);
     }
@@ -70,13 +73,17 @@ pub fn main() -> ExitCode {
 
 /// Returns `node.processors`, if it is set.
 fn configured_processors(settings: &Settings) -> Result<Option<usize>> {
-    let Some((key, text)) = [NODE_PROCESSORS, PROCESSORS].iter().find_map(|setting| Some((setting.key, setting.explicit_text(settings)?)))
+    let Some((key, text)) = [NODE_PROCESSORS, PROCESSORS]
+        .iter()
+        .find_map(|setting| Some((setting.key, setting.explicit_text(settings)?)))
     else {
         return Ok(None);
     };
     match text.trim().parse::<f64>() {
         Ok(count) if count > 0.0 && count <= PROCESSORS_MAX => Ok(Some(count.ceil() as usize)),
-        _ => Err(Error::illegal_argument(format!("[{key}] must be a number above 0 and at most {PROCESSORS_MAX}, not [{text}]"))),
+        _ => Err(Error::illegal_argument(format!(
+            "[{key}] must be a number above 0 and at most {PROCESSORS_MAX}, not [{text}]"
+        ))),
     }
 }
 
@@ -88,7 +95,11 @@ async fn run(arguments: &Arguments) -> Result<()> {
     machine::raise_open_files_max();
     INLINE_WORK.watch(tokio::runtime::Handle::current())?;
     tandem_analysis::set_config_folder(&config.folder())?;
-    tandem_analysis::set_private_files(PrivateFiles::new(&config.settings(), &config.folder(), config.file()));
+    tandem_analysis::set_private_files(PrivateFiles::new(
+        &config.settings(),
+        &config.folder(),
+        config.file(),
+    ));
     for warning in &config.warnings {
         log::warn!("{warning}");
     }
@@ -111,7 +122,9 @@ async fn run(arguments: &Arguments) -> Result<()> {
     notify(NotifyState::Ready);
     let ignore_hangups = async {
         while hangup.recv().await.is_some() {
-            log::info!("SIGHUP changes nothing: certificates are reloaded by themselves, and other settings at a restart");
+            log::info!(
+                "SIGHUP changes nothing: certificates are reloaded by themselves, and other settings at a restart"
+            );
         }
         std::future::pending::<&str>().await
     };
@@ -139,10 +152,14 @@ async fn run(arguments: &Arguments) -> Result<()> {
     Ok(())
 }
 
-/// Replaces this process with a new run of the same command. To the cluster, a process has one address for as long as it lives.
+/// Replaces this process with a new run of the same command. To the cluster, a process has one
+/// address for as long as it lives.
 fn start_again() -> Error {
     match std::env::current_exe() {
-        Ok(program) => Command::new(program).args(std::env::args_os().skip(1)).exec().into(),
+        Ok(program) => Command::new(program)
+            .args(std::env::args_os().skip(1))
+            .exec()
+            .into(),
         Err(error) => error.into(),
     }
 }

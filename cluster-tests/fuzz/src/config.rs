@@ -1,4 +1,5 @@
-//! The target for the two readers of a configuration file. Loading a whole configuration would also open files and resolve hosts.
+//! The target for the two readers of a configuration file. Loading a whole configuration would also
+//! open files and resolve hosts.
 
 #[path = "../../../server/crates/config/src/lines.rs"]
 #[allow(dead_code, reason = "only its parser is used")]

@@ -1,10 +1,16 @@
 //! The program of `scripts/check/fuzz.sh`.
 //!
-//! `fuzzer seed FOLDER` writes the seeds and prints the names of the targets. `fuzzer TARGET FOLDER SECONDS` runs one under libFuzzer.
+//! `fuzzer seed FOLDER` writes the seeds and prints the names of the targets.
+//! `fuzzer TARGET FOLDER SECONDS` runs one under libFuzzer.
 //!
-//! A run goes on after a panic, and keeps the shortest input for each place. Its limits are CPU time, so a busy machine changes no result.
+//! A run goes on after a panic, and keeps the shortest input for each place. Its limits are CPU
+//! time, so a busy machine changes no result.
 
-#![allow(clippy::disallowed_methods, clippy::print_stdout, reason = "this program stands outside of the server")]
+#![allow(
+    clippy::disallowed_methods,
+    clippy::print_stdout,
+    reason = "this program stands outside of the server"
+)]
 #![allow(unsafe_code, reason = "libFuzzer has a C interface")]
 
 use rustix::process::{Signal, getpid, kill_process};
@@ -58,8 +64,14 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             let target = Target::named(name).ok_or("no such target")?;
             let folder = Path::new(folder).join(name);
             let limit = Duration::from_secs(seconds.parse()?);
-            RUN.get_or_init(|| Run { target, mutator: Mutator::new(target), findings: folder.join("findings") });
-            let fuzzing = thread::Builder::new().stack_size(tandem_query::STACK_BYTES).spawn(move || fuzz(&folder))?;
+            RUN.get_or_init(|| Run {
+                target,
+                mutator: Mutator::new(target),
+                findings: folder.join("findings"),
+            });
+            let fuzzing = thread::Builder::new()
+                .stack_size(tandem_query::STACK_BYTES)
+                .spawn(move || fuzz(&folder))?;
             watch(&fuzzing, limit)
         }
         _ => Err("see scripts/check/fuzz.sh".into()),
@@ -83,8 +95,19 @@ fn seed(folder: &Path) -> std::io::Result<()> {
 /// Hands the thread to libFuzzer, which ends the process.
 fn fuzz(folder: &Path) {
     panic::set_hook(Box::new(|panic| {
-        let place = panic.location().map(ToString::to_string).unwrap_or_default();
-        *PANIC.lock().expect("no holder panics") = (place, panic.payload_as_str().unwrap_or_default().chars().take(200).collect());
+        let place = panic
+            .location()
+            .map(ToString::to_string)
+            .unwrap_or_default();
+        *PANIC.lock().expect("no holder panics") = (
+            place,
+            panic
+                .payload_as_str()
+                .unwrap_or_default()
+                .chars()
+                .take(200)
+                .collect(),
+        );
     }));
     let folder = folder.display();
     let arguments = [
@@ -96,7 +119,11 @@ fn fuzz(folder: &Path) {
         "-print_funcs=0".to_owned(),
         format!("{folder}/corpus"),
     ];
-    let mut pointers = arguments.map(|argument| CString::new(argument).expect("arguments have no NUL").into_raw());
+    let mut pointers = arguments.map(|argument| {
+        CString::new(argument)
+            .expect("arguments have no NUL")
+            .into_raw()
+    });
     let mut count = pointers.len() as c_int;
     let mut first = pointers.as_mut_ptr();
     // SAFETY: these are `count` C strings that are never freed.
@@ -104,7 +131,10 @@ fn fuzz(folder: &Path) {
 }
 
 /// Ends the run when its time is up or an input hangs.
-fn watch(fuzzing: &thread::JoinHandle<()>, limit: Duration) -> Result<(), Box<dyn std::error::Error>> {
+fn watch(
+    fuzzing: &thread::JoinHandle<()>,
+    limit: Duration,
+) -> Result<(), Box<dyn std::error::Error>> {
     let mut inputs = 0;
     let mut since = Duration::ZERO;
     while !fuzzing.is_finished() {
@@ -136,7 +166,14 @@ unsafe extern "C" fn test(data: *const u8, size: usize) -> c_int {
     if panic::catch_unwind(|| run.target.run(input, TIMEOUT)).is_err() {
         let (place, message) = PANIC.lock().expect("no holder panics").clone();
         let name: Vec<&str> = place.rsplit(['/', ':']).take(4).collect();
-        run.keep(&format!("panic-{}", name.into_iter().rev().collect::<Vec<_>>().join("-")), &message, input);
+        run.keep(
+            &format!(
+                "panic-{}",
+                name.into_iter().rev().collect::<Vec<_>>().join("-")
+            ),
+            &message,
+            input,
+        );
         return -1;
     }
     let took = thread_cpu_time() - began;
@@ -148,7 +185,10 @@ unsafe extern "C" fn test(data: *const u8, size: usize) -> c_int {
 
 impl Run {
     fn keep(&self, name: &str, message: &str, input: &[u8]) {
-        let (mut kept, path) = (KEPT.lock().expect("no holder panics"), self.findings.join(name));
+        let (mut kept, path) = (
+            KEPT.lock().expect("no holder panics"),
+            self.findings.join(name),
+        );
         if !kept.contains_key(name) {
             eprintln!("finding: {}: {message}", path.display());
         }
@@ -161,10 +201,17 @@ impl Run {
 
 /// libFuzzer finds this function by its name.
 #[unsafe(no_mangle)]
-unsafe extern "C" fn LLVMFuzzerCustomMutator(data: *mut u8, size: usize, room: usize, seed: u32) -> usize {
+unsafe extern "C" fn LLVMFuzzerCustomMutator(
+    data: *mut u8,
+    size: usize,
+    room: usize,
+    seed: u32,
+) -> usize {
     // SAFETY: libFuzzer passes `size` bytes in a buffer with `room` for more.
     unsafe {
-        let changed = RUN.get().and_then(|run| run.mutator.mutate(slice::from_raw_parts(data, size), seed));
+        let changed = RUN
+            .get()
+            .and_then(|run| run.mutator.mutate(slice::from_raw_parts(data, size), seed));
         let Some(changed) = changed.filter(|changed| (1..=room).contains(&changed.len())) else {
             return LLVMFuzzerMutate(data, size, room);
         };

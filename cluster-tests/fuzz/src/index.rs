@@ -24,18 +24,30 @@ pub(crate) fn documents() -> [Value; 4] {
 
 pub(crate) static MAPPING: LazyLock<Arc<Mapping>> = LazyLock::new(|| {
     let documents = documents();
-    let names = documents.iter().filter_map(Value::as_object).flat_map(Map::keys);
-    let properties: Map<String, Value> = names.map(|name| (name.clone(), json!({"type": name}))).collect();
-    let mapping = budget::unstoppable(|| Mapping::parse(&json!({"properties": properties}), &MappingRules::default()));
+    let names = documents
+        .iter()
+        .filter_map(Value::as_object)
+        .flat_map(Map::keys);
+    let properties: Map<String, Value> = names
+        .map(|name| (name.clone(), json!({"type": name})))
+        .collect();
+    let mapping = budget::unstoppable(|| {
+        Mapping::parse(&json!({"properties": properties}), &MappingRules::default())
+    });
     Arc::new(mapping.expect("the mapping is valid"))
 });
 
 static SHARD: LazyLock<ShardSearcher> = LazyLock::new(|| {
     budget::unstoppable(|| {
-        let shard = ShardId { index: "fuzz".to_owned(), index_uuid: IndexUuid("uuid".into()), shard: 0 };
+        let shard = ShardId {
+            index: "fuzz".to_owned(),
+            index_uuid: IndexUuid("uuid".into()),
+            shard: 0,
+        };
         let schema = Arc::new(ShardSchema::derive(Arc::clone(&MAPPING), None));
         let sources = documents().map(|document| bytes::Bytes::from(document.to_string()));
-        ShardSearcher::in_memory(shard, schema, Arc::default(), &sources).expect("the documents are valid")
+        ShardSearcher::in_memory(shard, schema, Arc::default(), &sources)
+            .expect("the documents are valid")
     })
 });
 

@@ -1,4 +1,5 @@
-//! The target for translog records. It decodes payloads, since no mutation of a frame would pass its checksum.
+//! The target for translog records. It decodes payloads, since no mutation of a frame would pass
+//! its checksum.
 
 #[path = "../../../server/crates/shard/src/translog/record.rs"]
 #[allow(dead_code, reason = "no file is read")]
@@ -22,7 +23,10 @@ fn payload(entry: &Entry) -> Vec<u8> {
 
 pub(crate) fn parse(input: &[u8]) {
     if let Some(entry) = record::decode(GENERATION, Bytes::copy_from_slice(input)) {
-        assert!(input.starts_with(&payload(&entry)), "a record has one encoding");
+        assert!(
+            input.starts_with(&payload(&entry)),
+            "a record has one encoding"
+        );
     }
     if let Some((header, chain)) = FileHeader::decode(input) {
         assert_eq!((header.encode().as_slice(), header.chain()), (input, chain));
@@ -48,9 +52,22 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
         })
     };
     vec![
-        payload(&operation(LoggedKind::Index { source: "{}".into() }, Some("r".to_owned()))),
+        payload(&operation(
+            LoggedKind::Index {
+                source: "{}".into(),
+            },
+            Some("r".to_owned()),
+        )),
         payload(&operation(LoggedKind::Delete, None)),
-        payload(&Entry::Mark(SyncMark { synced_length: 77, global_checkpoint: SeqNo(5) })),
-        FileHeader { generation: GENERATION, first_seq_no: SeqNo(0), previous_chain: 9 }.encode(),
+        payload(&Entry::Mark(SyncMark {
+            synced_length: 77,
+            global_checkpoint: SeqNo(5),
+        })),
+        FileHeader {
+            generation: GENERATION,
+            first_seq_no: SeqNo(0),
+            previous_chain: 9,
+        }
+        .encode(),
     ]
 }

@@ -1,6 +1,9 @@
 //! Runs the fuzz targets without a fuzzer.
 
-#![allow(clippy::disallowed_methods, reason = "these tests stand outside of the server")]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "these tests stand outside of the server"
+)]
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,15 +18,19 @@ fn ends_in_time_without_panic(target: &Target, input: &[u8]) -> bool {
         thread_cpu_time()
     };
     let thread = std::thread::Builder::new().stack_size(tandem_query::STACK_BYTES);
-    std::thread::scope(|scope| thread.spawn_scoped(scope, run).unwrap().join()).is_ok_and(|took| took < Duration::from_secs(3))
+    std::thread::scope(|scope| thread.spawn_scoped(scope, run).unwrap().join())
+        .is_ok_and(|took| took < Duration::from_secs(3))
 }
 
 #[test]
 fn past_findings_stay_mended() {
-    let findings: BTreeMap<String, Vec<String>> = serde_norway::from_str(include_str!("../findings.yaml")).unwrap();
+    let findings: BTreeMap<String, Vec<String>> =
+        serde_norway::from_str(include_str!("../findings.yaml")).unwrap();
     let mut failed = Vec::new();
     for (name, inputs) in &findings {
-        failed.extend(inputs.iter().filter(|input| !ends_in_time_without_panic(Target::named(name).unwrap(), input.as_bytes())));
+        failed.extend(inputs.iter().filter(|input| {
+            !ends_in_time_without_panic(Target::named(name).unwrap(), input.as_bytes())
+        }));
     }
     assert!(failed.is_empty(), "{failed:#?}");
 }
@@ -34,10 +41,26 @@ fn every_target_has_seeds_and_runs_on_them() {
     for target in &TARGETS {
         let seeds = target.seeds(&samples);
         let mutator = Mutator::new(target);
-        assert!(seeds.len() >= 4, "{} has {} seeds", target.name, seeds.len());
-        assert!((0..20).any(|draw| mutator.mutate(&seeds[1], draw).is_some_and(|changed| changed != seeds[1])), "{}", target.name);
+        assert!(
+            seeds.len() >= 4,
+            "{} has {} seeds",
+            target.name,
+            seeds.len()
+        );
+        assert!(
+            (0..20).any(|draw| mutator
+                .mutate(&seeds[1], draw)
+                .is_some_and(|changed| changed != seeds[1])),
+            "{}",
+            target.name
+        );
         for seed in seeds.iter().step_by(seeds.len() / 4) {
-            assert!(ends_in_time_without_panic(target, seed), "{}: {}", target.name, seed.escape_ascii());
+            assert!(
+                ends_in_time_without_panic(target, seed),
+                "{}: {}",
+                target.name,
+                seed.escape_ascii()
+            );
         }
     }
 }

@@ -1,6 +1,10 @@
-//! Runs the replication chaos test for any duration: `chaos-replication <node program> [minutes] [seed]`.
+//! Runs the replication chaos test for any duration:
+//! `chaos-replication <node program> [minutes] [seed]`.
 
-#![expect(clippy::print_stdout, reason = "the result is meant for standard output")]
+#![expect(
+    clippy::print_stdout,
+    reason = "the result is meant for standard output"
+)]
 
 mod arguments;
 
@@ -20,14 +24,24 @@ fn main() -> ExitCode {
             return ExitCode::from(2);
         }
     };
-    let report = replication::run(&soak.program, &Options::new("soak", soak.seed, soak.until()));
+    let report = replication::run(
+        &soak.program,
+        &Options::new("soak", soak.seed, soak.until()),
+    );
     let minutes = usize::try_from(soak.minutes).unwrap_or(usize::MAX);
-    let shortcomings = report.shortcomings(SNAPSHOTS_A_MINUTE_MIN.saturating_mul(minutes), WRITES_A_MINUTE_MIN.saturating_mul(minutes));
+    let shortcomings = report.shortcomings(
+        SNAPSHOTS_A_MINUTE_MIN.saturating_mul(minutes),
+        WRITES_A_MINUTE_MIN.saturating_mul(minutes),
+    );
     println!("{report}");
     for shortcoming in &shortcomings {
         println!("this run proves nothing: {shortcoming}");
     }
-    if report.violations.is_empty() && shortcomings.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    if report.violations.is_empty() && shortcomings.is_empty() {
+        ExitCode::SUCCESS
+    } else {
+        ExitCode::FAILURE
+    }
 }
 
 fn parse(mut words: impl Iterator<Item = String>) -> Result<Soak, String> {

@@ -1,6 +1,10 @@
-//! Runs the chaos test for any duration: `chaos <node program> [minutes] [seed] [fault,…] [register clients]`.
+//! Runs the chaos test for any duration:
+//! `chaos <node program> [minutes] [seed] [fault,…] [register clients]`.
 
-#![expect(clippy::print_stdout, reason = "the result is meant for standard output")]
+#![expect(
+    clippy::print_stdout,
+    reason = "the result is meant for standard output"
+)]
 
 mod arguments;
 
@@ -20,12 +24,17 @@ fn main() -> ExitCode {
     let (soak, options) = match parse(std::env::args().skip(1)) {
         Ok(parsed) => parsed,
         Err(problem) => {
-            eprintln!("{problem}\nusage: chaos <node program> [minutes] [seed] [fault,...] [register clients]");
+            eprintln!(
+                "{problem}\nusage: chaos <node program> [minutes] [seed] [fault,...] [register clients]"
+            );
             return ExitCode::from(2);
         }
     };
     let report = chaos::run(&soak.program, &options);
-    let mut shortcomings = report.shortcomings(WRITES_A_MINUTE_MIN * u64::from(soak.minutes), SUCCESS_PERCENT_MIN);
+    let mut shortcomings = report.shortcomings(
+        WRITES_A_MINUTE_MIN * u64::from(soak.minutes),
+        SUCCESS_PERCENT_MIN,
+    );
     if !report.not_green.is_empty() {
         shortcomings.push("the cluster did not become whole in time".to_owned());
     }
@@ -33,7 +42,11 @@ fn main() -> ExitCode {
     for shortcoming in &shortcomings {
         println!("this run proves nothing: {shortcoming}");
     }
-    if report.violations.is_empty() && shortcomings.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    if report.violations.is_empty() && shortcomings.is_empty() {
+        ExitCode::SUCCESS
+    } else {
+        ExitCode::FAILURE
+    }
 }
 
 fn parse(mut words: impl Iterator<Item = String>) -> Result<(Soak, Options), String> {
@@ -42,7 +55,10 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<(Soak, Options), Str
     options.fault = (Duration::from_secs(2), Duration::from_secs(5));
     options.calm = Duration::from_secs(1);
     if let Some(names) = words.next() {
-        let named = names.split(',').map(fault_named).collect::<Result<Vec<Fault>, String>>()?;
+        let named = names
+            .split(',')
+            .map(fault_named)
+            .collect::<Result<Vec<Fault>, String>>()?;
         options.faults.retain(|fault| named.contains(fault));
     }
     if let Some(registers) = arguments::number::<NonZeroUsize>("register clients", words.next())? {
@@ -57,6 +73,8 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<(Soak, Options), Str
 }
 
 fn fault_named(name: &str) -> Result<Fault, String> {
-    let found = Fault::ALL.into_iter().find(|fault| name == format!("{fault:?}"));
+    let found = Fault::ALL
+        .into_iter()
+        .find(|fault| name == format!("{fault:?}"));
     found.ok_or_else(|| format!("there is no fault [{name}], only {:?}", Fault::ALL))
 }

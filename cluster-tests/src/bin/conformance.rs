@@ -2,8 +2,14 @@
 //!
 //! `conformance URL [options] [folder-or-file…]`; see `scripts/check/conformance.sh`.
 
-#![expect(clippy::print_stdout, reason = "the result is meant for standard output")]
-#![expect(clippy::disallowed_methods, reason = "the time taken is that of the real clock")]
+#![expect(
+    clippy::print_stdout,
+    reason = "the result is meant for standard output"
+)]
+#![expect(
+    clippy::disallowed_methods,
+    reason = "the time taken is that of the real clock"
+)]
 
 use std::{
     env,
@@ -58,22 +64,38 @@ fn run(arguments: &Arguments) -> Result<usize, String> {
         files = load_all(&root, &root)?;
     }
     for chosen in &arguments.chosen {
-        let path = if chosen.exists() { chosen.clone() } else { root.join(chosen) };
+        let path = if chosen.exists() {
+            chosen.clone()
+        } else {
+            root.join(chosen)
+        };
         files.extend(load_all(&root, &path)?);
     }
 
     let started = Instant::now();
-    let tally = arguments.runner.run_all(&files, |title, outcome| match outcome {
-        Outcome::Failed(problem) => println!("FAIL  {title}\n      {}", problem.replace('\n', "\n      ")),
-        Outcome::Passed if !arguments.quiet => println!("ok    {title}"),
-        Outcome::Skipped(reason) if !arguments.quiet => println!("skip  {title} ({reason})"),
-        Outcome::Passed | Outcome::Skipped(_) => {}
-    });
-    let Tally { passed, failed, skipped, requests } = tally;
+    let tally = arguments
+        .runner
+        .run_all(&files, |title, outcome| match outcome {
+            Outcome::Failed(problem) => {
+                println!("FAIL  {title}\n      {}", problem.replace('\n', "\n      "))
+            }
+            Outcome::Passed if !arguments.quiet => println!("ok    {title}"),
+            Outcome::Skipped(reason) if !arguments.quiet => println!("skip  {title} ({reason})"),
+            Outcome::Passed | Outcome::Skipped(_) => {}
+        });
+    let Tally {
+        passed,
+        failed,
+        skipped,
+        requests,
+    } = tally;
     if tally == Tally::default() {
         return Err("no scenario was found".to_owned());
     }
-    println!("{requests} requests in {:.1} s, {skipped} scenarios skipped", started.elapsed().as_secs_f64());
+    println!(
+        "{requests} requests in {:.1} s, {skipped} scenarios skipped",
+        started.elapsed().as_secs_f64()
+    );
     println!("{passed} passed, {failed} failed");
     Ok(failed)
 }
@@ -98,7 +120,9 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<Arguments, String> {
                 }
             }
             "--quiet" => quiet = true,
-            option if option.starts_with("--") => return Err(format!("there is no option {option}")),
+            option if option.starts_with("--") => {
+                return Err(format!("there is no option {option}"));
+            }
             url if urls.is_empty() => urls.push(Client::new(url)?),
             path => chosen.push(PathBuf::from(path)),
         }
@@ -109,5 +133,13 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<Arguments, String> {
         (None, None) => None,
         _ => return Err("--follower and --leader-seed go together".to_owned()),
     };
-    Ok(Arguments { runner: Runner { leader, server, follower }, chosen, quiet })
+    Ok(Arguments {
+        runner: Runner {
+            leader,
+            server,
+            follower,
+        },
+        chosen,
+        quiet,
+    })
 }

@@ -2,8 +2,9 @@
 //!
 //! - *What it is*: rounds of calm, fault, heal and check.
 //! - *Types to know*: [`Options`], [`Report`], [`nemesis::Fault`].
-//! - **Invariants**: every random choice derives from the run's seed. The checks after a round run on a green cluster with no request in
-//!   flight. A run that did not exercise what it should does not pass ([`Report::shortcomings`]).
+//! - **Invariants**: every random choice derives from the run's seed. The checks after a round run
+//!   on a green cluster with no request in flight. A run that did not exercise what it should does
+//!   not pass ([`Report::shortcomings`]).
 //! - *How it fails*: violations go into the report; a node that cannot be started causes a panic.
 //! - *How it is tested*: planted bugs, each of which a run must find.
 
@@ -37,10 +38,11 @@ use std::time::{Duration, Instant};
 const GREEN_LIMIT: Duration = Duration::from_secs(30);
 /// How long the copies may take to converge once the cluster is green.
 const REST_LIMIT: Duration = Duration::from_secs(20);
-/// The maximum staleness of a read: an isolated primary may serve reads until its node lease expires, plus time for the response.
+/// The maximum staleness of a read: an isolated primary may serve reads until its node lease
+/// expires, plus time for the response.
 pub const STALENESS_MAX: Duration = Duration::from_secs(12);
-/// The indices are replaced after this many rounds, or when the set reaches the document limit below, because each round checks every
-/// document on every copy.
+/// The indices are replaced after this many rounds, or when the set reaches the document limit
+/// below, because each round checks every document on every copy.
 const ROUNDS_OF_AN_INDEX: usize = 4;
 const DOCUMENTS_OF_AN_INDEX: usize = 5_000;
 
@@ -71,7 +73,8 @@ pub struct Options {
     pub variables: Vec<(String, String)>,
     /// Whether the run ends at the first violation of a `sought` kind.
     pub stop_when_found: bool,
-    /// The violation kinds to look for; empty for all. A bug has several symptoms, and timing decides which shows first.
+    /// The violation kinds to look for; empty for all. A bug has several symptoms, and timing
+    /// decides which shows first.
     pub sought: Vec<Kind>,
 }
 
@@ -85,7 +88,8 @@ pub enum Until {
 }
 
 impl Options {
-    /// Returns options with every fault and a load that two CPUs can handle, for three nodes or the size that the environment gives.
+    /// Returns options with every fault and a load that two CPUs can handle, for three nodes or the
+    /// size that the environment gives.
     pub fn new(name: &str, seed: u64, until: Until) -> Self {
         let load = Load {
             set: 2,
@@ -118,19 +122,38 @@ impl Options {
 /// Starts a cluster, runs the chaos rounds and returns the report.
 ///
 /// # Panics
-/// When the cluster does not form, a node cannot be started, or this machine does not support network faults.
+/// When the cluster does not form, a node cannot be started, or this machine does not support
+/// network faults.
 pub fn run(program: &str, options: &Options) -> Report {
-    let variables: Vec<(&str, &str)> = options.variables.iter().map(|(name, value)| (&**name, &**value)).collect();
+    let variables: Vec<(&str, &str)> = options
+        .variables
+        .iter()
+        .map(|(name, value)| (&**name, &**value))
+        .collect();
     let own_network = options.faults.iter().any(Fault::needs_network);
     // One small disk is enough: the primaries and the cluster manager keep moving between nodes.
     let small_disks = usize::from(options.faults.iter().any(Fault::needs_disk));
-    let plan = Plan { settings: options.settings, variables: &variables, own_network, small_disks, links: None, zones: options.size.zones };
+    let plan = Plan {
+        settings: options.settings,
+        variables: &variables,
+        own_network,
+        small_disks,
+        links: None,
+        zones: options.size.zones,
+    };
     let mut cluster = TestCluster::start_as(program, &options.name, options.size.nodes, &plan);
-    options.size.set_up(&nodes_of(&cluster)).expect("the cluster can be set up");
+    options
+        .size
+        .set_up(&nodes_of(&cluster))
+        .expect("the cluster can be set up");
     let clock = RunClock::start();
     create_indices(&cluster.any().client(), options.replicas).expect("the indices can be created");
     cluster.wait_for_green();
-    let nodes = cluster.nodes.iter().map(|node| (node.name().to_owned(), node.url())).collect();
+    let nodes = cluster
+        .nodes
+        .iter()
+        .map(|node| (node.name().to_owned(), node.url()))
+        .collect();
     let workloads = Workloads::start(clock, nodes, options.load, options.seed);
     let mut random = Random::new(options.seed);
     let mut report = Report::new(options);
@@ -141,7 +164,9 @@ pub fn run(program: &str, options: &Options) -> Report {
             Until::Rounds(rounds) => report.rounds >= rounds,
             Until::Elapsed(limit) => began.elapsed() >= limit,
         };
-        let found = report.violations.iter().any(|(.., violation)| options.sought.is_empty() || options.sought.contains(&violation.kind));
+        let found = report.violations.iter().any(|(.., violation)| {
+            options.sought.is_empty() || options.sought.contains(&violation.kind)
+        });
         if over || (options.stop_when_found && found) || report.is_stuck() {
             break;
         }
@@ -150,18 +175,36 @@ pub fn run(program: &str, options: &Options) -> Report {
             random.shuffle(&mut bag);
         }
         let Some(fault) = bag.pop() else { break };
-        round(&mut cluster, &workloads, options, fault, &mut random, &mut report);
+        round(
+            &mut cluster,
+            &workloads,
+            options,
+            fault,
+            &mut random,
+            &mut report,
+        );
     }
     report.elapsed = began.elapsed();
     report.count(&workloads.shared);
     workloads.stop();
     if !report.violations.is_empty() || report.is_stuck() {
-        report.logs = cluster.nodes.iter().map(|node| (node.name().to_owned(), node.log())).collect();
+        report.logs = cluster
+            .nodes
+            .iter()
+            .map(|node| (node.name().to_owned(), node.log()))
+            .collect();
     }
     report
 }
 
-fn round(cluster: &mut TestCluster, workloads: &Workloads, options: &Options, fault: Fault, random: &mut Random, report: &mut Report) {
+fn round(
+    cluster: &mut TestCluster,
+    workloads: &Workloads,
+    options: &Options,
+    fault: Fault,
+    random: &mut Random,
+    report: &mut Report,
+) {
     let shared = &workloads.shared;
     shared.forget_gap();
     std::thread::sleep(options.calm);
@@ -188,27 +231,58 @@ fn round(cluster: &mut TestCluster, workloads: &Workloads, options: &Options, fa
         }
         if options.faults.iter().all(Fault::is_harmless) {
             let failures = std::mem::take(&mut shared.records().crowd.failures);
-            violations
-                .extend(failures.into_iter().map(|(span, failure)| Violation::new(Kind::WrongAnswer, format!("{span:?}: {failure}"))));
+            violations.extend(failures.into_iter().map(|(span, failure)| {
+                Violation::new(Kind::WrongAnswer, format!("{span:?}: {failure}"))
+            }));
         }
         report.note_terms(&shared.records());
         let full = shared.records().set.len() >= DOCUMENTS_OF_AN_INDEX;
-        if (full || (report.rounds + 1).is_multiple_of(ROUNDS_OF_AN_INDEX)) && violations.is_empty() && green {
+        if (full || (report.rounds + 1).is_multiple_of(ROUNDS_OF_AN_INDEX))
+            && violations.is_empty()
+            && green
+        {
             let mut records = shared.records();
             let [busy, idle] = records.crowd_indices();
-            for index in [records.set_index(), records.register_index(), records.session_index(), busy, idle] {
+            for index in [
+                records.set_index(),
+                records.register_index(),
+                records.session_index(),
+                busy,
+                idle,
+            ] {
                 // Best effort: a leftover index only wastes resources.
-                let _ = cluster.any().client().json("DELETE", &format!("/{index}"), None);
+                let _ = cluster
+                    .any()
+                    .client()
+                    .json("DELETE", &format!("/{index}"), None);
             }
             records.next_generation();
-            create_generation(&cluster.any().client(), records.generation, options.replicas).expect("the indices can be created");
+            create_generation(
+                &cluster.any().client(),
+                records.generation,
+                options.replicas,
+            )
+            .expect("the indices can be created");
         }
     }
-    report.note_round(fault, &told, calm_gap, gap, green.then_some(to_green), checked.elapsed(), violations, shared);
+    report.note_round(
+        fault,
+        &told,
+        calm_gap,
+        gap,
+        green.then_some(to_green),
+        checked.elapsed(),
+        violations,
+        shared,
+    );
 }
 
 fn nodes_of(cluster: &TestCluster) -> Vec<(String, Client)> {
-    cluster.nodes.iter().map(|node| (node.name().to_owned(), node.client())).collect()
+    cluster
+        .nodes
+        .iter()
+        .map(|node| (node.name().to_owned(), node.client()))
+        .collect()
 }
 
 /// Creates the initial indices of the workloads.
@@ -221,12 +295,19 @@ pub fn create_indices(client: &Client, replicas: u32) -> io::Result<()> {
 }
 
 fn create_generation(client: &Client, generation: usize, replicas: u32) -> io::Result<()> {
-    for index in (Records { generation, ..Records::default() }).crowd_indices() {
+    for index in (Records {
+        generation,
+        ..Records::default()
+    })
+    .crowd_indices()
+    {
         put_index(client, &index, &crowd::index_definition(replicas))?;
     }
     [("set", 2), ("reg", 1), ("ses", 1)]
         .into_iter()
-        .try_for_each(|(kind, shards)| create(client, &format!("{kind}-{generation}"), shards, replicas))
+        .try_for_each(|(kind, shards)| {
+            create(client, &format!("{kind}-{generation}"), shards, replicas)
+        })
 }
 
 fn create(client: &Client, index: &str, shards: u32, replicas: u32) -> io::Result<()> {
@@ -243,23 +324,38 @@ fn create(client: &Client, index: &str, shards: u32, replicas: u32) -> io::Resul
 fn put_index(client: &Client, index: &str, definition: &Value) -> io::Result<()> {
     match client.json("PUT", &format!("/{index}"), Some(definition))? {
         (200, _) => Ok(()),
-        (status, answer) => Err(io::Error::other(format!("[{index}] was not created: {status} {answer}"))),
+        (status, answer) => Err(io::Error::other(format!(
+            "[{index}] was not created: {status} {answer}"
+        ))),
     }
 }
 
 /// Returns how stale a read may be under the faults of the run.
 fn staleness(options: &Options) -> Duration {
-    if options.faults.iter().any(Fault::leaves_a_primary_behind) { STALENESS_MAX } else { Duration::ZERO }
+    if options.faults.iter().any(Fault::leaves_a_primary_behind) {
+        STALENESS_MAX
+    } else {
+        Duration::ZERO
+    }
 }
 
-/// Checks the recorded operations against the cluster's data, allowing reads up to `staleness` old. No request may be in flight.
+/// Checks the recorded operations against the cluster's data, allowing reads up to `staleness` old.
+/// No request may be in flight.
 pub fn check(nodes: &survey::Nodes, shared: &Shared, staleness: Duration) -> Vec<Violation> {
     let mut records = shared.records();
-    let indices = [records.set_index(), records.register_index(), records.session_index()];
-    let [(set, mut violations), (registers, more), (_, still_more)] = indices.map(|index| survey::at_rest(nodes, &index, REST_LIMIT));
+    let indices = [
+        records.set_index(),
+        records.register_index(),
+        records.session_index(),
+    ];
+    let [(set, mut violations), (registers, more), (_, still_more)] =
+        indices.map(|index| survey::at_rest(nodes, &index, REST_LIMIT));
     violations.extend(more);
     violations.extend(still_more);
-    let found = set.iter().map(|(id, (written, _))| (id.clone(), *written)).collect();
+    let found = set
+        .iter()
+        .map(|(id, (written, _))| (id.clone(), *written))
+        .collect();
     violations.extend(checkers::set::check(&records.set, &found));
     records.registers.end = registers
         .into_iter()
@@ -285,9 +381,19 @@ fn check_crowd(nodes: &survey::Nodes, records: &Records, get_staleness: Micros) 
         for (id, (written, source)) in found {
             let source: Value = serde_json::from_str(&source).unwrap_or_default();
             let marks = serde_json::from_value(source["marks"].clone()).unwrap_or_default();
-            documents.insert((index.clone(), id), FinalDocument { version: written.version, marks });
+            documents.insert(
+                (index.clone(), id),
+                FinalDocument {
+                    version: written.version,
+                    marks,
+                },
+            );
         }
     }
-    violations.extend(checkers::crowd::check(&records.crowd, &documents, get_staleness));
+    violations.extend(checkers::crowd::check(
+        &records.crowd,
+        &documents,
+        get_staleness,
+    ));
     violations
 }

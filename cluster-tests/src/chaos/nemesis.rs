@@ -20,7 +20,8 @@ const STOPPED_MAX: usize = 6_000;
 const HICCUP: Duration = Duration::from_secs(1);
 /// The interval at which a full disk is topped up.
 const FILL_PAUSE: Duration = Duration::from_millis(50);
-/// How long writes may still be refused once a disk has space again. Nodes check their disks periodically.
+/// How long writes may still be refused once a disk has space again. Nodes check their disks
+/// periodically.
 const BLOCK_LIMIT: Duration = Duration::from_secs(30);
 /// The maximum packet delay, in milliseconds.
 const LATE_MAX: usize = 150;
@@ -136,16 +137,52 @@ impl Fault {
 ///
 /// # Panics
 /// When a node cannot be started, or a firewall rule cannot be added.
-pub fn inject(cluster: &mut TestCluster, fault: Fault, index: &str, limit: Duration, random: &mut Random) -> String {
+pub fn inject(
+    cluster: &mut TestCluster,
+    fault: Fault,
+    index: &str,
+    limit: Duration,
+    random: &mut Random,
+) -> String {
     let count = cluster.nodes.len();
     let any = random.below(count);
     let other = (any + 1 + random.below(count - 1)) % count;
-    let primary = || place(cluster, &format!("/_cat/shards/{index}?format=json"), "prirep", "p", "node").unwrap_or(any);
-    let replica = || place(cluster, &format!("/_cat/shards/{index}?format=json"), "prirep", "r", "node").unwrap_or(any);
-    let manager = || place(cluster, "/_cat/nodes?format=json&h=name,cluster_manager", "cluster_manager", "*", "name").unwrap_or(any);
+    let primary = || {
+        place(
+            cluster,
+            &format!("/_cat/shards/{index}?format=json"),
+            "prirep",
+            "p",
+            "node",
+        )
+        .unwrap_or(any)
+    };
+    let replica = || {
+        place(
+            cluster,
+            &format!("/_cat/shards/{index}?format=json"),
+            "prirep",
+            "r",
+            "node",
+        )
+        .unwrap_or(any)
+    };
+    let manager = || {
+        place(
+            cluster,
+            "/_cat/nodes?format=json&h=name,cluster_manager",
+            "cluster_manager",
+            "*",
+            "name",
+        )
+        .unwrap_or(any)
+    };
     let cut = *random.pick(&[Cut::Silent, Cut::Refused]);
     let around = |victim: usize| -> Vec<(usize, usize)> {
-        (0..count).filter(|node| *node != victim).flat_map(|node| [(node, victim), (victim, node)]).collect()
+        (0..count)
+            .filter(|node| *node != victim)
+            .flat_map(|node| [(node, victim), (victim, node)])
+            .collect()
     };
     match fault {
         Fault::KillPrimary => kill(cluster, &[primary()], limit),
@@ -195,7 +232,10 @@ pub fn inject(cluster: &mut TestCluster, fault: Fault, index: &str, limit: Durat
         }
         Fault::FillDisk => {
             let began = Instant::now();
-            assert!(cluster.disks().count() > 0, "a run that fills disks has nodes with small ones");
+            assert!(
+                cluster.disks().count() > 0,
+                "a run that fills disks has nodes with small ones"
+            );
             // Also fill the space that the node frees meanwhile.
             while began.elapsed() < limit {
                 cluster.disks().for_each(SmallDisk::fill);
@@ -203,14 +243,28 @@ pub fn inject(cluster: &mut TestCluster, fault: Fault, index: &str, limit: Durat
             }
             cluster.disks().for_each(SmallDisk::free);
             eventually(BLOCK_LIMIT, "indices may be written again", || {
-                let state = cluster.any().client().json("GET", "/_cluster/state/blocks", None);
-                state.is_ok_and(|(status, state)| status == 200 && state["blocks"]["indices"].is_null())
+                let state = cluster
+                    .any()
+                    .client()
+                    .json("GET", "/_cluster/state/blocks", None);
+                state.is_ok_and(|(status, state)| {
+                    status == 200 && state["blocks"]["indices"].is_null()
+                })
             });
-            format!("{} of the disks for {limit:?}, writes let in after {:?}", cluster.disks().count(), began.elapsed())
+            format!(
+                "{} of the disks for {limit:?}, writes let in after {:?}",
+                cluster.disks().count(),
+                began.elapsed()
+            )
         }
         Fault::PausePrimary | Fault::PauseManager => {
-            let victim = if fault == Fault::PausePrimary { primary() } else { manager() };
-            let limit = Duration::from_millis(1_000 + random.below(STOPPED_MAX - 1_000) as u64).min(limit * 2);
+            let victim = if fault == Fault::PausePrimary {
+                primary()
+            } else {
+                manager()
+            };
+            let limit = Duration::from_millis(1_000 + random.below(STOPPED_MAX - 1_000) as u64)
+                .min(limit * 2);
             cluster.nodes[victim].pause();
             std::thread::sleep(limit);
             cluster.nodes[victim].resume();
@@ -227,7 +281,11 @@ pub fn inject(cluster: &mut TestCluster, fault: Fault, index: &str, limit: Durat
             format!("node {any} for {limit:?}")
         }
         Fault::IsolatePrimary | Fault::IsolateManager => {
-            let victim = if fault == Fault::IsolatePrimary { primary() } else { manager() };
+            let victim = if fault == Fault::IsolatePrimary {
+                primary()
+            } else {
+                manager()
+            };
             cut_off(cluster, &around(victim), cut, false, limit)
         }
         Fault::OneWay => cut_off(cluster, &[(any, other)], cut, random.percent(50), limit),
@@ -236,11 +294,15 @@ pub fn inject(cluster: &mut TestCluster, fault: Fault, index: &str, limit: Durat
         Fault::Lossy => cut_off(cluster, &around(any), Cut::Slow, false, limit),
         Fault::Late => {
             let by = Duration::from_millis(10 + random.below(LATE_MAX) as u64);
-            network_of(cluster).delayed(any, by, || std::thread::sleep(limit)).expect("packets can be held back");
+            network_of(cluster)
+                .delayed(any, by, || std::thread::sleep(limit))
+                .expect("packets can be held back");
             format!("node {any} by {by:?} for {limit:?}")
         }
         Fault::Twice => {
-            let ((), copied) = network_of(cluster).doubled(any, || std::thread::sleep(limit)).expect("packets can be copied");
+            let ((), copied) = network_of(cluster)
+                .doubled(any, || std::thread::sleep(limit))
+                .expect("packets can be copied");
             assert!(copied > 0, "nothing arrived twice");
             format!("{copied} packets from and to node {any} in {limit:?}")
         }
@@ -248,7 +310,10 @@ pub fn inject(cluster: &mut TestCluster, fault: Fault, index: &str, limit: Durat
 }
 
 fn network_of(cluster: &TestCluster) -> &Network {
-    cluster.network.as_ref().expect("a run with network faults has a network of its own")
+    cluster
+        .network
+        .as_ref()
+        .expect("a run with network faults has a network of its own")
 }
 
 fn kill(cluster: &mut TestCluster, victims: &[usize], limit: Duration) -> String {
@@ -262,32 +327,66 @@ fn kill(cluster: &mut TestCluster, victims: &[usize], limit: Duration) -> String
     format!("{victims:?} for {limit:?}")
 }
 
-fn cut_off(cluster: &TestCluster, pairs: &[(usize, usize)], cut: Cut, ports_only: bool, limit: Duration) -> String {
+fn cut_off(
+    cluster: &TestCluster,
+    pairs: &[(usize, usize)],
+    cut: Cut,
+    ports_only: bool,
+    limit: Duration,
+) -> String {
     let network = network_of(cluster);
     for (from, to) in pairs {
         // Either node may have opened the connection, so cut by both source and destination port.
         let ports = match ports_only {
-            true => [*from, *to].map(|node| Some(cluster.nodes[node].transport_port())).to_vec(),
+            true => [*from, *to]
+                .map(|node| Some(cluster.nodes[node].transport_port()))
+                .to_vec(),
             false => vec![None],
         };
         for port in ports {
-            network.cut(*from, *to, cut, port).expect("a rule can be made");
+            network
+                .cut(*from, *to, cut, port)
+                .expect("a rule can be made");
         }
     }
     let began = Instant::now();
     std::thread::sleep(limit);
     network.heal().expect("rules can be removed");
-    format!("{pairs:?} {cut:?}{} for {:?}", if ports_only { " at the ports for nodes" } else { "" }, began.elapsed())
+    format!(
+        "{pairs:?} {cut:?}{} for {:?}",
+        if ports_only {
+            " at the ports for nodes"
+        } else {
+            ""
+        },
+        began.elapsed()
+    )
 }
 
 /// Returns the position of the node that a `_cat` row names.
-fn place(cluster: &TestCluster, target: &str, column: &str, value: &str, name: &str) -> Option<usize> {
+fn place(
+    cluster: &TestCluster,
+    target: &str,
+    column: &str,
+    value: &str,
+    name: &str,
+) -> Option<usize> {
     let mut found = None;
     let end = Instant::now() + LOOK_LIMIT;
     eventually(LOOK_LIMIT * 2, "a list of the cluster", || {
         let rows = cluster.any().client().json("GET", target, None);
-        let row = rows.ok().and_then(|(_, rows)| rows.as_array()?.iter().find(|row| row[column] == value).cloned());
-        found = row.and_then(|row| cluster.nodes.iter().position(|node| row[name] == node.name()));
+        let row = rows.ok().and_then(|(_, rows)| {
+            rows.as_array()?
+                .iter()
+                .find(|row| row[column] == value)
+                .cloned()
+        });
+        found = row.and_then(|row| {
+            cluster
+                .nodes
+                .iter()
+                .position(|node| row[name] == node.name())
+        });
         found.is_some() || Instant::now() > end
     });
     found

@@ -62,10 +62,17 @@ impl Report {
             Until::Rounds(rounds) if rounds < options.faults.len() => Vec::new(),
             _ => options.faults.clone(),
         };
-        Self { seed: options.seed, planned, ..Self::default() }
+        Self {
+            seed: options.seed,
+            planned,
+            ..Self::default()
+        }
     }
 
-    #[expect(clippy::too_many_arguments, reason = "these are the figures of a round")]
+    #[expect(
+        clippy::too_many_arguments,
+        reason = "these are the figures of a round"
+    )]
     pub(super) fn note_round(
         &mut self,
         fault: Fault,
@@ -88,7 +95,11 @@ impl Report {
         let longest = self.gaps.entry(fault).or_default();
         *longest = (*longest).max(gap);
         self.calm_gap = self.calm_gap.max(calm_gap);
-        self.in_a_row = if green.is_some() { 0 } else { self.in_a_row + 1 };
+        self.in_a_row = if green.is_some() {
+            0
+        } else {
+            self.in_a_row + 1
+        };
         match green {
             Some(green) => self.green = self.green.max(green),
             None => self.not_green.push((round, fault)),
@@ -96,21 +107,35 @@ impl Report {
         for violation in violations.iter().take(SHOWN) {
             eprintln!("  {violation}");
         }
-        self.violations.extend(violations.into_iter().map(|violation| (round, fault, violation)));
+        self.violations.extend(
+            violations
+                .into_iter()
+                .map(|violation| (round, fault, violation)),
+        );
     }
 
     /// Records the primary terms under which the registers of a generation were written.
     pub(super) fn note_terms(&mut self, records: &Records) {
-        let terms = records.registers.writes.iter().filter_map(|write| Some((records.generation, write.outcome.written()?.primary_term)));
+        let terms =
+            records.registers.writes.iter().filter_map(|write| {
+                Some((records.generation, write.outcome.written()?.primary_term))
+            });
         self.terms.extend(terms);
     }
 
     pub(super) fn count(&mut self, shared: &Shared) {
         self.acknowledged = shared.acknowledged.load(Ordering::Relaxed);
         self.crowd_answers = shared.crowd_answers.load(Ordering::Relaxed);
-        self.requests = (shared.requests.0.load(Ordering::Relaxed), shared.requests.1.load(Ordering::Relaxed));
+        self.requests = (
+            shared.requests.0.load(Ordering::Relaxed),
+            shared.requests.1.load(Ordering::Relaxed),
+        );
         // The first term of an index is not a change of primary.
-        let generations: BTreeSet<usize> = self.terms.iter().map(|(generation, _)| *generation).collect();
+        let generations: BTreeSet<usize> = self
+            .terms
+            .iter()
+            .map(|(generation, _)| *generation)
+            .collect();
         self.failovers = self.terms.len() - generations.len();
     }
 
@@ -123,13 +148,20 @@ impl Report {
     pub fn shortcomings(&self, acknowledged_min: u64, success_percent_min: u64) -> Vec<String> {
         let mut shortcomings = Vec::new();
         if self.acknowledged < acknowledged_min {
-            shortcomings.push(format!("only {} writes were acknowledged, of {acknowledged_min}", self.acknowledged));
+            shortcomings.push(format!(
+                "only {} writes were acknowledged, of {acknowledged_min}",
+                self.acknowledged
+            ));
         }
         let (succeeded, all) = self.requests;
         if succeeded * 100 < all * success_percent_min {
             shortcomings.push(format!("only {succeeded} of {all} requests succeeded"));
         }
-        for fault in self.planned.iter().filter(|fault| !self.faults.contains_key(fault)) {
+        for fault in self
+            .planned
+            .iter()
+            .filter(|fault| !self.faults.contains_key(fault))
+        {
             shortcomings.push(format!("{fault:?} never happened"));
         }
         if self.failovers < self.rounds / ROUNDS_OF_A_FAILOVER_MAX {
@@ -153,7 +185,11 @@ impl fmt::Display for Report {
             self.calm_gap, self.green, self.drained
         )?;
         for (fault, count) in &self.faults {
-            writeln!(f, "  {fault:?}: {count}, longest gap {:.0?}", self.gaps.get(fault).copied().unwrap_or_default())?;
+            writeln!(
+                f,
+                "  {fault:?}: {count}, longest gap {:.0?}",
+                self.gaps.get(fault).copied().unwrap_or_default()
+            )?;
         }
         for (round, fault) in &self.not_green {
             writeln!(f, "round {round} ({fault:?}): not green in time")?;
@@ -166,7 +202,11 @@ impl fmt::Display for Report {
         }
         for (node, log) in &self.logs {
             let lines: Vec<&str> = log.lines().collect();
-            writeln!(f, "--- the end of the log of {node} ---\n{}", lines[lines.len().saturating_sub(LOG_LINES)..].join("\n"))?;
+            writeln!(
+                f,
+                "--- the end of the log of {node} ---\n{}",
+                lines[lines.len().saturating_sub(LOG_LINES)..].join("\n")
+            )?;
         }
         Ok(())
     }

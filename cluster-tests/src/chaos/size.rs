@@ -7,7 +7,8 @@ use serde_json::json;
 use std::io;
 use std::ops::Range;
 
-/// Replaces fields of a size, as JSON. A node would take a name that begins with `TANDEM_` for a setting.
+/// Replaces fields of a size, as JSON. A node would take a name that begins with `TANDEM_` for a
+/// setting.
 const VARIABLE: &str = "CLUSTER_SIZE";
 /// The beginning of the names of the indices that fill a cluster.
 pub(super) const FILLER_PREFIX: &str = "filler-";
@@ -24,13 +25,18 @@ pub struct Size {
     pub nodes: usize,
     /// The zones, to which the nodes go in turn. With one, the nodes name no zone.
     pub zones: usize,
-    /// The shard copies, primaries and replicas, besides those of the workloads. Rounded up to whole indices.
+    /// The shard copies, primaries and replicas, besides those of the workloads. Rounded up to
+    /// whole indices.
     pub shards: usize,
 }
 
 impl Size {
     /// The usual size.
-    pub const THREE_NODES: Size = Size { nodes: 3, zones: 1, shards: 0 };
+    pub const THREE_NODES: Size = Size {
+        nodes: 3,
+        zones: 1,
+        shards: 0,
+    };
 
     /// Returns this size, with the fields that `CLUSTER_SIZE` gives.
     ///
@@ -39,7 +45,10 @@ impl Size {
     #[must_use]
     pub fn or_given(self) -> Self {
         let size = changed_by(VARIABLE, &self);
-        assert!(size.nodes >= 3 && (1..=size.nodes).contains(&size.zones), "a run needs three nodes, and a node in each zone: {size:?}");
+        assert!(
+            size.nodes >= 3 && (1..=size.nodes).contains(&size.zones),
+            "a run needs three nodes, and a node in each zone: {size:?}"
+        );
         size
     }
 

@@ -24,28 +24,53 @@ pub struct Checkpoints {
     pub global: i64,
 }
 
-/// Checks that the copies of one shard, given by node, are equal, and that the checkpoints of each are consistent.
+/// Checks that the copies of one shard, given by node, are equal, and that the checkpoints of each
+/// are consistent.
 pub fn check(shard: &str, copies: &BTreeMap<String, Copy>) -> Vec<Violation> {
     let mut violations = Vec::new();
     for (node, copy) in copies {
-        let Checkpoints { max_seq_no, local, global } = copy.checkpoints;
+        let Checkpoints {
+            max_seq_no,
+            local,
+            global,
+        } = copy.checkpoints;
         if local != max_seq_no || global != max_seq_no {
-            violations.push(Violation::new(Kind::Diverged, format!("{shard} on {node} is not at rest: {:?}", copy.checkpoints)));
+            violations.push(Violation::new(
+                Kind::Diverged,
+                format!("{shard} on {node} is not at rest: {:?}", copy.checkpoints),
+            ));
         }
-        let places: BTreeSet<i64> = copy.documents.values().map(|(written, _)| written.seq_no).collect();
+        let places: BTreeSet<i64> = copy
+            .documents
+            .values()
+            .map(|(written, _)| written.seq_no)
+            .collect();
         if places.len() < copy.documents.len() {
-            violations.push(Violation::new(Kind::OrderForked, format!("{shard} on {node} has two documents in one place of the log")));
+            violations.push(Violation::new(
+                Kind::OrderForked,
+                format!("{shard} on {node} has two documents in one place of the log"),
+            ));
         }
         if places.last().is_some_and(|last| *last > max_seq_no) {
-            violations.push(Violation::new(Kind::DirtyRead, format!("{shard} on {node} shows what is not in its log")));
+            violations.push(Violation::new(
+                Kind::DirtyRead,
+                format!("{shard} on {node} shows what is not in its log"),
+            ));
         }
     }
     for ((one, copy), (other, there)) in copies.iter().zip(copies.iter().skip(1)) {
         if copy.checkpoints != there.checkpoints {
-            let detail = format!("{shard}: {one} is at {:?}, {other} at {:?}", copy.checkpoints, there.checkpoints);
+            let detail = format!(
+                "{shard}: {one} is at {:?}, {other} at {:?}",
+                copy.checkpoints, there.checkpoints
+            );
             violations.push(Violation::new(Kind::Diverged, detail));
         }
-        let names: BTreeSet<&String> = copy.documents.keys().chain(there.documents.keys()).collect();
+        let names: BTreeSet<&String> = copy
+            .documents
+            .keys()
+            .chain(there.documents.keys())
+            .collect();
         let differs = |name: &&&String| copy.documents.get(**name) != there.documents.get(**name);
         if let Some(name) = names.iter().find(differs) {
             let here = copy.documents.get(*name);
@@ -63,35 +88,70 @@ mod tests {
     use crate::checkers::kinds;
 
     fn copy(documents: &[(&str, i64)], max_seq_no: i64) -> Copy {
-        let written = |seq_no| Written { seq_no, primary_term: 1, version: 1 };
+        let written = |seq_no| Written {
+            seq_no,
+            primary_term: 1,
+            version: 1,
+        };
         Copy {
-            documents: documents.iter().map(|(id, seq_no)| ((*id).to_owned(), (written(*seq_no), "{}".to_owned()))).collect(),
-            checkpoints: Checkpoints { max_seq_no, local: max_seq_no, global: max_seq_no },
+            documents: documents
+                .iter()
+                .map(|(id, seq_no)| ((*id).to_owned(), (written(*seq_no), "{}".to_owned())))
+                .collect(),
+            checkpoints: Checkpoints {
+                max_seq_no,
+                local: max_seq_no,
+                global: max_seq_no,
+            },
         }
     }
 
     fn two(one: Copy, other: Copy) -> Vec<Kind> {
-        kinds(&check("[i][0]", &BTreeMap::from([("n1".to_owned(), one), ("n2".to_owned(), other)])))
+        kinds(&check(
+            "[i][0]",
+            &BTreeMap::from([("n1".to_owned(), one), ("n2".to_owned(), other)]),
+        ))
     }
 
     #[test]
     fn equal_copies_at_rest_are_fine() {
-        assert_eq!(two(copy(&[("a", 0), ("b", 3)], 4), copy(&[("a", 0), ("b", 3)], 4)), []);
+        assert_eq!(
+            two(
+                copy(&[("a", 0), ("b", 3)], 4),
+                copy(&[("a", 0), ("b", 3)], 4)
+            ),
+            []
+        );
     }
 
     #[test]
     fn every_difference_between_copies_is_found() {
         let good = || copy(&[("a", 0), ("b", 3)], 4);
         assert_eq!(two(good(), copy(&[("a", 0)], 4)), [Kind::Diverged]);
-        assert_eq!(two(good(), copy(&[("a", 0), ("b", 2)], 4)), [Kind::Diverged]);
-        assert_eq!(two(good(), copy(&[("a", 0), ("b", 3)], 5)), [Kind::Diverged]);
+        assert_eq!(
+            two(good(), copy(&[("a", 0), ("b", 2)], 4)),
+            [Kind::Diverged]
+        );
+        assert_eq!(
+            two(good(), copy(&[("a", 0), ("b", 3)], 5)),
+            [Kind::Diverged]
+        );
         let mut other = good();
         other.documents.get_mut("b").unwrap().1 = "{\"x\":1}".into();
         assert_eq!(two(good(), other), [Kind::Diverged]);
         let mut behind = good();
         behind.checkpoints.global = 3;
         assert_eq!(two(behind.clone(), behind), [Kind::Diverged], "not at rest");
-        assert_eq!(two(copy(&[("a", 3), ("b", 3)], 4), copy(&[("a", 3), ("b", 3)], 4)), [Kind::OrderForked]);
-        assert_eq!(two(copy(&[("a", 5)], 4), copy(&[("a", 5)], 4)), [Kind::DirtyRead]);
+        assert_eq!(
+            two(
+                copy(&[("a", 3), ("b", 3)], 4),
+                copy(&[("a", 3), ("b", 3)], 4)
+            ),
+            [Kind::OrderForked]
+        );
+        assert_eq!(
+            two(copy(&[("a", 5)], 4), copy(&[("a", 5)], 4)),
+            [Kind::DirtyRead]
+        );
     }
 }

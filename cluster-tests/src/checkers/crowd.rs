@@ -1,7 +1,8 @@
 //! Judges every answer that a crowd of clients gets about a few hot documents.
 //!
-//! Each update leaves a mark of its own in its document, and no hot document is deleted. So the final documents tell which updates were
-//! applied, and what each of them should have been answered.
+//! Each update leaves a mark of its own in its document, and no hot document is deleted. So the
+//! final documents tell which updates were applied, and what each of them should have been
+//! answered.
 
 #[cfg(test)]
 mod tests;
@@ -33,7 +34,10 @@ pub enum Change {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Answer {
     /// It is applied. `counter` is from the source in the answer.
-    Applied { written: Written, counter: Option<i64> },
+    Applied {
+        written: Written,
+        counter: Option<i64>,
+    },
     /// Nothing had to change.
     Noop,
     /// A status from 400 to 499, which says that nothing has changed.
@@ -94,20 +98,32 @@ pub struct History {
     pub updates: Vec<Update>,
     pub transients: Vec<Transient>,
     pub reads: Vec<Read>,
-    /// The requests that failed, other than by running out of time. They are wrong only while no node and no link is lost.
+    /// The requests that failed, other than by running out of time. They are wrong only while no
+    /// node and no link is lost.
     pub failures: Vec<(Span, String)>,
 }
 
-/// Returns the wrong answers. A plain get may be `get_staleness` old, because a replaced primary serves until it knows.
-pub fn check(history: &History, documents: &BTreeMap<Key, FinalDocument>, get_staleness: Micros) -> Vec<Violation> {
+/// Returns the wrong answers. A plain get may be `get_staleness` old, because a replaced primary
+/// serves until it knows.
+pub fn check(
+    history: &History,
+    documents: &BTreeMap<Key, FinalDocument>,
+    get_staleness: Micros,
+) -> Vec<Violation> {
     let mut violations = Vec::new();
     let absent = FinalDocument::default();
 
     let mut acknowledged: BTreeMap<&Key, Vec<(Micros, Written)>> = BTreeMap::new();
     for update in &history.updates {
-        violations.extend(check_update(update, documents.get(&update.key).unwrap_or(&absent)));
+        violations.extend(check_update(
+            update,
+            documents.get(&update.key).unwrap_or(&absent),
+        ));
         if let Answer::Applied { written, .. } = update.answer {
-            acknowledged.entry(&update.key).or_default().push((update.span.answered, written));
+            acknowledged
+                .entry(&update.key)
+                .or_default()
+                .push((update.span.answered, written));
         }
     }
 
@@ -115,13 +131,20 @@ pub fn check(history: &History, documents: &BTreeMap<Key, FinalDocument>, get_st
         if let Some(document) = documents.get(*key)
             && document.version != document.marks.len() as i64
         {
-            let detail = format!("{key:?} has version {} after {} updates", document.version, document.marks.len());
+            let detail = format!(
+                "{key:?} has version {} after {} updates",
+                document.version,
+                document.marks.len()
+            );
             violations.push(Violation::new(Kind::AppliedTwice, detail));
         }
     }
 
     for transient in &history.transients {
-        violations.extend(check_transient(transient, documents.contains_key(&transient.key)));
+        violations.extend(check_transient(
+            transient,
+            documents.contains_key(&transient.key),
+        ));
     }
     for read in &history.reads {
         violations.extend(check_read(read, &acknowledged, get_staleness));
@@ -144,20 +167,29 @@ fn check_update(update: &Update, document: &FinalDocument) -> Option<Violation> 
         (Answer::Refused(_), None) => wrong(Kind::WrongAnswer, "the request is valid"),
         (Answer::Applied { .. }, None) => wrong(Kind::Lost, "its mark is missing"),
         (Answer::Applied { written, counter }, Some(stored)) => match update.change {
-            Change::Increment if *counter != Some(stored) => wrong(Kind::WrongAnswer, &format!("it has stored {stored}")),
-            Change::Conditional(read) if written.version != read + 1 => wrong(Kind::ConditionBroken, "the document had changed"),
+            Change::Increment if *counter != Some(stored) => {
+                wrong(Kind::WrongAnswer, &format!("it has stored {stored}"))
+            }
+            Change::Conditional(read) if written.version != read + 1 => {
+                wrong(Kind::ConditionBroken, "the document had changed")
+            }
             _ => None,
         },
     }
 }
 
 fn check_transient(transient: &Transient, exists: bool) -> Option<Violation> {
-    let wrong = |kind: Kind, what: &str| Some(Violation::new(kind, format!("{what}: {transient:?}")));
+    let wrong =
+        |kind: Kind, what: &str| Some(Violation::new(kind, format!("{what}: {transient:?}")));
 
     match (&transient.created, &transient.deleted) {
         (Answer::Refused(409), _) => wrong(Kind::FalseConflict, "the id is new"),
-        (Answer::Applied { .. }, Answer::Refused(404 | 409) | Answer::Noop) => wrong(Kind::WrongAnswer, "the document was there"),
-        (Answer::Applied { .. }, Answer::Refused(_)) if !exists => wrong(Kind::WrongAnswer, "the document is deleted"),
+        (Answer::Applied { .. }, Answer::Refused(404 | 409) | Answer::Noop) => {
+            wrong(Kind::WrongAnswer, "the document was there")
+        }
+        (Answer::Applied { .. }, Answer::Refused(_)) if !exists => {
+            wrong(Kind::WrongAnswer, "the document is deleted")
+        }
         (Answer::Refused(_), _) if exists => wrong(Kind::Phantom, "the document exists"),
         (_, Answer::Applied { .. }) if exists => wrong(Kind::Resurrected, "the document exists"),
         _ => None,
@@ -165,7 +197,11 @@ fn check_transient(transient: &Transient, exists: bool) -> Option<Violation> {
 }
 
 /// Returns the first acknowledged write that a read lacks or contradicts.
-fn check_read(read: &Read, acknowledged: &BTreeMap<&Key, Vec<(Micros, Written)>>, get_staleness: Micros) -> Option<Violation> {
+fn check_read(
+    read: &Read,
+    acknowledged: &BTreeMap<&Key, Vec<(Micros, Written)>>,
+    get_staleness: Micros,
+) -> Option<Violation> {
     let lag = match read.kind {
         ReadKind::Get => get_staleness,
         ReadKind::LinearizableGet => 0,
@@ -179,13 +215,17 @@ fn check_read(read: &Read, acknowledged: &BTreeMap<&Key, Vec<(Micros, Written)>>
         let found = read.found.get(id);
         for (answered, written) in writes {
             let kind = match found {
-                Some(found) if found.version == written.version && found != written => Kind::DirtyRead,
+                Some(found) if found.version == written.version && found != written => {
+                    Kind::DirtyRead
+                }
                 Some(found) if found.version >= written.version => continue,
                 _ if answered.saturating_add(lag) < read.span.sent => Kind::StaleRead,
                 _ => continue,
             };
-            let detail =
-                format!("{:?} at {:?} shows {found:?} of [{index}/{id}]; {written:?} was acknowledged at {answered}", read.kind, read.span);
+            let detail = format!(
+                "{:?} at {:?} shows {found:?} of [{index}/{id}]; {written:?} was acknowledged at {answered}",
+                read.kind, read.span
+            );
             return Some(Violation::new(kind, detail));
         }
     }

@@ -15,13 +15,26 @@ pub struct NoLoss {
 }
 
 /// Checks that the final documents have every write that a status has vouched for.
-pub fn check(claims: &[NoLoss], documents: &Documents, found: &BTreeMap<String, Written>) -> Vec<Violation> {
+pub fn check(
+    claims: &[NoLoss],
+    documents: &Documents,
+    found: &BTreeMap<String, Written>,
+) -> Vec<Violation> {
     let mut violations = Vec::new();
     for (id, attempts) in documents.iter().filter(|(id, _)| !found.contains_key(*id)) {
-        for attempt in attempts.iter().filter(|attempt| attempt.outcome.written().is_some()) {
-            let covers = |claim: &&NoLoss| claim.writes.sent < attempt.span.sent && attempt.span.answered < claim.writes.answered;
+        for attempt in attempts
+            .iter()
+            .filter(|attempt| attempt.outcome.written().is_some())
+        {
+            let covers = |claim: &&NoLoss| {
+                claim.writes.sent < attempt.span.sent
+                    && attempt.span.answered < claim.writes.answered
+            };
             if let Some(claim) = claims.iter().find(covers) {
-                violations.push(Violation::new(Kind::LossMisreported, format!("[{id}] {attempt:?} is lost, in spite of {claim:?}")));
+                violations.push(Violation::new(
+                    Kind::LossMisreported,
+                    format!("[{id}] {attempt:?} is lost, in spite of {claim:?}"),
+                ));
             }
         }
     }

@@ -3,11 +3,17 @@
 use crate::history::Micros;
 use std::ops::Range;
 
-/// Returns the longest part of `period` without an acknowledgement. `acknowledged` is in ascending order.
+/// Returns the longest part of `period` without an acknowledgement. `acknowledged` is in ascending
+/// order.
 pub fn longest_pause(acknowledged: &[Micros], period: Range<Micros>) -> Range<Micros> {
     let mut longest = period.start..period.start;
     let mut previous = period.start;
-    for time in acknowledged.iter().copied().filter(|time| period.contains(time)).chain([period.end]) {
+    for time in acknowledged
+        .iter()
+        .copied()
+        .filter(|time| period.contains(time))
+        .chain([period.end])
+    {
         if time - previous > longest.end - longest.start {
             longest = previous..time;
         }

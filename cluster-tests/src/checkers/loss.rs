@@ -44,7 +44,12 @@ pub fn check(shard: u32, reported: &Reported, found: &Found) -> Vec<Violation> {
     }
     wrong
         .into_iter()
-        .map(|wrong| Violation::new(Kind::LossMisreported, format!("shard [{shard}]: {wrong}: {reported:?}, {found:?}")))
+        .map(|wrong| {
+            Violation::new(
+                Kind::LossMisreported,
+                format!("shard [{shard}]: {wrong}: {reported:?}, {found:?}"),
+            )
+        })
         .collect()
 }
 
@@ -54,17 +59,52 @@ mod tests {
 
     #[test]
     fn a_report_is_right_about_the_fork_and_never_ahead_of_the_leader() {
-        let reported = Reported { leader_answered: false, leader_checkpoint: 9, follower_checkpoint: 7, missing: 2 };
-        let found = Found { fork: 7, leader_end: 12, acknowledged_before: 10 };
+        let reported = Reported {
+            leader_answered: false,
+            leader_checkpoint: 9,
+            follower_checkpoint: 7,
+            missing: 2,
+        };
+        let found = Found {
+            fork: 7,
+            leader_end: 12,
+            acknowledged_before: 10,
+        };
         assert_eq!(check(0, &reported, &found), []);
         for (reported, found) in [
             (reported, Found { fork: 6, ..found }),
             (reported, Found { fork: 8, ..found }),
-            (reported, Found { leader_end: 8, ..found }),
-            (Reported { missing: 0, ..reported }, found),
-            (Reported { leader_answered: true, leader_checkpoint: 7, missing: 0, ..reported }, found),
+            (
+                reported,
+                Found {
+                    leader_end: 8,
+                    ..found
+                },
+            ),
+            (
+                Reported {
+                    missing: 0,
+                    ..reported
+                },
+                found,
+            ),
+            (
+                Reported {
+                    leader_answered: true,
+                    leader_checkpoint: 7,
+                    missing: 0,
+                    ..reported
+                },
+                found,
+            ),
         ] {
-            assert_eq!(check(0, &reported, &found).iter().map(|violation| violation.kind).collect::<Vec<_>>(), [Kind::LossMisreported]);
+            assert_eq!(
+                check(0, &reported, &found)
+                    .iter()
+                    .map(|violation| violation.kind)
+                    .collect::<Vec<_>>(),
+                [Kind::LossMisreported]
+            );
         }
     }
 }

@@ -2,9 +2,11 @@
 //!
 //! - *What it is*: pure functions from a recorded history and the final state to violations.
 //! - *Types to know*: [`Violation`], [`crate::history::Outcome`].
-//! - **Invariants**: a reported violation holds whether or not the requests with an unknown outcome were applied.
+//! - **Invariants**: a reported violation holds whether or not the requests with an unknown outcome
+//!   were applied.
 //! - *How it fails*: it does not; an inconsistent history is a violation.
-//! - *How it is tested*: fixed bad histories that each cause one specific violation, next to similar good ones.
+//! - *How it is tested*: fixed bad histories that each cause one specific violation, next to
+//!   similar good ones.
 
 pub mod convergence;
 pub mod crowd;
@@ -83,7 +85,10 @@ pub struct Violation {
 
 impl Violation {
     pub(crate) fn new(kind: Kind, detail: impl Into<String>) -> Self {
-        Self { kind, detail: detail.into() }
+        Self {
+            kind,
+            detail: detail.into(),
+        }
     }
 }
 

@@ -21,7 +21,10 @@ pub fn check(looks: &[SessionRead]) -> Vec<Violation> {
         for (document, last) in known.iter() {
             let now = look.seen.get(*document).copied();
             if now.is_none_or(|now| now < *last) {
-                let detail = format!("session [{}] saw [{document}] at [{last}] and then at {now:?}", look.session);
+                let detail = format!(
+                    "session [{}] saw [{document}] at [{last}] and then at {now:?}",
+                    look.session
+                );
                 violations.push(Violation::new(Kind::WentBack, detail));
             }
         }
@@ -39,18 +42,39 @@ mod tests {
     use crate::checkers::kinds;
 
     fn look(session: &str, seen: &[(&str, i64)]) -> SessionRead {
-        SessionRead { session: session.into(), seen: seen.iter().map(|(id, seq_no)| ((*id).to_owned(), *seq_no)).collect() }
+        SessionRead {
+            session: session.into(),
+            seen: seen
+                .iter()
+                .map(|(id, seq_no)| ((*id).to_owned(), *seq_no))
+                .collect(),
+        }
     }
 
     #[test]
     fn a_session_may_repeat_a_state_and_other_sessions_may_lag() {
-        let looks = [look("s", &[("a", 3)]), look("s", &[("a", 3), ("b", 4)]), look("t", &[("a", 1)]), look("s", &[("a", 7), ("b", 4)])];
+        let looks = [
+            look("s", &[("a", 3)]),
+            look("s", &[("a", 3), ("b", 4)]),
+            look("t", &[("a", 1)]),
+            look("s", &[("a", 7), ("b", 4)]),
+        ];
         assert_eq!(check(&looks), []);
     }
 
     #[test]
     fn a_session_that_goes_back_or_loses_a_document_is_found() {
-        assert_eq!(kinds(&check(&[look("s", &[("a", 3)]), look("s", &[("a", 2)])])), [Kind::WentBack]);
-        assert_eq!(kinds(&check(&[look("s", &[("a", 3)]), look("s", &[]), look("s", &[("a", 3)])])), [Kind::WentBack]);
+        assert_eq!(
+            kinds(&check(&[look("s", &[("a", 3)]), look("s", &[("a", 2)])])),
+            [Kind::WentBack]
+        );
+        assert_eq!(
+            kinds(&check(&[
+                look("s", &[("a", 3)]),
+                look("s", &[]),
+                look("s", &[("a", 3)])
+            ])),
+            [Kind::WentBack]
+        );
     }
 }

@@ -45,7 +45,8 @@ pub struct Expect {
     pub error: Option<ExpectedError>,
 }
 
-/// An expected error. In addition to these fields, the envelope must be complete and its `status` must equal the HTTP status.
+/// An expected error. In addition to these fields, the envelope must be complete and its `status`
+/// must equal the HTTP status.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ExpectedError {
@@ -68,12 +69,17 @@ impl Expect {
         if let Some(status) = self.status
             && status != response.status
         {
-            problems.push(format!("expected status {status}, found {}", response.status));
+            problems.push(format!(
+                "expected status {status}, found {}",
+                response.status
+            ));
         }
         for (name, pattern) in &self.header {
             match response.header(name) {
                 Some(value) if is_match(pattern, value) => {}
-                Some(value) => problems.push(format!("expected header {name} to match /{pattern}/, found [{value}]")),
+                Some(value) => problems.push(format!(
+                    "expected header {name} to match /{pattern}/, found [{value}]"
+                )),
                 None => problems.push(format!("expected header {name}, which is missing")),
             }
         }
@@ -122,7 +128,9 @@ impl Expect {
         for (at, expected) in &self.matches {
             match path::get(document, at) {
                 Some(found) if equal(expected, found) => {}
-                Some(found) => problems.push(format!("expected [{at}] to be {expected}, found {found}")),
+                Some(found) => {
+                    problems.push(format!("expected [{at}] to be {expected}, found {found}"))
+                }
                 None => problems.push(format!("expected [{at}] to be {expected}, found nothing")),
             }
         }
@@ -134,15 +142,23 @@ impl Expect {
         for (at, pattern) in &self.regex {
             match path::get(document, at).and_then(as_text) {
                 Some(found) if is_match(pattern, &found) => {}
-                Some(found) => problems.push(format!("expected [{at}] to match /{pattern}/, found [{found}]")),
-                None => problems.push(format!("expected [{at}] to match /{pattern}/, found no text")),
+                Some(found) => problems.push(format!(
+                    "expected [{at}] to match /{pattern}/, found [{found}]"
+                )),
+                None => problems.push(format!(
+                    "expected [{at}] to match /{pattern}/, found no text"
+                )),
             }
         }
         for (at, kind) in &self.types {
             match path::get(document, at) {
                 Some(found) if has_type(found, kind) => {}
-                Some(found) => problems.push(format!("expected [{at}] to be of type {kind}, found {found}")),
-                None => problems.push(format!("expected [{at}] to be of type {kind}, found nothing")),
+                Some(found) => problems.push(format!(
+                    "expected [{at}] to be of type {kind}, found {found}"
+                )),
+                None => problems.push(format!(
+                    "expected [{at}] to be of type {kind}, found nothing"
+                )),
             }
         }
         for (at, keys) in &self.keys {
@@ -153,7 +169,9 @@ impl Expect {
             let missing: Vec<&String> = keys.iter().filter(|key| !map.contains_key(*key)).collect();
             let extra: Vec<&String> = map.keys().filter(|key| !keys.contains(key)).collect();
             if !missing.is_empty() || !extra.is_empty() {
-                problems.push(format!("keys of [{at}]: missing {missing:?}, not expected {extra:?}"));
+                problems.push(format!(
+                    "keys of [{at}]: missing {missing:?}, not expected {extra:?}"
+                ));
             }
         }
         for (at, expected) in &self.length {
@@ -166,13 +184,18 @@ impl Expect {
                 }
             };
             if found != *expected {
-                problems.push(format!("expected [{at}] to have {expected} entries, found {found}"));
+                problems.push(format!(
+                    "expected [{at}] to have {expected} entries, found {found}"
+                ));
             }
         }
         for (at, expected) in &self.close {
             match path::get(document, at).and_then(Value::as_f64) {
-                Some(found) if (found - expected).abs() <= CLOSENESS * found.abs().max(expected.abs()) => {}
-                Some(found) => problems.push(format!("expected [{at}] to be close to {expected}, found {found}")),
+                Some(found)
+                    if (found - expected).abs() <= CLOSENESS * found.abs().max(expected.abs()) => {}
+                Some(found) => problems.push(format!(
+                    "expected [{at}] to be close to {expected}, found {found}"
+                )),
                 None => problems.push(format!("expected a number at [{at}]")),
             }
         }
@@ -181,13 +204,19 @@ impl Expect {
 
 impl ExpectedError {
     fn judge(&self, document: &Value, status: u16, problems: &mut Vec<String>) {
-        let mut text_at = |at: &str, expected: &str| match path::get(document, at).and_then(Value::as_str) {
-            Some(found) if found == expected => {}
-            Some(found) => problems.push(format!("expected [{at}] to be [{expected}], found [{found}]")),
-            None => problems.push(format!("expected [{at}] to be [{expected}], found no text")),
-        };
+        let mut text_at =
+            |at: &str, expected: &str| match path::get(document, at).and_then(Value::as_str) {
+                Some(found) if found == expected => {}
+                Some(found) => problems.push(format!(
+                    "expected [{at}] to be [{expected}], found [{found}]"
+                )),
+                None => problems.push(format!("expected [{at}] to be [{expected}], found no text")),
+            };
         text_at("error.type", &self.kind);
-        text_at("error.root_cause.0.type", self.root.as_ref().unwrap_or(&self.kind));
+        text_at(
+            "error.root_cause.0.type",
+            self.root.as_ref().unwrap_or(&self.kind),
+        );
         if let Some(reason) = &self.reason {
             text_at("error.reason", reason);
         }
@@ -197,19 +226,25 @@ impl ExpectedError {
         if let Some(pattern) = &self.like {
             match path::get(document, "error.reason").and_then(Value::as_str) {
                 Some(found) if is_match(pattern, found) => {}
-                found => problems.push(format!("expected [error.reason] to match /{pattern}/, found {found:?}")),
+                found => problems.push(format!(
+                    "expected [error.reason] to match /{pattern}/, found {found:?}"
+                )),
             }
         }
         if !path::get(document, "error.root_cause.0.reason").is_some_and(Value::is_string) {
             problems.push("expected a text at [error.root_cause.0.reason]".to_owned());
         }
         if path::get(document, "status").and_then(Value::as_u64) != Some(u64::from(status)) {
-            problems.push(format!("expected [status] to be {status} as in the status line"));
+            problems.push(format!(
+                "expected [status] to be {status} as in the status line"
+            ));
         }
     }
 }
 
-pub(super) const TYPES: [&str; 7] = ["string", "integer", "number", "boolean", "object", "array", "null"];
+pub(super) const TYPES: [&str; 7] = [
+    "string", "integer", "number", "boolean", "object", "array", "null",
+];
 
 fn has_type(value: &Value, kind: &str) -> bool {
     match kind {
@@ -235,15 +270,24 @@ fn as_text(value: &Value) -> Option<String> {
 /// Equality with numbers by value: `1` is `1.0`. Keys of objects may come in any order.
 fn equal(expected: &Value, found: &Value) -> bool {
     match (expected, found) {
-        (Value::Number(a), Value::Number(b)) => a == b || a.as_f64() == b.as_f64() && a.is_f64() != b.is_f64(),
-        (Value::Array(a), Value::Array(b)) => a.len() == b.len() && a.iter().zip(b).all(|(a, b)| equal(a, b)),
-        (Value::Object(a), Value::Object(b)) => a.len() == b.len() && a.iter().all(|(key, a)| b.get(key).is_some_and(|b| equal(a, b))),
+        (Value::Number(a), Value::Number(b)) => {
+            a == b || a.as_f64() == b.as_f64() && a.is_f64() != b.is_f64()
+        }
+        (Value::Array(a), Value::Array(b)) => {
+            a.len() == b.len() && a.iter().zip(b).all(|(a, b)| equal(a, b))
+        }
+        (Value::Object(a), Value::Object(b)) => {
+            a.len() == b.len()
+                && a.iter()
+                    .all(|(key, a)| b.get(key).is_some_and(|b| equal(a, b)))
+        }
         _ => expected == found,
     }
 }
 
 fn is_match(pattern: &str, text: &str) -> bool {
-    // The patterns were validated at loading. One that variable substitution has made invalid matches nothing.
+    // The patterns were validated at loading. One that variable substitution has made invalid
+    // matches nothing.
     Regex::new(pattern).is_ok_and(|regex| regex.is_match(text))
 }
 
@@ -255,7 +299,11 @@ mod tests {
 
     fn judge(expect: &Value, body: &Value) -> Vec<String> {
         let expect: Expect = serde_json::from_value(expect.clone()).unwrap();
-        expect.judge(&Response { status: 200, headers: vec![("X-A".into(), "b".into())], body: body.to_string().into_bytes() })
+        expect.judge(&Response {
+            status: 200,
+            headers: vec![("X-A".into(), "b".into())],
+            body: body.to_string().into_bytes(),
+        })
     }
 
     #[test]
@@ -263,19 +311,55 @@ mod tests {
         let body = json!({"a": {"b": 1, "c": "text"}, "list": [1, 2.5], "none": null});
         let table = [
             (json!({"status": 200}), json!({"status": 201})),
-            (json!({"match": {"a.b": 1.0}}), json!({"match": {"a.b": "1"}})),
-            (json!({"match": {"list": [1, 2.5]}}), json!({"match": {"list": [1]}})),
-            (json!({"match": {"none": null}}), json!({"match": {"nothing": null}})),
+            (
+                json!({"match": {"a.b": 1.0}}),
+                json!({"match": {"a.b": "1"}}),
+            ),
+            (
+                json!({"match": {"list": [1, 2.5]}}),
+                json!({"match": {"list": [1]}}),
+            ),
+            (
+                json!({"match": {"none": null}}),
+                json!({"match": {"nothing": null}}),
+            ),
             (json!({"absent": ["a.d"]}), json!({"absent": ["none"]})),
-            (json!({"regex": {"a.c": "^te"}}), json!({"regex": {"a.c": "^x"}})),
-            (json!({"regex": {"a.b": "^1$"}}), json!({"regex": {"a": "."}})),
-            (json!({"types": {"a.b": "integer"}}), json!({"types": {"list.1": "integer"}})),
-            (json!({"keys": {"a": ["c", "b"]}}), json!({"keys": {"a": ["b"]}})),
-            (json!({"keys": {"a": ["c", "b"]}}), json!({"keys": {"a": ["b", "c", "d"]}})),
-            (json!({"length": {"list": 2}}), json!({"length": {"list": 3}})),
-            (json!({"close": {"list.1": 2.500001}}), json!({"close": {"list.1": 2.501}})),
-            (json!({"header": {"x-a": "^b$"}}), json!({"header": {"x-b": "."}})),
-            (json!({"header_absent": ["x-b"]}), json!({"header_absent": ["x-a"]})),
+            (
+                json!({"regex": {"a.c": "^te"}}),
+                json!({"regex": {"a.c": "^x"}}),
+            ),
+            (
+                json!({"regex": {"a.b": "^1$"}}),
+                json!({"regex": {"a": "."}}),
+            ),
+            (
+                json!({"types": {"a.b": "integer"}}),
+                json!({"types": {"list.1": "integer"}}),
+            ),
+            (
+                json!({"keys": {"a": ["c", "b"]}}),
+                json!({"keys": {"a": ["b"]}}),
+            ),
+            (
+                json!({"keys": {"a": ["c", "b"]}}),
+                json!({"keys": {"a": ["b", "c", "d"]}}),
+            ),
+            (
+                json!({"length": {"list": 2}}),
+                json!({"length": {"list": 3}}),
+            ),
+            (
+                json!({"close": {"list.1": 2.500001}}),
+                json!({"close": {"list.1": 2.501}}),
+            ),
+            (
+                json!({"header": {"x-a": "^b$"}}),
+                json!({"header": {"x-b": "."}}),
+            ),
+            (
+                json!({"header_absent": ["x-b"]}),
+                json!({"header_absent": ["x-a"]}),
+            ),
             (json!({"raw": ["\"b\":1"]}), json!({"raw": ["nowhere"]})),
             (json!({"text": body.to_string()}), json!({"text": ""})),
         ];
@@ -289,7 +373,10 @@ mod tests {
     fn an_error_must_be_complete_and_fit() {
         let body = json!({"error": {"type": "t", "reason": "r 1", "root_cause": [{"type": "u", "reason": "r"}], "caused_by": {"type": "c"}}, "status": 200});
         assert_eq!(
-            judge(&json!({"error": {"type": "t", "root": "u", "reason": "r 1", "like": "^r", "cause": "c"}}), &body),
+            judge(
+                &json!({"error": {"type": "t", "root": "u", "reason": "r 1", "like": "^r", "cause": "c"}}),
+                &body
+            ),
             Vec::<String>::new()
         );
         for wrong in [
@@ -301,7 +388,13 @@ mod tests {
         ] {
             assert_eq!(judge(&json!({"error": wrong}), &body).len(), 1, "{wrong}");
         }
-        assert!(!judge(&json!({"error": {"type": "t"}}), &json!({"error": "no handler found"})).is_empty());
+        assert!(
+            !judge(
+                &json!({"error": {"type": "t"}}),
+                &json!({"error": "no handler found"})
+            )
+            .is_empty()
+        );
     }
 
     #[test]
@@ -311,7 +404,10 @@ mod tests {
 
     #[test]
     fn large_numbers_are_not_mixed_up() {
-        assert!(!equal(&json!(9_007_199_254_740_993_i64), &json!(9_007_199_254_740_992_i64)));
+        assert!(!equal(
+            &json!(9_007_199_254_740_993_i64),
+            &json!(9_007_199_254_740_992_i64)
+        ));
         assert!(equal(&json!(1), &json!(1.0)));
     }
 }

@@ -142,22 +142,47 @@ enum On {
     Follower,
 }
 
-const SENDING_KEYS: [&str; 12] =
-    ["do", "on", "headers", "body", "lines", "send_text", "repeat", "gzip", "chunked", "within_seconds", "differs", "capture"];
+const SENDING_KEYS: [&str; 12] = [
+    "do",
+    "on",
+    "headers",
+    "body",
+    "lines",
+    "send_text",
+    "repeat",
+    "gzip",
+    "chunked",
+    "within_seconds",
+    "differs",
+    "capture",
+];
 
 impl TryFrom<Map<String, Value>> for Step {
     type Error = String;
 
     fn try_from(map: Map<String, Value>) -> Result<Self, String> {
-        let (sending, expect): (Map<_, _>, Map<_, _>) = map.into_iter().partition(|(key, _)| SENDING_KEYS.contains(&key.as_str()));
-        let sending: Sending = serde_json::from_value(Value::Object(sending)).map_err(|error| error.to_string())?;
+        let (sending, expect): (Map<_, _>, Map<_, _>) = map
+            .into_iter()
+            .partition(|(key, _)| SENDING_KEYS.contains(&key.as_str()));
+        let sending: Sending =
+            serde_json::from_value(Value::Object(sending)).map_err(|error| error.to_string())?;
         let at = sending.request.clone();
-        let expect: Expect = serde_json::from_value(Value::Object(expect)).map_err(|error| format!("[{at}]: {error}"))?;
-        let (method, target) = at.split_once(' ').ok_or_else(|| format!("[{at}] is not a method and a path"))?;
+        let expect: Expect = serde_json::from_value(Value::Object(expect))
+            .map_err(|error| format!("[{at}]: {error}"))?;
+        let (method, target) = at
+            .split_once(' ')
+            .ok_or_else(|| format!("[{at}] is not a method and a path"))?;
         if !target.starts_with('/') || target.contains(' ') || !target.is_ascii() {
-            return Err(format!("[{at}]: the path must start with a slash and be percent-encoded"));
+            return Err(format!(
+                "[{at}]: the path must start with a slash and be percent-encoded"
+            ));
         }
-        let bodies = [sending.body.is_some(), sending.lines.is_some(), sending.send_text.is_some(), sending.repeat.is_some()];
+        let bodies = [
+            sending.body.is_some(),
+            sending.lines.is_some(),
+            sending.send_text.is_some(),
+            sending.repeat.is_some(),
+        ];
         if bodies.iter().filter(|given| **given).count() > 1 {
             return Err(format!("[{at}] has more than one body"));
         }
@@ -199,8 +224,14 @@ pub fn load_all(root: &Path, chosen: &Path) -> Result<Vec<ScenarioFile>, String>
 fn collect(path: &Path, found: &mut Vec<PathBuf>) -> Result<(), String> {
     if path.is_dir() {
         for entry in fs::read_dir(path).map_err(|error| format!("{}: {error}", path.display()))? {
-            let entry = entry.map_err(|error| format!("{}: {error}", path.display()))?.path();
-            if entry.is_dir() || entry.extension().is_some_and(|extension| extension == "yaml") {
+            let entry = entry
+                .map_err(|error| format!("{}: {error}", path.display()))?
+                .path();
+            if entry.is_dir()
+                || entry
+                    .extension()
+                    .is_some_and(|extension| extension == "yaml")
+            {
                 collect(&entry, found)?;
             }
         }
@@ -213,14 +244,23 @@ fn collect(path: &Path, found: &mut Vec<PathBuf>) -> Result<(), String> {
 /// Loads and validates one file.
 pub fn load(root: &Path, path: &Path) -> Result<ScenarioFile, String> {
     let text = fs::read_to_string(path).map_err(|error| format!("{}: {error}", path.display()))?;
-    let mut file: ScenarioFile = serde_norway::from_str(&text).map_err(|error| format!("{}: {error}", path.display()))?;
-    file.name = path.strip_prefix(root).unwrap_or(path).display().to_string();
+    let mut file: ScenarioFile =
+        serde_norway::from_str(&text).map_err(|error| format!("{}: {error}", path.display()))?;
+    file.name = path
+        .strip_prefix(root)
+        .unwrap_or(path)
+        .display()
+        .to_string();
     check(&file).map_err(|problem| format!("{}: {problem}", path.display()))?;
     Ok(file)
 }
 
 fn check(file: &ScenarioFile) -> Result<(), String> {
-    let declared: BTreeSet<&str> = file.differences.iter().map(|difference| difference.name.as_str()).collect();
+    let declared: BTreeSet<&str> = file
+        .differences
+        .iter()
+        .map(|difference| difference.name.as_str())
+        .collect();
     let mut used = BTreeSet::new();
     let mut names = BTreeSet::new();
     for scenario in &file.scenarios {
@@ -231,21 +271,32 @@ fn check(file: &ScenarioFile) -> Result<(), String> {
             return Err(format!("[{}] has no steps", scenario.name));
         }
     }
-    for step in file.before.iter().chain(file.scenarios.iter().flat_map(|scenario| &scenario.steps)) {
+    for step in file
+        .before
+        .iter()
+        .chain(file.scenarios.iter().flat_map(|scenario| &scenario.steps))
+    {
         let at = format!("{} {}", step.method, step.target);
         if step.on_follower && !file.needs_follower {
-            return Err(format!("[{at}] goes to a follower, which the file does not ask for"));
+            return Err(format!(
+                "[{at}] goes to a follower, which the file does not ask for"
+            ));
         }
         let mut variants = vec![&step.expect];
         if let Some(differs) = &step.differs {
             if !declared.contains(differs.name.as_str()) {
-                return Err(format!("[{at}] differs by [{}], which `differences` does not explain", differs.name));
+                return Err(format!(
+                    "[{at}] differs by [{}], which `differences` does not explain",
+                    differs.name
+                ));
             }
             used.insert(differs.name.as_str());
             variants.extend([&differs.tandem, &differs.opensearch]);
         }
         let states_status = |expect: &&Expect| expect.status.is_some();
-        if !(states_status(&variants[0]) || variants.len() > 1 && variants[1..].iter().all(states_status)) {
+        if !(states_status(&variants[0])
+            || variants.len() > 1 && variants[1..].iter().all(states_status))
+        {
             return Err(format!("[{at}] does not say which status it expects"));
         }
         for expect in variants {
@@ -260,10 +311,20 @@ fn check(file: &ScenarioFile) -> Result<(), String> {
 
 fn check_patterns(expect: &Expect) -> Result<(), String> {
     let in_error = expect.error.iter().flat_map(|error| &error.like);
-    for pattern in expect.regex.values().chain(expect.header.values()).chain(&expect.raw).chain(in_error) {
+    for pattern in expect
+        .regex
+        .values()
+        .chain(expect.header.values())
+        .chain(&expect.raw)
+        .chain(in_error)
+    {
         Regex::new(pattern).map_err(|error| error.to_string())?;
     }
-    match expect.types.values().find(|kind| !TYPES.contains(&kind.as_str())) {
+    match expect
+        .types
+        .values()
+        .find(|kind| !TYPES.contains(&kind.as_str()))
+    {
         Some(unknown) => Err(format!("no type is called [{unknown}]")),
         None => Ok(()),
     }
@@ -280,24 +341,60 @@ mod tests {
 
     #[test]
     fn an_invalid_file_is_refused() {
-        let with = |step: &str| parse(&format!("about: x\nscenarios:\n- name: y\n  steps:\n  - {step}\n"));
+        let with = |step: &str| {
+            parse(&format!(
+                "about: x\nscenarios:\n- name: y\n  steps:\n  - {step}\n"
+            ))
+        };
         assert!(with("{do: GET /, status: 200}").is_ok());
         assert!(with("{do: GET /}").unwrap_err().contains("which status"));
-        assert!(with("{do: GET /, status: 200, mach: {}}").unwrap_err().contains("mach"));
-        assert!(with("{do: GET, status: 200}").unwrap_err().contains("method and a path"));
-        assert!(with("{do: GET /a b, status: 200}").unwrap_err().contains("percent-encoded"));
-        assert!(with("{do: POST /, status: 200, body: {}, send_text: x}").unwrap_err().contains("more than one body"));
+        assert!(
+            with("{do: GET /, status: 200, mach: {}}")
+                .unwrap_err()
+                .contains("mach")
+        );
+        assert!(
+            with("{do: GET, status: 200}")
+                .unwrap_err()
+                .contains("method and a path")
+        );
+        assert!(
+            with("{do: GET /a b, status: 200}")
+                .unwrap_err()
+                .contains("percent-encoded")
+        );
+        assert!(
+            with("{do: POST /, status: 200, body: {}, send_text: x}")
+                .unwrap_err()
+                .contains("more than one body")
+        );
         assert!(with("{do: GET /, status: 200, regex: {a: '('}}").is_err());
-        assert!(with("{do: GET /, status: 200, types: {a: text}}").unwrap_err().contains("text"));
-        assert!(with("{do: GET /, status: 200, on: follower}").unwrap_err().contains("follower"));
-        assert!(with("{do: GET /, differs: {name: n, tandem: {status: 1}, opensearch: {status: 2}}}").unwrap_err().contains("explain"));
+        assert!(
+            with("{do: GET /, status: 200, types: {a: text}}")
+                .unwrap_err()
+                .contains("text")
+        );
+        assert!(
+            with("{do: GET /, status: 200, on: follower}")
+                .unwrap_err()
+                .contains("follower")
+        );
+        assert!(
+            with("{do: GET /, differs: {name: n, tandem: {status: 1}, opensearch: {status: 2}}}")
+                .unwrap_err()
+                .contains("explain")
+        );
     }
 
     #[test]
     fn every_scenario_of_the_project_loads() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios");
         let files = load_all(&root, &root).unwrap();
-        let requests: usize = files.iter().flat_map(|file| &file.scenarios).map(|scenario| scenario.steps.len()).sum();
+        let requests: usize = files
+            .iter()
+            .flat_map(|file| &file.scenarios)
+            .map(|scenario| scenario.steps.len())
+            .sum();
         assert!(requests >= 170, "only {requests} requests were found");
     }
 }

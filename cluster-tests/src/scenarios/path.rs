@@ -1,4 +1,5 @@
-//! Paths into a JSON document: `hits.hits.0._id`, with `\.` for a dot inside a key and the empty path for the whole.
+//! Paths into a JSON document: `hits.hits.0._id`, with `\.` for a dot inside a key and the empty
+//! path for the whole.
 
 use serde_json::Value;
 
@@ -22,7 +23,9 @@ fn segments(path: &str) -> Vec<String> {
     let mut segments = vec![String::new()];
     let mut characters = path.chars();
     while let Some(character) = characters.next() {
-        let last = segments.last_mut().expect("there is always a segment under construction");
+        let last = segments
+            .last_mut()
+            .expect("there is always a segment under construction");
         match character {
             '\\' => last.extend(characters.next()),
             '.' => segments.push(String::new()),

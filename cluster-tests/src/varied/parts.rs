@@ -1,4 +1,5 @@
-//! The catalogue that index definitions are drawn from. A new field type or index setting gets a line here.
+//! The catalogue that index definitions are drawn from. A new field type or index setting gets a
+//! line here.
 
 use serde_json::{Map, Value, json};
 
@@ -19,7 +20,12 @@ pub(super) struct Part {
 }
 
 fn fields(fields: Value, values: fn(usize) -> Value) -> Part {
-    Part { settings: Value::Null, fields, root: Value::Null, values }
+    Part {
+        settings: Value::Null,
+        fields,
+        root: Value::Null,
+        values,
+    }
 }
 
 fn settings(settings: Value) -> Part {
@@ -32,14 +38,20 @@ impl Part {
     }
 }
 
-/// The definitions of `v_text`, of which every draw has one. Each finds the word `quick` in every document.
+/// The definitions of `v_text`, of which every draw has one. Each finds the word `quick` in every
+/// document.
 pub(super) fn analyzers() -> Vec<Part> {
     let text = |analysis: Value| {
-        fields(json!({"v_text": {"type": "text", "analyzer": "v_words"}}), |n| json!({"v_text": format!("The Quick fox & photo {n}")}))
-            .with(json!({"index.analysis": analysis}))
+        fields(
+            json!({"v_text": {"type": "text", "analyzer": "v_words"}}),
+            |n| json!({"v_text": format!("The Quick fox & photo {n}")}),
+        )
+        .with(json!({"index.analysis": analysis}))
     };
     vec![
-        text(json!({"analyzer": {"v_words": {"type": "custom", "tokenizer": "whitespace", "filter": ["lowercase"]}}})),
+        text(
+            json!({"analyzer": {"v_words": {"type": "custom", "tokenizer": "whitespace", "filter": ["lowercase"]}}}),
+        ),
         text(json!({
             "char_filter": {"v_letters": {"type": "mapping", "mappings": ["& => and", "ph => f"]}},
             "filter": {"v_same": {"type": "synonym", "synonyms": ["fast, quick", "big apple => nyc"]}},
@@ -58,7 +70,14 @@ pub(super) fn analyzers() -> Vec<Part> {
 
 /// The parts that a draw may have.
 pub(super) fn optional() -> Vec<Part> {
-    [strings(), numbers(), places(), structures(), index_settings()].concat()
+    [
+        strings(),
+        numbers(),
+        places(),
+        structures(),
+        index_settings(),
+    ]
+    .concat()
 }
 
 fn strings() -> Vec<Part> {
@@ -139,8 +158,11 @@ fn numbers() -> Vec<Part> {
             json!({"v_feature": {"type": "rank_feature"}, "v_features": {"type": "rank_features"}}),
             |n| json!({"v_feature": n + 1, "v_features": {"a": 1}}),
         ),
-        fields(json!({"v_rank": {"type": "long"}}), |n| json!({"v_rank": n}))
-            .with(json!({"index.sort.field": ["v_rank"], "index.sort.order": ["desc"]})),
+        fields(
+            json!({"v_rank": {"type": "long"}}),
+            |n| json!({"v_rank": n}),
+        )
+        .with(json!({"index.sort.field": ["v_rank"], "index.sort.order": ["desc"]})),
     ]
 }
 
@@ -163,8 +185,12 @@ fn places() -> Vec<Part> {
 }
 
 fn structures() -> Vec<Part> {
-    let template = json!({"v_tags": {"match": "v_tag_*", "mapping": {"type": "text", "analyzer": "v_words"}}});
-    let deep = (0..DEPTH).fold(json!({"type": "keyword"}), |inner, _| json!({"properties": {"d": inner}}));
+    let template =
+        json!({"v_tags": {"match": "v_tag_*", "mapping": {"type": "text", "analyzer": "v_words"}}});
+    let deep = (0..DEPTH).fold(
+        json!({"type": "keyword"}),
+        |inner, _| json!({"properties": {"d": inner}}),
+    );
     vec![
         fields(
             json!({"v_nested": {"type": "nested", "properties": {"k": {"type": "keyword"}, "n": {"type": "long"}}}}),
@@ -178,34 +204,68 @@ fn structures() -> Vec<Part> {
             }),
             |n| json!({"v_object": {"k": "a"}, "v_disabled": {"any": [1, "b"]}, "v_flat": {"a": {"b": n.to_string()}}}),
         ),
-        fields(json!({"v_join": {"type": "join", "relations": {"question": "answer"}}}), |_| json!({"v_join": "question"})),
-        fields(json!({"v_query": {"type": "percolator"}}), |_| json!({"v_query": {"match": {"v_text": "quick"}}})),
-        Part { root: json!({"dynamic_templates": [template]}), ..fields(Value::Null, |_| json!({"v_tag_colour": "Dark Red"})) },
-        Part { root: json!({"_meta": {"owner": "shop", "revision": 3}}), ..settings(Value::Null) },
-        fields(json!({"v_deep": deep}), |_| json!({"v_deep": (0..DEPTH).fold(json!("bottom"), |inner, _| json!({"d": inner}))}))
-            .with(json!({"index.mapping.depth.limit": 30})),
+        fields(
+            json!({"v_join": {"type": "join", "relations": {"question": "answer"}}}),
+            |_| json!({"v_join": "question"}),
+        ),
+        fields(
+            json!({"v_query": {"type": "percolator"}}),
+            |_| json!({"v_query": {"match": {"v_text": "quick"}}}),
+        ),
+        Part {
+            root: json!({"dynamic_templates": [template]}),
+            ..fields(Value::Null, |_| json!({"v_tag_colour": "Dark Red"}))
+        },
+        Part {
+            root: json!({"_meta": {"owner": "shop", "revision": 3}}),
+            ..settings(Value::Null)
+        },
+        fields(
+            json!({"v_deep": deep}),
+            |_| json!({"v_deep": (0..DEPTH).fold(json!("bottom"), |inner, _| json!({"d": inner}))}),
+        )
+        .with(json!({"index.mapping.depth.limit": 30})),
     ]
 }
 
 fn index_settings() -> Vec<Part> {
     vec![
-        settings(json!({"index.max_result_window": 20_000, "index.max_inner_result_window": 200, "index.max_terms_count": 70_000})),
-        settings(json!({"index.max_script_fields": 40, "index.max_shingle_diff": 4, "index.highlight.max_analyzed_offset": 2_000_000})),
-        settings(json!({"index.mapping.nested_objects.limit": 20_000, "index.mapping.field_name_length.limit": 500})),
-        settings(json!({"index.requests.cache.enable": false, "index.search.slowlog.threshold.query.warn": "1h"})),
-        settings(json!({"index.percolator.map_unmapped_fields_as_text": true, "index.query_string.lenient": true})),
+        settings(
+            json!({"index.max_result_window": 20_000, "index.max_inner_result_window": 200, "index.max_terms_count": 70_000}),
+        ),
+        settings(
+            json!({"index.max_script_fields": 40, "index.max_shingle_diff": 4, "index.highlight.max_analyzed_offset": 2_000_000}),
+        ),
+        settings(
+            json!({"index.mapping.nested_objects.limit": 20_000, "index.mapping.field_name_length.limit": 500}),
+        ),
+        settings(
+            json!({"index.requests.cache.enable": false, "index.search.slowlog.threshold.query.warn": "1h"}),
+        ),
+        settings(
+            json!({"index.percolator.map_unmapped_fields_as_text": true, "index.query_string.lenient": true}),
+        ),
         settings(json!({"index.priority": 5})),
     ]
 }
 
-/// The parts that exceed a default limit on the size of a mapping. They would slow down every test that drew them.
+/// The parts that exceed a default limit on the size of a mapping. They would slow down every test
+/// that drew them.
 pub(super) fn large() -> Vec<Part> {
     let many = |count: usize, prefix: &str, kind: &str| {
-        Value::Object((0..count).map(|number| (format!("{prefix}{number}"), json!({"type": kind}))).collect::<Map<String, Value>>())
+        Value::Object(
+            (0..count)
+                .map(|number| (format!("{prefix}{number}"), json!({"type": kind})))
+                .collect::<Map<String, Value>>(),
+        )
     };
     vec![
-        fields(many(1_001, "v_wide_", "boolean"), |_| json!({"v_wide_1000": true}))
-            .with(json!({"index.mapping.total_fields.limit": 2_000})),
-        fields(many(51, "v_nested_", "nested"), |_| Value::Null).with(json!({"index.mapping.nested_fields.limit": 60})),
+        fields(
+            many(1_001, "v_wide_", "boolean"),
+            |_| json!({"v_wide_1000": true}),
+        )
+        .with(json!({"index.mapping.total_fields.limit": 2_000})),
+        fields(many(51, "v_nested_", "nested"), |_| Value::Null)
+            .with(json!({"index.mapping.nested_fields.limit": 60})),
     ]
 }

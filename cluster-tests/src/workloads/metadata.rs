@@ -15,7 +15,11 @@ pub(super) fn step(worker: &mut Worker, counter: &mut u64) {
     *counter += 1;
     let name = format!("m{}-{counter:05}", worker.number);
     let body = json!({"actions": [{"add": {"index": INDEX, "alias": name}}]});
-    let answer = worker.json("POST", "/_aliases?timeout=5s&cluster_manager_timeout=5s", Some(&body));
+    let answer = worker.json(
+        "POST",
+        "/_aliases?timeout=5s&cluster_manager_timeout=5s",
+        Some(&body),
+    );
     let outcome = answer.map_or(Outcome::Unknown, |(status, _)| match status {
         // Committed, though not every node may have applied it.
         200 => Outcome::Acknowledged(NAMED),

@@ -1,9 +1,10 @@
 //! Workloads: clients that use a cluster during faults, and record the outcomes.
 //!
-//! - *What it is*: threads that each send one request at a time to any node, and their recorded history.
+//! - *What it is*: threads that each send one request at a time to any node, and their recorded
+//!   history.
 //! - *Types to know*: [`Workloads`], [`Shared`], [`Records`].
-//! - **Invariants**: a client never retries, so any duplicate comes from the cluster. Every request is recorded, whatever its outcome. No
-//!   request is in flight while the gate is held for writing.
+//! - **Invariants**: a client never retries, so any duplicate comes from the cluster. Every request
+//!   is recorded, whatever its outcome. No request is in flight while the gate is held for writing.
 //! - *How it fails*: a failed request is part of the history.
 //! - *How it is tested*: by the checkers, on clusters with planted bugs.
 
@@ -100,12 +101,19 @@ impl Records {
 
     /// The indices of the crowd: the one that is always searched, and the one that goes idle.
     pub fn crowd_indices(&self) -> [String; 2] {
-        [format!("busy-{}", self.generation), format!("idle-{}", self.generation)]
+        [
+            format!("busy-{}", self.generation),
+            format!("idle-{}", self.generation),
+        ]
     }
 
     /// Switches to the next generation of indices.
     pub fn next_generation(&mut self) {
-        *self = Self { generation: self.generation + 1, metadata: std::mem::take(&mut self.metadata), ..Self::default() };
+        *self = Self {
+            generation: self.generation + 1,
+            metadata: std::mem::take(&mut self.metadata),
+            ..Self::default()
+        };
     }
 }
 
@@ -141,24 +149,34 @@ impl Shared {
     /// Counts a request.
     fn count(&self, succeeded: bool, documents: u64) {
         self.requests.1.fetch_add(1, Ordering::Relaxed);
-        self.requests.0.fetch_add(u64::from(succeeded), Ordering::Relaxed);
+        self.requests
+            .0
+            .fetch_add(u64::from(succeeded), Ordering::Relaxed);
         if documents > 0 {
             self.acknowledged.fetch_add(documents, Ordering::Relaxed);
             let now = self.clock.now();
             let last = self.last_acknowledged.swap(now, Ordering::Relaxed);
-            self.gap.fetch_max(now.saturating_sub(last), Ordering::Relaxed);
+            self.gap
+                .fetch_max(now.saturating_sub(last), Ordering::Relaxed);
         }
     }
 
     /// Returns the longest time without an acknowledged write since the last call.
     pub fn take_gap(&self) -> Duration {
         let gap = self.gap.swap(0, Ordering::Relaxed);
-        Duration::from_micros(gap.max(self.clock.now().saturating_sub(self.last_acknowledged.load(Ordering::Relaxed))))
+        Duration::from_micros(
+            gap.max(
+                self.clock
+                    .now()
+                    .saturating_sub(self.last_acknowledged.load(Ordering::Relaxed)),
+            ),
+        )
     }
 
     /// Restarts the measurement of gaps.
     pub fn forget_gap(&self) {
-        self.last_acknowledged.store(self.clock.now(), Ordering::Relaxed);
+        self.last_acknowledged
+            .store(self.clock.now(), Ordering::Relaxed);
         self.gap.store(0, Ordering::Relaxed);
     }
 }
@@ -190,7 +208,8 @@ impl Workloads {
         Self::start_through(clock, nodes, load, seed, |client, _| client)
     }
 
-    /// Like `start`, but adapts the client of each thread. In a simulation every thread needs its own connection.
+    /// Like `start`, but adapts the client of each thread. In a simulation every thread needs its
+    /// own connection.
     ///
     /// # Panics
     /// When a URL is invalid.
@@ -201,8 +220,14 @@ impl Workloads {
         seed: u64,
         change: impl Fn(Client, usize) -> Client,
     ) -> Self {
-        let clients: Vec<Client> =
-            nodes.iter().map(|(_, url)| Client::new(url).expect("a URL of our own").with_silence_limit(PATIENCE)).collect();
+        let clients: Vec<Client> = nodes
+            .iter()
+            .map(|(_, url)| {
+                Client::new(url)
+                    .expect("a URL of our own")
+                    .with_silence_limit(PATIENCE)
+            })
+            .collect();
         let shared = Arc::new(Shared {
             clock,
             nodes,
@@ -227,11 +252,22 @@ impl Workloads {
         for (kind, (count, step, pause)) in steps.into_iter().enumerate() {
             for number in 0..count {
                 let random = Random::new(seed.wrapping_add((kind * 1_000 + number) as u64 + 1));
-                let clients = clients.iter().map(|client| change(client.clone(), threads.len())).collect();
-                let mut worker = Worker { shared: Arc::clone(&shared), number, random, at: number, clients, impatience: None };
+                let clients = clients
+                    .iter()
+                    .map(|client| change(client.clone(), threads.len()))
+                    .collect();
+                let mut worker = Worker {
+                    shared: Arc::clone(&shared),
+                    number,
+                    random,
+                    at: number,
+                    clients,
+                    impatience: None,
+                };
                 threads.push(std::thread::spawn(move || {
                     let mut counter = 0;
-                    // In a simulation, all threads must have started before the first sends a request.
+                    // In a simulation, all threads must have started before the first sends a
+                    // request.
                     worker.pause(Duration::ZERO);
                     while !worker.shared.stop.load(Ordering::Relaxed) {
                         let shared = Arc::clone(&worker.shared);
@@ -272,7 +308,13 @@ impl Worker {
     }
 
     /// Sends a request to this client's current node, and switches to another node if it fails.
-    fn send(&mut self, method: &str, target: &str, content_type: &str, body: Option<String>) -> io::Result<(u16, Value)> {
+    fn send(
+        &mut self,
+        method: &str,
+        target: &str,
+        content_type: &str,
+        body: Option<String>,
+    ) -> io::Result<(u16, Value)> {
         let request = Request {
             method: method.to_owned(),
             target: target.to_owned(),
@@ -285,7 +327,11 @@ impl Worker {
             client = client.with_silence_limit(impatience);
         }
         let answer = client.send(&request).and_then(|response| {
-            let value = if response.body.is_empty() { Value::Null } else { serde_json::from_slice(&response.body)? };
+            let value = if response.body.is_empty() {
+                Value::Null
+            } else {
+                serde_json::from_slice(&response.body)?
+            };
             Ok((response.status, value))
         });
         if answer.as_ref().map_or(true, |(status, _)| *status >= 500) {
@@ -297,7 +343,17 @@ impl Worker {
         answer
     }
 
-    fn json(&mut self, method: &str, target: &str, body: Option<&Value>) -> io::Result<(u16, Value)> {
-        self.send(method, target, "application/json", body.map(Value::to_string))
+    fn json(
+        &mut self,
+        method: &str,
+        target: &str,
+        body: Option<&Value>,
+    ) -> io::Result<(u16, Value)> {
+        self.send(
+            method,
+            target,
+            "application/json",
+            body.map(Value::to_string),
+        )
     }
 }

@@ -25,7 +25,9 @@ pub(super) fn step(worker: &mut Worker, counter: &mut u64) {
         55..=62 => write(worker, &index, &key, counter, false, Condition::None),
         63..=89 => {
             // The condition comes from this read. Another client may change the document first.
-            let Some(Some(found)) = read(worker, &index, &key) else { return };
+            let Some(Some(found)) = read(worker, &index, &key) else {
+                return;
+            };
             let condition = Condition::Operation(found.written.seq_no, found.written.primary_term);
             let stays = worker.random.percent(85);
             write(worker, &index, &key, counter, stays, condition);
@@ -34,8 +36,17 @@ pub(super) fn step(worker: &mut Worker, counter: &mut u64) {
             let key = format!("x{:02}", worker.random.below(EXTERNAL_KEYS));
             // Later requests usually, but not always, have higher versions.
             let jitter = worker.random.below(2_000) as i64;
-            let version = i64::try_from(worker.shared.clock.now() / 16).unwrap_or(0) * 16 + jitter * 16 + worker.number as i64;
-            write(worker, &index, &key, counter, true, Condition::External(version));
+            let version = i64::try_from(worker.shared.clock.now() / 16).unwrap_or(0) * 16
+                + jitter * 16
+                + worker.number as i64;
+            write(
+                worker,
+                &index,
+                &key,
+                counter,
+                true,
+                Condition::External(version),
+            );
         }
     }
 }
@@ -52,7 +63,12 @@ fn read(worker: &mut Worker, index: &str, key: &str) -> Option<Option<Found>> {
     };
     worker.shared.count(found.is_some(), 0);
     let found = found?;
-    worker.shared.records().registers.reads.push(Read { key: key.to_owned(), found, span, fresh: true });
+    worker.shared.records().registers.reads.push(Read {
+        key: key.to_owned(),
+        found,
+        span,
+        fresh: true,
+    });
     Some(found)
 }
 
@@ -60,24 +76,46 @@ fn read(worker: &mut Worker, index: &str, key: &str) -> Option<Option<Found>> {
 fn search(worker: &mut Worker, index: &str) {
     let body = json!({"size": SEARCHED, "version": true, "seq_no_primary_term": true});
     let sent = worker.shared.clock.now();
-    let answer = worker.json("POST", &format!("/{index}/_search?preference=_local"), Some(&body));
+    let answer = worker.json(
+        "POST",
+        &format!("/{index}/_search?preference=_local"),
+        Some(&body),
+    );
     let span = Span::new(sent, worker.shared.clock.now());
-    let hits = answer.ok().filter(|(status, _)| *status == 200).and_then(|(_, answer)| answer["hits"]["hits"].as_array().cloned());
+    let hits = answer
+        .ok()
+        .filter(|(status, _)| *status == 200)
+        .and_then(|(_, answer)| answer["hits"]["hits"].as_array().cloned());
     worker.shared.count(hits.is_some(), 0);
     let shown = hits.into_iter().flatten().filter_map(|hit| {
         let key = hit["_id"].as_str()?.to_owned();
         let found = found(&hit)?;
-        Some(Read { key, found: Some(found), span, fresh: false })
+        Some(Read {
+            key,
+            found: Some(found),
+            span,
+            fresh: false,
+        })
     });
     worker.shared.records().registers.reads.extend(shown);
 }
 
 /// A document as a read or a search shows it.
 pub(crate) fn found(document: &Value) -> Option<Found> {
-    Some(Found { value: document["_source"]["v"].as_u64()?, written: Written::of(document)? })
+    Some(Found {
+        value: document["_source"]["v"].as_u64()?,
+        written: Written::of(document)?,
+    })
 }
 
-fn write(worker: &mut Worker, index: &str, key: &str, counter: &mut u64, stays: bool, condition: Condition) {
+fn write(
+    worker: &mut Worker,
+    index: &str,
+    key: &str,
+    counter: &mut u64,
+    stays: bool,
+    condition: Condition,
+) {
     *counter += 1;
     let value = stays.then_some(((worker.number as u64) << 40) + *counter);
     let condition_text = match condition {
@@ -95,8 +133,20 @@ fn write(worker: &mut Worker, index: &str, key: &str, counter: &mut u64, stays: 
         Ok((status, answer)) => format!("{status} {}", answer["error"]["reason"]),
         Err(error) => error.to_string(),
     };
-    let outcome = answer.map_or(Outcome::Unknown, |(status, answer)| Outcome::of(u64::from(status), Written::of(&answer)));
+    let outcome = answer.map_or(Outcome::Unknown, |(status, answer)| {
+        Outcome::of(u64::from(status), Written::of(&answer))
+    });
     let shared = Arc::clone(&worker.shared);
-    shared.count(!matches!(outcome, Outcome::Unknown), u64::from(outcome.written().is_some()));
-    shared.records().registers.writes.push(Write { key: key.to_owned(), value, condition, span, outcome, told });
+    shared.count(
+        !matches!(outcome, Outcome::Unknown),
+        u64::from(outcome.written().is_some()),
+    );
+    shared.records().registers.writes.push(Write {
+        key: key.to_owned(),
+        value,
+        condition,
+        span,
+        outcome,
+        told,
+    });
 }

@@ -24,11 +24,22 @@ pub(super) fn step(worker: &mut Worker, counter: &mut u64) {
     }
     for _ in 0..count {
         let id = next_id(worker, counter);
-        let action = if worker.random.percent(50) { "index" } else { "create" };
-        lines.push_str(&format!("{{\"{action}\":{{\"_id\":\"{id}\"}}}}\n{{\"id\":\"{id}\",\"v\":{counter}}}\n"));
+        let action = if worker.random.percent(50) {
+            "index"
+        } else {
+            "create"
+        };
+        lines.push_str(&format!(
+            "{{\"{action}\":{{\"_id\":\"{id}\"}}}}\n{{\"id\":\"{id}\",\"v\":{counter}}}\n"
+        ));
         sent.push((id, false));
     }
-    let answer = worker.send("POST", &format!("/{index}/_bulk?timeout={WRITE_TIMEOUT}"), "application/x-ndjson", Some(lines));
+    let answer = worker.send(
+        "POST",
+        &format!("/{index}/_bulk?timeout={WRITE_TIMEOUT}"),
+        "application/x-ndjson",
+        Some(lines),
+    );
     let items: Option<Vec<Value>> = match answer {
         Ok((200, mut answer)) => answer["items"].as_array_mut().map(std::mem::take),
         // The whole bulk was refused, so nothing is applied.
@@ -38,8 +49,12 @@ pub(super) fn step(worker: &mut Worker, counter: &mut u64) {
     let mut acknowledged = 0;
     let mut records = worker.shared.records();
     for (position, (id, removal)) in sent.into_iter().enumerate() {
-        let item = items.as_ref().and_then(|items| items.get(position)?.as_object()?.values().next());
-        let outcome = item.map_or(Outcome::Unknown, |item| outcome(item["status"].as_u64().unwrap_or(500), item, removal));
+        let item = items
+            .as_ref()
+            .and_then(|items| items.get(position)?.as_object()?.values().next());
+        let outcome = item.map_or(Outcome::Unknown, |item| {
+            outcome(item["status"].as_u64().unwrap_or(500), item, removal)
+        });
         acknowledged += u64::from(outcome.written().is_some());
         note(&mut records.set, id, removal, outcome);
     }
@@ -48,7 +63,9 @@ pub(super) fn step(worker: &mut Worker, counter: &mut u64) {
 }
 
 fn single(worker: &mut Worker, counter: &mut u64, index: &str) {
-    let removed = removable(worker, 3).pop().filter(|_| worker.random.percent(20));
+    let removed = removable(worker, 3)
+        .pop()
+        .filter(|_| worker.random.percent(20));
     let removal = removed.is_some();
     let id = removed.unwrap_or_else(|| next_id(worker, counter));
     let (method, kind) = match (removal, worker.random.percent(50)) {
@@ -57,8 +74,14 @@ fn single(worker: &mut Worker, counter: &mut u64, index: &str) {
         (false, false) => ("PUT", "_create"),
     };
     let body = json!({"id": id, "v": counter});
-    let answer = worker.json(method, &format!("/{index}/{kind}/{id}?timeout={WRITE_TIMEOUT}"), (!removal).then_some(&body));
-    let outcome = answer.map_or(Outcome::Unknown, |(status, answer)| outcome(u64::from(status), &answer, removal));
+    let answer = worker.json(
+        method,
+        &format!("/{index}/{kind}/{id}?timeout={WRITE_TIMEOUT}"),
+        (!removal).then_some(&body),
+    );
+    let outcome = answer.map_or(Outcome::Unknown, |(status, answer)| {
+        outcome(u64::from(status), &answer, removal)
+    });
     let acknowledged = u64::from(outcome.written().is_some());
     note(&mut worker.shared.records().set, id, removal, outcome);
     worker.shared.count(acknowledged > 0, acknowledged);
@@ -72,11 +95,22 @@ fn outcome(status: u64, answer: &Value, removal: bool) -> Outcome {
     }
 }
 
-fn note(set: &mut std::collections::BTreeMap<String, Element>, id: String, removal: bool, outcome: Outcome) {
+fn note(
+    set: &mut std::collections::BTreeMap<String, Element>,
+    id: String,
+    removal: bool,
+    outcome: Outcome,
+) {
     match set.get_mut(&id) {
         Some(element) if removal => element.removed = Some(outcome),
         _ => {
-            set.insert(id, Element { added: outcome, removed: None });
+            set.insert(
+                id,
+                Element {
+                    added: outcome,
+                    removed: None,
+                },
+            );
         }
     }
 }
@@ -94,12 +128,15 @@ fn removable(worker: &mut Worker, count: usize) -> Vec<String> {
     let shared = std::sync::Arc::clone(&worker.shared);
     let records = shared.records();
     let mine = records.set.range(own..end).rev().take(400);
-    let free = mine.filter(|(_, element)| element.added.written().is_some() && element.removed.is_none());
+    let free =
+        mine.filter(|(_, element)| element.added.written().is_some() && element.removed.is_none());
     let free: Vec<&String> = free.map(|(id, _)| id).collect();
     if free.is_empty() {
         return Vec::new();
     }
-    let mut chosen: Vec<String> = (0..wanted).map(|_| (*worker.random.pick(&free)).clone()).collect();
+    let mut chosen: Vec<String> = (0..wanted)
+        .map(|_| (*worker.random.pick(&free)).clone())
+        .collect();
     chosen.sort_unstable();
     chosen.dedup();
     chosen

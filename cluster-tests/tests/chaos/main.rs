@@ -1,7 +1,10 @@
-//! Chaos tests of one cluster, with and without planted bugs. Each needs the whole machine, so this target runs only when it is named:
-//! `scripts/check/chaos.sh`.
+//! Chaos tests of one cluster, with and without planted bugs. Each needs the whole machine, so this
+//! target runs only when it is named: `scripts/check/chaos.sh`.
 
-#![allow(clippy::disallowed_methods, reason = "these tests stand outside of the server, with the real clock and real files")]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "these tests stand outside of the server, with the real clock and real files"
+)]
 
 mod planted;
 mod rounds;

@@ -1,4 +1,5 @@
-//! Each test plants a bug in every node of a cluster. A chaos run must find it through the guarantee that it breaks.
+//! Each test plants a bug in every node of a cluster. A chaos run must find it through the
+//! guarantee that it breaks.
 //!
 //! | bug | what finds it | under which faults |
 //! |---|---|---|
@@ -35,7 +36,11 @@ const LEASE_OVER: Duration = Duration::from_secs(12);
 const FORGOTTEN: [Kind; 2] = [Kind::Lost, Kind::OrderForked];
 
 fn hunt(bug: &str, faults: &[Fault], sought: &[Kind], adjust: impl FnOnce(&mut Options)) -> Report {
-    let mut options = Options::new(&format!("planted-{}", bug.to_lowercase()), 7, Until::Rounds(ROUNDS_MAX));
+    let mut options = Options::new(
+        &format!("planted-{}", bug.to_lowercase()),
+        7,
+        Until::Rounds(ROUNDS_MAX),
+    );
     options.faults = faults.to_vec();
     options.variables = vec![("PLANTED_BUG".into(), bug.into())];
     options.stop_when_found = true;
@@ -53,12 +58,25 @@ fn finds(bug: &str, faults: &[Fault], expected: &[Kind]) {
 
 fn finds_with(bug: &str, faults: &[Fault], expected: &[Kind], adjust: impl FnOnce(&mut Options)) {
     let report = hunt(bug, faults, expected, adjust);
-    let found = report.violations.iter().find(|(.., violation)| expected.contains(&violation.kind));
-    assert!(found.is_some(), "[{bug}] breaks none of {expected:?}: {report}");
-    eprintln!("[{bug}] found after {} rounds: {}", report.rounds, found.map(|(.., violation)| violation.to_string()).unwrap_or_default());
+    let found = report
+        .violations
+        .iter()
+        .find(|(.., violation)| expected.contains(&violation.kind));
+    assert!(
+        found.is_some(),
+        "[{bug}] breaks none of {expected:?}: {report}"
+    );
+    eprintln!(
+        "[{bug}] found after {} rounds: {}",
+        report.rounds,
+        found
+            .map(|(.., violation)| violation.to_string())
+            .unwrap_or_default()
+    );
 }
 
-/// Puts many clients on few documents, so that some still read from an isolated node while writers are blocked on it.
+/// Puts many clients on few documents, so that some still read from an isolated node while writers
+/// are blocked on it.
 fn crowd(options: &mut Options) {
     options.load.registers = 14;
     options.load.set = 1;
@@ -67,7 +85,11 @@ fn crowd(options: &mut Options) {
 
 #[test]
 fn acknowledging_before_the_copies_have_it_is_found() {
-    finds("AcknowledgedBeforeCopies", &[Fault::IsolatePrimary, Fault::KillPrimary], &FORGOTTEN);
+    finds(
+        "AcknowledgedBeforeCopies",
+        &[Fault::IsolatePrimary, Fault::KillPrimary],
+        &FORGOTTEN,
+    );
 }
 
 #[test]
@@ -77,7 +99,11 @@ fn letting_a_copy_go_without_the_cluster_manager_is_found() {
 
 #[test]
 fn reporting_a_copy_in_sync_that_is_not_counted_is_found() {
-    finds("InSyncUnasked", &[Fault::IsolatePrimary, Fault::KillPrimary], &FORGOTTEN);
+    finds(
+        "InSyncUnasked",
+        &[Fault::IsolatePrimary, Fault::KillPrimary],
+        &FORGOTTEN,
+    );
 }
 
 #[test]
@@ -87,24 +113,45 @@ fn promoting_a_stale_copy_is_found() {
 
 #[test]
 fn forgetting_copies_whose_node_is_gone_is_found() {
-    finds("GoneCopyForgotten", &[Fault::KillAll, Fault::KillTwo], &FORGOTTEN);
+    finds(
+        "GoneCopyForgotten",
+        &[Fault::KillAll, Fault::KillTwo],
+        &FORGOTTEN,
+    );
 }
 
 #[test]
 fn applying_what_is_not_committed_is_found() {
-    let expected = [Kind::Diverged, Kind::WentBack, Kind::DirtyRead, Kind::OrderForked, Kind::Phantom];
-    finds_with("AppliedAboveGlobal", &[Fault::IsolatePrimary], &expected, crowd);
+    let expected = [
+        Kind::Diverged,
+        Kind::WentBack,
+        Kind::DirtyRead,
+        Kind::OrderForked,
+        Kind::Phantom,
+    ];
+    finds_with(
+        "AppliedAboveGlobal",
+        &[Fault::IsolatePrimary],
+        &expected,
+        crowd,
+    );
 }
 
 #[test]
 fn keeping_what_the_primary_does_not_have_is_found() {
     // Once the replica is promoted, the writes that belonged in place of its stale tail are lost.
     let expected = [Kind::Diverged, Kind::OrderForked, Kind::Lost];
-    finds_with("CutSkipped", &[Fault::IsolatePrimary], &expected, |options| {
-        // A primary has such a tail if it is cut off until it is replaced. With a copy on every node, none is rebuilt in its place.
-        options.fault = (Duration::from_secs(5), Duration::from_secs(8));
-        options.replicas = 2;
-    });
+    finds_with(
+        "CutSkipped",
+        &[Fault::IsolatePrimary],
+        &expected,
+        |options| {
+            // A primary has such a tail if it is cut off until it is replaced. With a copy on every
+            // node, none is rebuilt in its place.
+            options.fault = (Duration::from_secs(5), Duration::from_secs(8));
+            options.replicas = 2;
+        },
+    );
 }
 
 #[test]
@@ -116,12 +163,22 @@ fn losing_a_deletion_is_found() {
 fn applying_a_request_twice_is_found() {
     // A register shows it as one write with two sequence numbers.
     let expected = [Kind::AppliedTwice, Kind::FalseConflict, Kind::OrderForked];
-    finds("OperationIdsIgnored", &[Fault::IsolatePrimary, Fault::PausePrimary], &expected);
+    finds(
+        "OperationIdsIgnored",
+        &[Fault::IsolatePrimary, Fault::PausePrimary],
+        &expected,
+    );
 }
 
 #[test]
 fn showing_what_is_in_flight_is_found() {
-    let expected = [Kind::DirtyRead, Kind::OrderForked, Kind::StaleRead, Kind::Lost, Kind::Phantom];
+    let expected = [
+        Kind::DirtyRead,
+        Kind::OrderForked,
+        Kind::StaleRead,
+        Kind::Lost,
+        Kind::Phantom,
+    ];
     finds_with("InFlightShown", &[Fault::IsolatePrimary], &expected, crowd);
 }
 
@@ -132,28 +189,50 @@ fn reading_what_is_old_is_found() {
 
 #[test]
 fn ignoring_a_condition_is_found() {
-    finds("ConditionIgnored", &[Fault::KillReplica], &[Kind::ConditionBroken]);
+    finds(
+        "ConditionIgnored",
+        &[Fault::KillReplica],
+        &[Kind::ConditionBroken],
+    );
 }
 
 #[test]
 fn ignoring_the_versions_of_clients_is_found() {
-    finds("ExternalVersionIgnored", &[Fault::KillReplica], &[Kind::ConditionBroken]);
+    finds(
+        "ExternalVersionIgnored",
+        &[Fault::KillReplica],
+        &[Kind::ConditionBroken],
+    );
 }
 
 #[test]
 fn calling_a_change_agreed_on_that_may_not_be_is_found() {
-    finds_with("UnknownTakenForAgreed", &[Fault::IsolateManager, Fault::KillManager], &[Kind::Lost], |options| {
-        options.load.metadata = 4;
-    });
+    finds_with(
+        "UnknownTakenForAgreed",
+        &[Fault::IsolateManager, Fault::KillManager],
+        &[Kind::Lost],
+        |options| {
+            options.load.metadata = 4;
+        },
+    );
 }
 
-/// Whether the only primary of an index, cut off for longer than its lease, acknowledges a write after the index was deleted
-/// by the others.
+/// Whether the only primary of an index, cut off for longer than its lease, acknowledges a write
+/// after the index was deleted by the others.
 fn acknowledges_without_a_lease(bug: &str) -> bool {
     let variables = [("PLANTED_BUG", bug)];
-    let plan = Plan { variables: &variables, own_network: true, ..Plan::default() };
+    let plan = Plan {
+        variables: &variables,
+        own_network: true,
+        ..Plan::default()
+    };
     let cluster = TestCluster::start_as(NODE, &format!("lease-{}", bug.to_lowercase()), 3, &plan);
-    cluster.any().must(200, "PUT", "/sole", Some(&json!({"settings": {"number_of_shards": 1, "number_of_replicas": 0}})));
+    cluster.any().must(
+        200,
+        "PUT",
+        "/sole",
+        Some(&json!({"settings": {"number_of_shards": 1, "number_of_replicas": 0}})),
+    );
     cluster.wait_for_green();
     let primary = cluster.primary_of("sole", 0);
     let network = cluster.network.as_ref().unwrap();
@@ -164,12 +243,22 @@ fn acknowledges_without_a_lease(bug: &str) -> bool {
     }
     let cut = Instant::now();
     let others: Vec<usize> = (0..3).filter(|other| *other != primary).collect();
-    tandem_cluster_tests::process::eventually(Duration::from_secs(20), "the others delete the index", || {
-        let answer = cluster.nodes[others[0]].client().json("DELETE", "/sole", None);
-        answer.is_ok_and(|(status, _)| status == 200 || status == 404)
-    });
+    tandem_cluster_tests::process::eventually(
+        Duration::from_secs(20),
+        "the others delete the index",
+        || {
+            let answer = cluster.nodes[others[0]]
+                .client()
+                .json("DELETE", "/sole", None);
+            answer.is_ok_and(|(status, _)| status == 200 || status == 404)
+        },
+    );
     std::thread::sleep(LEASE_OVER.saturating_sub(cut.elapsed()));
-    let answer = cluster.nodes[primary].client().json("PUT", "/sole/_doc/after?timeout=1s", Some(&json!({"v": 2})));
+    let answer = cluster.nodes[primary].client().json(
+        "PUT",
+        "/sole/_doc/after?timeout=1s",
+        Some(&json!({"v": 2})),
+    );
     answer.is_ok_and(|(status, _)| status < 300)
 }
 

@@ -5,7 +5,11 @@ use tandem_cluster_tests::chaos::Size;
 use tandem_cluster_tests::chaos::wide::processes;
 
 /// The size unless another is given.
-const SMALL: Size = Size { nodes: 6, zones: 3, shards: 120 };
+const SMALL: Size = Size {
+    nodes: 6,
+    zones: 3,
+    shards: 120,
+};
 /// The seed of the workloads. Real processes vary by themselves.
 const SEED: u64 = 1;
 

@@ -1,4 +1,5 @@
-//! The paths of aggregations that work on ordinals and block bounds answer as the general one, which a script forces.
+//! The paths of aggregations that work on ordinals and block bounds answer as the general one,
+//! which a script forces.
 
 use crate::NODE;
 use serde_json::{Value, json};
@@ -9,7 +10,10 @@ fn scripted(request: &Value) -> Value {
     match request {
         Value::Array(items) => items.iter().map(scripted).collect(),
         Value::Object(fields) => {
-            let mut copy: serde_json::Map<_, _> = fields.iter().map(|(key, value)| (key.clone(), scripted(value))).collect();
+            let mut copy: serde_json::Map<_, _> = fields
+                .iter()
+                .map(|(key, value)| (key.clone(), scripted(value)))
+                .collect();
             if fields.contains_key("field") {
                 copy.insert("script".to_owned(), json!("_value"));
             }
@@ -23,9 +27,15 @@ fn scripted(request: &Value) -> Value {
 fn ci_ordinals_and_block_bounds_change_no_answer() {
     let node = TestNode::start(NODE, "aggregations");
     let keyword = json!({"type": "keyword"});
-    let properties =
-        json!({"few": keyword, "many": keyword, "unique": keyword, "sparse": keyword, "tags": keyword, "at": {"type": "date"}});
-    node.must(200, "PUT", "/i", Some(&json!({"settings": {"number_of_replicas": 0}, "mappings": {"properties": properties}})));
+    let properties = json!({"few": keyword, "many": keyword, "unique": keyword, "sparse": keyword, "tags": keyword, "at": {"type": "date"}});
+    node.must(
+        200,
+        "PUT",
+        "/i",
+        Some(
+            &json!({"settings": {"number_of_replicas": 0}, "mappings": {"properties": properties}}),
+        ),
+    );
     for segment in 0..3_u64 {
         let document = |n: u64| {
             let mixed = n.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 40;
@@ -36,7 +46,13 @@ fn ci_ordinals_and_block_bounds_change_no_answer() {
             });
             format!("{{\"index\":{{}}}}\n{document}\n")
         };
-        node.bulk("i", &(segment * 1_300..(segment + 1) * 1_300).map(document).collect::<String>()).unwrap();
+        node.bulk(
+            "i",
+            &(segment * 1_300..(segment + 1) * 1_300)
+                .map(document)
+                .collect::<String>(),
+        )
+        .unwrap();
         node.must(200, "POST", "/i/_refresh", None);
     }
     let answer = |query: &Value, aggregation: &Value| {
@@ -45,12 +61,19 @@ fn ci_ordinals_and_block_bounds_change_no_answer() {
         // A script gives its numbers as doubles.
         serde_json::from_str::<Value>(&found.replace(".0}", "}")).unwrap()
     };
-    let source =
-        |field: &str, order: &str| json!({field: {"terms": {"field": field, "order": order, "missing_bucket": field == "sparse"}}});
+    let source = |field: &str, order: &str| json!({field: {"terms": {"field": field, "order": order, "missing_bucket": field == "sparse"}}});
     let days = |order: &str| json!({"at": {"date_histogram": {"field": "at", "calendar_interval": "day", "order": order}}});
     let pages = [
-        json!([source("few", "desc"), source("many", "asc"), source("n", "desc")]),
-        json!([source("sparse", "asc"), source("tags", "desc"), source("unique", "asc")]),
+        json!([
+            source("few", "desc"),
+            source("many", "asc"),
+            source("n", "desc")
+        ]),
+        json!([
+            source("sparse", "asc"),
+            source("tags", "desc"),
+            source("unique", "asc")
+        ]),
         json!([days("desc"), source("few", "asc")]),
         json!([days("asc")]),
     ];
@@ -61,9 +84,16 @@ fn ci_ordinals_and_block_bounds_change_no_answer() {
         json!({"terms": {"field": "few"}, "aggs": {"c": {"cardinality": {"field": "many"}}, "t": {"cardinality": {"field": "tags"}}}}),
         json!({"range": {"field": "n", "ranges": [{"to": 10}, {"from": 5, "to": 30}, {"from": 70}]}}),
     ];
-    for query in [json!({"range": {"at": {"gte": 1_700_003_000_000_u64}}}), json!({"range": {"n": {"lt": 40}}})] {
+    for query in [
+        json!({"range": {"at": {"gte": 1_700_003_000_000_u64}}}),
+        json!({"range": {"n": {"lt": 40}}}),
+    ] {
         for aggregation in &others {
-            assert_eq!(answer(&query, aggregation), answer(&query, &scripted(aggregation)), "{aggregation}");
+            assert_eq!(
+                answer(&query, aggregation),
+                answer(&query, &scripted(aggregation)),
+                "{aggregation}"
+            );
         }
         for sources in &pages {
             let mut page = json!({"composite": {"size": 2, "sources": sources}, "aggs": {"s": {"sum": {"field": "n"}}}});
@@ -81,10 +111,22 @@ fn ci_ordinals_and_block_bounds_change_no_answer() {
 fn ci_a_digest_reserves_no_more_memory_for_more_values() {
     let node = TestNode::start(NODE, "digests");
     let document = json!({"n": (0..1_000).collect::<Vec<u32>>()});
-    node.bulk("i", &format!("{{\"index\":{{}}}}\n{document}\n").repeat(100)).unwrap();
+    node.bulk(
+        "i",
+        &format!("{{\"index\":{{}}}}\n{document}\n").repeat(100),
+    )
+    .unwrap();
     node.must(200, "POST", "/i/_refresh", None);
-    node.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"indices.breaker.request.limit": "512kb"}})));
+    node.must(
+        200,
+        "PUT",
+        "/_cluster/settings",
+        Some(&json!({"persistent": {"indices.breaker.request.limit": "512kb"}})),
+    );
     let body = json!({"size": 0, "aggs": {"a": {"percentiles": {"field": "n", "percents": [50]}}}});
-    let median = node.must(200, "POST", "/i/_search", Some(&body))["aggregations"]["a"]["values"]["50.0"].as_f64().unwrap();
+    let median =
+        node.must(200, "POST", "/i/_search", Some(&body))["aggregations"]["a"]["values"]["50.0"]
+            .as_f64()
+            .unwrap();
     assert!((median - 500.0).abs() < 20.0, "{median}");
 }

@@ -1,4 +1,5 @@
-//! The writer of the archive, with real processes. The tests read its folder themselves, so they do not depend on the restore.
+//! The writer of the archive, with real processes. The tests read its folder themselves, so they do
+//! not depend on the restore.
 
 use crate::NODE;
 use crate::groups::{definition, syncing};
@@ -8,7 +9,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tandem_archive::format::pack::read_span;
-use tandem_archive::format::{Base, Catalogue, Key, Mark, MarkId, PackIndex, Secrets, Timeline, keys, record};
+use tandem_archive::format::{
+    Base, Catalogue, Key, Mark, MarkId, PackIndex, Secrets, Timeline, keys, record,
+};
 use tandem_cluster_tests::cluster::TestCluster;
 use tandem_cluster_tests::planted;
 use tandem_cluster_tests::process::{TestNode, eventually};
@@ -40,21 +43,37 @@ impl Folder {
     }
 
     fn read(&self, key: &str) -> Vec<u8> {
-        std::fs::read(self.path(key)).unwrap_or_else(|_| panic!("a mark names [{key}], which is missing"))
+        std::fs::read(self.path(key))
+            .unwrap_or_else(|_| panic!("a mark names [{key}], which is missing"))
     }
 
     /// Returns the keys of all objects below a folder.
     fn keys(&self, folder: &str) -> Vec<String> {
         let root = self.path("");
-        files(&self.path(folder)).iter().map(|path| path.strip_prefix(&root).unwrap().to_str().unwrap().to_owned()).collect()
+        files(&self.path(folder))
+            .iter()
+            .map(|path| {
+                path.strip_prefix(&root)
+                    .unwrap()
+                    .to_str()
+                    .unwrap()
+                    .to_owned()
+            })
+            .collect()
     }
 
     /// Returns the marks that the newest one leads back to and that are still there, oldest first.
     fn marks(&self, timeline: &str) -> Vec<Mark> {
         let keys = self.keys(&format!("tandem/archive/{timeline}"));
         let mut marks = Vec::new();
-        let mut next = keys.iter().filter_map(|key| MarkId::of_key(timeline, key)).max();
-        while let Some(key) = next.map(|id| id.key(timeline)).filter(|key| self.path(key).exists()) {
+        let mut next = keys
+            .iter()
+            .filter_map(|key| MarkId::of_key(timeline, key))
+            .max();
+        while let Some(key) = next
+            .map(|id| id.key(timeline))
+            .filter(|key| self.path(key).exists())
+        {
             let mark: Mark = record::decode(&key, &self.read(&key)).unwrap();
             next = mark.previous;
             marks.insert(0, mark);
@@ -62,8 +81,8 @@ impl Folder {
         marks
     }
 
-    /// Checks that the last of `marks` has every index, and all objects for it. Returns its catalogue, and the sources that its
-    /// operations leave, by index and id.
+    /// Checks that the last of `marks` has every index, and all objects for it. Returns its
+    /// catalogue, and the sources that its operations leave, by index and id.
     fn replay(&self, marks: &[Mark]) -> (Catalogue, BTreeMap<(String, String), Value>) {
         let mut catalogue = Catalogue::default();
         let mut documents = BTreeMap::new();
@@ -71,23 +90,53 @@ impl Folder {
         assert!(catalogue.is_whole(), "{:?}", catalogue.positions);
         for (uuid, shard, log, position) in catalogue.shards() {
             if let Base::Stored(base) = &log.base {
-                let commit: ShardRecord = record::decode(&base.record, &self.read(&base.record)).unwrap();
-                commit.files.iter().for_each(|file| assert_eq!(self.read(&file.key).len() as u64, file.length));
+                let commit: ShardRecord =
+                    record::decode(&base.record, &self.read(&base.record)).unwrap();
+                commit
+                    .files
+                    .iter()
+                    .for_each(|file| assert_eq!(self.read(&file.key).len() as u64, file.length));
             }
-            let mut last = log.inherited.last().map(|part| part.last).or(log.base.checkpoint()).unwrap();
+            let mut last = log
+                .inherited
+                .last()
+                .map(|part| part.last)
+                .or(log.base.checkpoint())
+                .unwrap();
             let mut index = PackIndex::default();
-            marks.iter().filter(|mark| mark.id.number >= log.since).for_each(|mark| index.add(mark.id.number, &mark.packs));
-            for span in index.spans.get(uuid).into_iter().flatten().filter(|span| span.shard == shard) {
+            marks
+                .iter()
+                .filter(|mark| mark.id.number >= log.since)
+                .for_each(|mark| index.add(mark.id.number, &mark.packs));
+            for span in index
+                .spans
+                .get(uuid)
+                .into_iter()
+                .flatten()
+                .filter(|span| span.shard == shard)
+            {
                 let block = &index.blocks[span.block as usize];
-                let contents = block.decode(&self.read(&block.key)[block.offset as usize..][..block.length as usize], None).unwrap();
-                let mut operations = read_span(&contents, span.skip, span.first, span.count).unwrap();
+                let contents = block
+                    .decode(
+                        &self.read(&block.key)[block.offset as usize..][..block.length as usize],
+                        None,
+                    )
+                    .unwrap();
+                let mut operations =
+                    read_span(&contents, span.skip, span.first, span.count).unwrap();
                 operations.retain(|operation| operation.seq_no > last);
                 for operation in operations {
-                    assert_eq!(operation.seq_no, SeqNo(last.0 + 1), "an operation is missing");
+                    assert_eq!(
+                        operation.seq_no,
+                        SeqNo(last.0 + 1),
+                        "an operation is missing"
+                    );
                     last = operation.seq_no;
                     let id = (catalogue.indices[uuid].name.clone(), operation.id);
                     match operation.kind {
-                        LoggedKind::Index { source } => documents.insert(id, serde_json::from_slice::<Value>(&source).unwrap()),
+                        LoggedKind::Index { source } => {
+                            documents.insert(id, serde_json::from_slice::<Value>(&source).unwrap())
+                        }
                         LoggedKind::Delete => documents.remove(&id),
                     };
                 }
@@ -97,7 +146,8 @@ impl Folder {
         (catalogue, documents)
     }
 
-    /// Waits until the archive has all that was acknowledged so far, and returns its marks up to the last that has every index.
+    /// Waits until the archive has all that was acknowledged so far, and returns its marks up to
+    /// the last that has every index.
     fn caught_up(&self, node: &TestNode) -> Vec<Mark> {
         let now = clock::wall_millis();
         let mut status = Value::Null;
@@ -112,15 +162,34 @@ impl Folder {
 }
 
 fn files(folder: &Path) -> Vec<PathBuf> {
-    let entries = folder.read_dir().into_iter().flatten().flatten().map(|entry| entry.path());
-    entries.flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] }).collect()
+    let entries = folder
+        .read_dir()
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|entry| entry.path());
+    entries
+        .flat_map(|path| {
+            if path.is_dir() {
+                files(&path)
+            } else {
+                vec![path]
+            }
+        })
+        .collect()
 }
 
 fn register(node: &TestNode) {
-    node.must(200, "PUT", "/_snapshot/r", Some(&json!({"type": "fs", "settings": {"location": "r"}})));
+    node.must(
+        200,
+        "PUT",
+        "/_snapshot/r",
+        Some(&json!({"type": "fs", "settings": {"location": "r"}})),
+    );
 }
 
-/// Starts the archive, with the key of a dry run if it has none. Returns the answer to that dry run.
+/// Starts the archive, with the key of a dry run if it has none. Returns the answer to that dry
+/// run.
 fn start(node: &TestNode, retention: &str) -> Value {
     register(node);
     let mut body = json!({"repository": "r", "interval": "100ms", "retention": retention, "check_every": "-1", "dry_run": true});
@@ -134,16 +203,37 @@ fn start(node: &TestNode, retention: &str) -> Value {
 }
 
 fn create(node: &TestNode, index: &str, shards: u32, replicas: u32) {
-    node.must(200, "PUT", &format!("/{index}"), Some(&json!({"settings": {"number_of_shards": shards, "number_of_replicas": replicas}})));
+    node.must(
+        200,
+        "PUT",
+        &format!("/{index}"),
+        Some(&json!({"settings": {"number_of_shards": shards, "number_of_replicas": replicas}})),
+    );
 }
 
 fn write(node: &TestNode, index: &str, numbers: std::ops::Range<u32>) {
-    let lines: String = numbers.map(|n| format!("{}\n{}\n", json!({"index": {"_id": n.to_string()}}), json!({"n": n}))).collect();
-    assert!(node.bulk(index, &lines).unwrap().iter().all(|item| item["index"]["error"].is_null()));
+    let lines: String = numbers
+        .map(|n| {
+            format!(
+                "{}\n{}\n",
+                json!({"index": {"_id": n.to_string()}}),
+                json!({"n": n})
+            )
+        })
+        .collect();
+    assert!(
+        node.bulk(index, &lines)
+            .unwrap()
+            .iter()
+            .all(|item| item["index"]["error"].is_null())
+    );
 }
 
 fn timeline_of(node: &TestNode) -> String {
-    node.must(200, "GET", ARCHIVE, None)["timeline"].as_str().unwrap().to_owned()
+    node.must(200, "GET", ARCHIVE, None)["timeline"]
+        .as_str()
+        .unwrap()
+        .to_owned()
 }
 
 fn follow_administration(bug: &str) {
@@ -160,16 +250,32 @@ fn follow_administration(bug: &str) {
     node.must(200, "DELETE", "/orders/_doc/7", None);
     let marks = folder.caught_up(&node);
     let documents = folder.replay(&marks).1;
-    assert_eq!((documents.len(), &documents[&("orders".to_owned(), "150".to_owned())]), (199, &json!({"n": 150})));
+    assert_eq!(
+        (
+            documents.len(),
+            &documents[&("orders".to_owned(), "150".to_owned())]
+        ),
+        (199, &json!({"n": 150}))
+    );
     assert!(marks.iter().all(|mark| mark.packs.len() <= 1));
 
     // An index that begins with documents, and one that is closed right after a write.
     create(&node, "closed", 1, 0);
     write(&node, "closed", 0..5);
     node.must(200, "POST", "/closed/_close", None);
-    node.must(200, "PUT", "/_snapshot/r/s?wait_for_completion=true", Some(&json!({"indices": "orders"})));
+    node.must(
+        200,
+        "PUT",
+        "/_snapshot/r/s?wait_for_completion=true",
+        Some(&json!({"indices": "orders"})),
+    );
     let renamed = json!({"rename_pattern": ".+", "rename_replacement": "copy"});
-    node.must(200, "POST", "/_snapshot/r/s/_restore?wait_for_completion=true", Some(&renamed));
+    node.must(
+        200,
+        "POST",
+        "/_snapshot/r/s/_restore?wait_for_completion=true",
+        Some(&renamed),
+    );
     folder.caught_up(&node);
     node.must(200, "DELETE", "/_snapshot/r/s", None);
     node.must(200, "POST", "/_snapshot/r/_cleanup", None);
@@ -180,15 +286,28 @@ fn follow_administration(bug: &str) {
     });
     let marks = folder.caught_up(&node);
     let catalogue = folder.replay(&marks).0;
-    let operations: i64 = catalogue.shards().map(|(.., position)| position.seq_no.0 + 1).sum();
+    let operations: i64 = catalogue
+        .shards()
+        .map(|(.., position)| position.seq_no.0 + 1)
+        .sum();
     assert_eq!((catalogue.indices.len(), operations), (2, 206));
-    assert!(marks.iter().flat_map(|mark| &mark.events).any(|event| json!(event.kind)["index_deleted"]["name"] == "orders"));
+    assert!(
+        marks
+            .iter()
+            .flat_map(|mark| &mark.events)
+            .any(|event| json!(event.kind)["index_deleted"]["name"] == "orders")
+    );
 
     let timeline = timeline_of(&node);
     node.kill();
     node.restart();
     write(&node, "copy", 200..201);
-    assert!(folder.replay(&folder.caught_up(&node)).1.contains_key(&("copy".to_owned(), "200".to_owned())));
+    assert!(
+        folder
+            .replay(&folder.caught_up(&node))
+            .1
+            .contains_key(&("copy".to_owned(), "200".to_owned()))
+    );
     assert_eq!(timeline_of(&node), timeline);
 }
 
@@ -200,8 +319,13 @@ fn ci_the_archive_follows_writes_administration_and_a_restart() {
 #[test]
 #[cfg(debug_assertions)]
 fn a_mark_before_its_packs_is_found() {
-    let panic = std::panic::catch_unwind(|| follow_administration("MarkBeforePacks")).expect_err("the planted bug was not found");
-    assert!(panic.downcast_ref::<String>().is_some_and(|message| message.contains("which is missing")));
+    let panic = std::panic::catch_unwind(|| follow_administration("MarkBeforePacks"))
+        .expect_err("the planted bug was not found");
+    assert!(
+        panic
+            .downcast_ref::<String>()
+            .is_some_and(|message| message.contains("which is missing"))
+    );
 }
 
 #[test]
@@ -213,7 +337,10 @@ fn a_restorable_time_has_the_writes_of_an_index_that_seldom_syncs() {
     node.must(200, "PUT", "/orders", Some(&json!({"settings": settings})));
     for end in [10, 20] {
         write(&node, "orders", end - 10..end);
-        assert_eq!(folder.replay(&folder.caught_up(&node)).1.len(), end as usize);
+        assert_eq!(
+            folder.replay(&folder.caught_up(&node)).1.len(),
+            end as usize
+        );
     }
 }
 
@@ -221,7 +348,9 @@ fn a_restorable_time_has_the_writes_of_an_index_that_seldom_syncs() {
 fn ci_a_deletion_a_stop_and_a_shutdown_do_not_wait_for_the_interval_to_keep_the_last_writes() {
     let folder = Folder::new();
     let mut node = TestNode::start_with(NODE, "flush", &[&folder.setting()]);
-    let flush = |node: &TestNode| node.must(200, "POST", &format!("{ARCHIVE}/_flush"), None)["complete"] == true;
+    let flush = |node: &TestNode| {
+        node.must(200, "POST", &format!("{ARCHIVE}/_flush"), None)["complete"] == true
+    };
     start(&node, "1d");
     node.must(200, "PUT", ARCHIVE, Some(&json!({"interval": "5m"})));
     for index in ["orders", "quiet", "unlucky"] {
@@ -229,16 +358,25 @@ fn ci_a_deletion_a_stop_and_a_shutdown_do_not_wait_for_the_interval_to_keep_the_
     }
     eventually(LIMIT, "the archive has the indices", || flush(&node));
     let timeline = timeline_of(&node);
-    let count = |marks: &[Mark], index: &str| folder.replay(marks).1.keys().filter(|(name, _)| name == index).count();
+    let count = |marks: &[Mark], index: &str| {
+        folder
+            .replay(marks)
+            .1
+            .keys()
+            .filter(|(name, _)| name == index)
+            .count()
+    };
 
-    let template =
-        json!({"index_patterns": ["stream"], "data_stream": {}, "template": {"settings": {"index.translog.durability": "async"}}});
+    let template = json!({"index_patterns": ["stream"], "data_stream": {}, "template": {"settings": {"index.translog.durability": "async"}}});
     node.must(200, "PUT", "/_index_template/stream", Some(&template));
     node.must(201, "POST", "/stream/_doc", Some(&json!({"@timestamp": 1})));
     node.must(200, "DELETE", "/_data_stream/stream", None);
     assert_eq!(count(&folder.marks(&timeline), ".ds-stream-000001"), 1);
     let removal = json!({"actions": [{"remove_index": {"index": "brief"}}]});
-    for (method, target, body, documents) in [("POST", "/_aliases", Some(&removal), 7), ("DELETE", "/brief", None, 45)] {
+    for (method, target, body, documents) in [
+        ("POST", "/_aliases", Some(&removal), 7),
+        ("DELETE", "/brief", None, 45),
+    ] {
         create(&node, "brief", 2, 0);
         write(&node, "brief", 0..documents);
         node.must(200, method, target, body);
@@ -255,17 +393,33 @@ fn ci_a_deletion_a_stop_and_a_shutdown_do_not_wait_for_the_interval_to_keep_the_
     node.must(200, "DELETE", "/hasty,shut", None);
     assert!(flush(&node));
     let undo = json!({"at": "before_deletion", "indices": "hasty"});
-    let plan = node.must(200, "POST", &format!("{ARCHIVE}/_repository/r/_restore?dry_run=true"), Some(&undo))["plan"].take();
+    let plan = node.must(
+        200,
+        "POST",
+        &format!("{ARCHIVE}/_repository/r/_restore?dry_run=true"),
+        Some(&undo),
+    )["plan"]
+        .take();
     assert_eq!(plan["warnings"], json!([]), "{plan}");
     let marks = folder.marks(&timeline).len();
     write(&node, "orders", 0..900);
     node.must(200, "DELETE", "/quiet", None);
-    assert_eq!(folder.marks(&timeline).len(), marks, "the archive had all of that index");
+    assert_eq!(
+        folder.marks(&timeline).len(),
+        marks,
+        "the archive had all of that index"
+    );
 
     assert!(flush(&node));
     let whole = folder.marks(&timeline).last().unwrap().id.at_millis;
     for numbers in [0..90, 90..900] {
-        node.bulk("orders", &numbers.map(|n| format!("{}\n", json!({"delete": {"_id": n.to_string()}}))).collect::<String>()).unwrap();
+        node.bulk(
+            "orders",
+            &numbers
+                .map(|n| format!("{}\n", json!({"delete": {"_id": n.to_string()}})))
+                .collect::<String>(),
+        )
+        .unwrap();
         assert!(flush(&node));
     }
 
@@ -276,10 +430,29 @@ fn ci_a_deletion_a_stop_and_a_shutdown_do_not_wait_for_the_interval_to_keep_the_
     assert!(!flush(&node));
     std::fs::rename(&away, folder.path("tandem")).unwrap();
     eventually(LIMIT, "the repository is back", || flush(&node));
-    let events = node.must(200, "GET", &format!("{ARCHIVE}/_repository/r/_events"), None)["events"].take();
-    let of = |name: &str| events.as_array().unwrap().iter().rfind(|event| event["name"] == name).unwrap();
-    assert_eq!((&of("orders")["documents"], &of("orders")["before_millis"]), (&json!(900), &json!(whole)));
-    assert_eq!(["brief", "quiet", "unlucky"].map(|name| of(name)["may_lack_writes"] == true), [false, false, false]);
+    let events = node.must(
+        200,
+        "GET",
+        &format!("{ARCHIVE}/_repository/r/_events"),
+        None,
+    )["events"]
+        .take();
+    let of = |name: &str| {
+        events
+            .as_array()
+            .unwrap()
+            .iter()
+            .rfind(|event| event["name"] == name)
+            .unwrap()
+    };
+    assert_eq!(
+        (&of("orders")["documents"], &of("orders")["before_millis"]),
+        (&json!(900), &json!(whole))
+    );
+    assert_eq!(
+        ["brief", "quiet", "unlucky"].map(|name| of(name)["may_lack_writes"] == true),
+        [false, false, false]
+    );
 
     write(&node, "orders", 0..10);
     node.stop_in_order();
@@ -302,19 +475,47 @@ fn the_key_is_shown_once_and_the_repository_gives_no_secret_away() {
     let folder = Folder::new();
     let node = TestNode::start_secured(NODE, "sealed", &[&folder.setting()]);
     register(&node);
-    for wrong in [json!({}), json!({"repository": "r", "interval": "1ms"}), json!({"repository": "r", "key": "short"}), json!({"x": 1})] {
+    for wrong in [
+        json!({}),
+        json!({"repository": "r", "interval": "1ms"}),
+        json!({"repository": "r", "key": "short"}),
+        json!({"x": 1}),
+    ] {
         node.must(400, "PUT", ARCHIVE, Some(&wrong));
     }
-    assert!(node.must(400, "PUT", ARCHIVE, Some(&json!({"repository": "r"}))).to_string().contains("needs a [key]"));
+    assert!(
+        node.must(400, "PUT", ARCHIVE, Some(&json!({"repository": "r"})))
+            .to_string()
+            .contains("needs a [key]")
+    );
     node.must(404, "DELETE", ARCHIVE, None);
     let key = start(&node, "1d")["key"].as_str().unwrap().to_owned();
     assert!(start(&node, "1d")["key"].is_null());
-    node.must(201, "PUT", "/_plugins/_security/api/internalusers/kim", Some(&json!({"password": "Pw-4-the-archive-9x"})));
+    node.must(
+        201,
+        "PUT",
+        "/_plugins/_security/api/internalusers/kim",
+        Some(&json!({"password": "Pw-4-the-archive-9x"})),
+    );
     let marks = folder.caught_up(&node);
-    let secrets: Secrets = Key::parse(&key).unwrap().open(&timeline_of(&node), &folder.replay(&marks).0.secrets.unwrap()).unwrap();
-    let hash = secrets.definitions.value(Kind::User, "kim").unwrap()["hash"].as_str().unwrap().to_owned();
-    let public =
-        json!([marks, node.must(200, "GET", ARCHIVE, None), node.must(200, "GET", "/_cluster/state", None), node.log()]).to_string();
+    let secrets: Secrets = Key::parse(&key)
+        .unwrap()
+        .open(
+            &timeline_of(&node),
+            &folder.replay(&marks).0.secrets.unwrap(),
+        )
+        .unwrap();
+    let hash = secrets.definitions.value(Kind::User, "kim").unwrap()["hash"]
+        .as_str()
+        .unwrap()
+        .to_owned();
+    let public = json!([
+        marks,
+        node.must(200, "GET", ARCHIVE, None),
+        node.must(200, "GET", "/_cluster/state", None),
+        node.log()
+    ])
+    .to_string();
     assert!(secrets.administrator.is_some() && !public.contains(&hash) && !public.contains(&key));
 }
 
@@ -336,21 +537,38 @@ fn nightly_a_repository_that_is_away_holds_no_write_and_what_has_expired_goes() 
     };
     let away = folder.0.path().join("away");
     std::fs::rename(folder.path("tandem"), &away).unwrap();
-    write_until("the archive is behind", &|status| status["state"] == "failing" && status["behind_millis"].as_u64() > Some(3_000));
+    write_until("the archive is behind", &|status| {
+        status["state"] == "failing" && status["behind_millis"].as_u64() > Some(3_000)
+    });
     std::fs::rename(&away, folder.path("tandem")).unwrap();
-    write_until("it has caught up", &|status| status["state"] == "running" && status["behind_millis"].as_u64() < Some(1_000));
+    write_until("it has caught up", &|status| {
+        status["state"] == "running" && status["behind_millis"].as_u64() < Some(1_000)
+    });
     let bases = keys::bases(&timeline);
-    write_until("there is a base", &|status| status["bases"]["size_in_bytes"].as_u64() > Some(0));
-    let first = folder.keys(&bases).into_iter().filter(|key| key.ends_with("/record")).min().unwrap();
+    write_until("there is a base", &|status| {
+        status["bases"]["size_in_bytes"].as_u64() > Some(0)
+    });
+    let first = folder
+        .keys(&bases)
+        .into_iter()
+        .filter(|key| key.ends_with("/record"))
+        .min()
+        .unwrap();
     write_until("that base has expired", &|_| !folder.path(&first).exists());
     node.must(200, "DELETE", ARCHIVE, None);
     eventually(LIMIT, "the lease is gone", || {
-        !node.must(200, "GET", "/orders/_stats?level=shards", None).to_string().contains("\"archive\"")
+        !node
+            .must(200, "GET", "/orders/_stats?level=shards", None)
+            .to_string()
+            .contains("\"archive\"")
     });
     let marks = folder.marks(&timeline);
     let floor = marks.last().unwrap().floor.unwrap();
     assert!(marks[0].id.number > 1 && marks[0].id <= floor);
-    for last in (0..marks.len()).filter(|last| marks[*last].id >= floor).step_by(10) {
+    for last in (0..marks.len())
+        .filter(|last| marks[*last].id >= floor)
+        .step_by(10)
+    {
         folder.replay(&marks[..=last]);
     }
 }
@@ -368,7 +586,9 @@ fn nightly_timelines_that_are_each_shorter_than_the_retention_expire_and_none_be
         write(&node, "orders", written..written + 1);
         written += 1;
         let status = node.must(200, "GET", ARCHIVE, None);
-        let span = status["restorable_to_millis"].as_i64().zip(status["restorable_from_millis"].as_i64());
+        let span = status["restorable_to_millis"]
+            .as_i64()
+            .zip(status["restorable_from_millis"].as_i64());
         if let Some(timeline) = status["timeline"].as_str()
             && span.is_some_and(|(to, from)| to - from >= 3_000)
             && ended.iter().all(|(known, _)| known != timeline)
@@ -377,10 +597,16 @@ fn nightly_timelines_that_are_each_shorter_than_the_retention_expire_and_none_be
             node.must(200, "PUT", ARCHIVE, Some(&json!({"new_timeline": true})));
         }
         for (timeline, led_at) in &ended {
-            let is_there = folder.path(&keys::timeline(timeline)).exists() && !folder.keys(&keys::full_marks(timeline)).is_empty();
-            assert!(is_there || clock::wall_since(*led_at) >= Duration::from_secs(4), "[{timeline}] was removed within the retention");
+            let is_there = folder.path(&keys::timeline(timeline)).exists()
+                && !folder.keys(&keys::full_marks(timeline)).is_empty();
+            assert!(
+                is_there || clock::wall_since(*led_at) >= Duration::from_secs(4),
+                "[{timeline}] was removed within the retention"
+            );
         }
-        ended.first().is_some_and(|(first, _)| !folder.path(&keys::timeline(first)).exists())
+        ended
+            .first()
+            .is_some_and(|(first, _)| !folder.path(&keys::timeline(first)).exists())
     });
 }
 
@@ -400,14 +626,18 @@ fn ci_the_next_cluster_manager_goes_on_in_the_same_timeline() {
     cluster.wait_for_nodes(2);
     write(cluster.any(), "orders", 200..300);
     let marks = folder.caught_up(cluster.any());
-    assert_eq!((folder.replay(&marks).1.len(), timeline_of(cluster.any())), (300, timeline));
+    assert_eq!(
+        (folder.replay(&marks).1.len(), timeline_of(cluster.any())),
+        (300, timeline)
+    );
     assert!(marks.iter().all(|mark| mark.packs.len() <= 3));
 }
 
 #[test]
 fn ci_a_promoted_standby_goes_on_in_a_timeline_of_its_own() {
     let folder = Folder::new();
-    let [mut east, west] = ["east", "west"].map(|name| TestNode::start_with(NODE, name, &[&folder.setting()]));
+    let [mut east, west] =
+        ["east", "west"].map(|name| TestNode::start_with(NODE, name, &[&folder.setting()]));
     for (node, other) in [(&east, "west"), (&west, "east")] {
         node.must(
             200,
@@ -429,23 +659,52 @@ fn ci_a_promoted_standby_goes_on_in_a_timeline_of_its_own() {
     group["standby"] = json!(true);
     west.must(200, "PUT", GROUP, Some(&group));
     syncing(&west, 1);
-    eventually(LIMIT, "the standby knows the archive", || west.must(200, "GET", ARCHIVE, None)["state"] == "standby");
+    eventually(LIMIT, "the standby knows the archive", || {
+        west.must(200, "GET", ARCHIVE, None)["state"] == "standby"
+    });
     west.must(403, "DELETE", ARCHIVE, None);
     east.kill();
     let of_east = folder.marks(&first);
     west.must(200, "POST", &format!("{GROUP}/_promote"), None);
     write(&west, "shop-1", 10..20);
     let catalogue = folder.replay(&folder.caught_up(&west)).0;
-    assert_eq!(catalogue.shards().map(|(.., position)| position.seq_no).collect::<Vec<_>>(), [SeqNo(19)]);
+    assert_eq!(
+        catalogue
+            .shards()
+            .map(|(.., position)| position.seq_no)
+            .collect::<Vec<_>>(),
+        [SeqNo(19)]
+    );
     let key = keys::timeline(&timeline_of(&west));
     let second: Timeline = record::decode(&key, &folder.read(&key)).unwrap();
-    assert_eq!(second.parent.map(|parent| (parent.timeline, parent.cause)), Some((first.clone(), Succession::Failover)));
+    assert_eq!(
+        second.parent.map(|parent| (parent.timeline, parent.cause)),
+        Some((first.clone(), Succession::Failover))
+    );
     assert!(key_id == second.key_id && folder.marks(&first) == of_east);
 
-    let events = west.must(200, "GET", &format!("{ARCHIVE}/_repository/r/_events"), None)["events"].take();
-    assert!(events.as_array().unwrap().iter().any(|event| event["name"] == "gone"), "{events}");
+    let events = west.must(
+        200,
+        "GET",
+        &format!("{ARCHIVE}/_repository/r/_events"),
+        None,
+    )["events"]
+        .take();
+    assert!(
+        events
+            .as_array()
+            .unwrap()
+            .iter()
+            .any(|event| event["name"] == "gone"),
+        "{events}"
+    );
     let undo = json!({"at": "before_deletion", "indices": "gone"});
-    let undone = west.must(200, "POST", &format!("{ARCHIVE}/_repository/r/_restore?wait_for_completion=true"), Some(&undo));
+    let undone = west.must(
+        200,
+        "POST",
+        &format!("{ARCHIVE}/_repository/r/_restore?wait_for_completion=true"),
+        Some(&undo),
+    );
     assert_eq!(undone["plan"]["timeline"], first);
     west.must(200, "GET", "/gone/_doc/2", None);
 }

@@ -1,4 +1,5 @@
-//! `kill -9` at any moment loses no acknowledged write and invents none, and a follower resumes by itself.
+//! `kill -9` at any moment loses no acknowledged write and invents none, and a follower resumes by
+//! itself.
 
 use crate::NODE;
 use serde_json::{Value, json};
@@ -14,7 +15,8 @@ const KILLS: usize = 32;
 const IDS: usize = 150;
 const WRITERS: usize = 3;
 
-/// The allowed states of a document: the last acknowledged one, and later writes with an unknown outcome.
+/// The allowed states of a document: the last acknowledged one, and later writes with an unknown
+/// outcome.
 #[derive(Clone, Default)]
 struct Known {
     acknowledged: Option<(i64, Option<u64>)>,
@@ -24,7 +26,8 @@ struct Known {
 /// A writer's view of its documents: value by id, `None` for deleted.
 type View = BTreeMap<String, Known>;
 
-/// Writes bulks until it is stopped. After an unanswered bulk, its documents are unknown until their next acknowledged write.
+/// Writes bulks until it is stopped. After an unanswered bulk, its documents are unknown until
+/// their next acknowledged write.
 fn write(url: &str, writer: usize, stop: &AtomicBool, acknowledged: &AtomicUsize) -> View {
     let client = tandem_cluster_tests::client::Client::new(url).unwrap();
     let mut view = View::new();
@@ -42,7 +45,9 @@ fn write(url: &str, writer: usize, stop: &AtomicBool, acknowledged: &AtomicUsize
                 lines.push_str(&format!("{{\"delete\":{{\"_id\":\"{id}\"}}}}\n"));
                 sent.push((id, None));
             } else {
-                lines.push_str(&format!("{{\"index\":{{\"_id\":\"{id}\"}}}}\n{{\"id\":\"{id}\",\"v\":{value}}}\n"));
+                lines.push_str(&format!(
+                    "{{\"index\":{{\"_id\":\"{id}\"}}}}\n{{\"id\":\"{id}\",\"v\":{value}}}\n"
+                ));
                 sent.push((id, Some(value)));
             }
         }
@@ -61,10 +66,16 @@ fn write(url: &str, writer: usize, stop: &AtomicBool, acknowledged: &AtomicUsize
             .and_then(|answer| answer["items"].as_array().cloned());
         for (position, (id, written)) in sent.into_iter().enumerate() {
             let known = view.entry(id).or_default();
-            let item = items.as_ref().and_then(|items| items.get(position)).and_then(|item| item.as_object()?.values().next().cloned());
+            let item = items
+                .as_ref()
+                .and_then(|items| items.get(position))
+                .and_then(|item| item.as_object()?.values().next().cloned());
             match item {
                 Some(item) if item["error"].is_null() => {
-                    *known = Known { acknowledged: item["_seq_no"].as_i64().map(|seq_no| (seq_no, written)), unanswered: Vec::new() };
+                    *known = Known {
+                        acknowledged: item["_seq_no"].as_i64().map(|seq_no| (seq_no, written)),
+                        unanswered: Vec::new(),
+                    };
                     acknowledged.fetch_add(1, Ordering::Relaxed);
                 }
                 // Refused or unanswered: the write may have been applied, or may still be.
@@ -85,7 +96,8 @@ fn check(node: &TestNode, view: &View) {
         let seq_no = found.get(id).and_then(|hit| hit["_seq_no"].as_i64());
         let (base_seq_no, base) = known.acknowledged.unwrap_or((-1, None));
         let as_acknowledged = value == base && seq_no.is_none_or(|seq_no| seq_no == base_seq_no);
-        let as_sent_later = known.unanswered.contains(&value) && seq_no.is_none_or(|seq_no| seq_no > base_seq_no);
+        let as_sent_later =
+            known.unanswered.contains(&value) && seq_no.is_none_or(|seq_no| seq_no > base_seq_no);
         assert!(
             as_acknowledged || as_sent_later,
             "{id} is {value:?} at {seq_no:?}; acknowledged {:?}, unanswered {:?}",
@@ -101,8 +113,7 @@ fn check(node: &TestNode, view: &View) {
 fn ci_acknowledged_writes_survive_kills_and_the_follower_goes_on() {
     let mut leader = TestNode::start(NODE, "crash-leader");
     let mut follower = TestNode::start(NODE, "crash-follower");
-    let index =
-        json!({"settings": {"number_of_replicas": 0}, "mappings": {"properties": {"id": {"type": "keyword"}, "v": {"type": "long"}}}});
+    let index = json!({"settings": {"number_of_replicas": 0}, "mappings": {"properties": {"id": {"type": "keyword"}, "v": {"type": "long"}}}});
     leader.must(200, "PUT", "/w", Some(&index));
     follow(&leader, &follower, "w", "w");
 
@@ -120,10 +131,16 @@ fn ci_acknowledged_writes_survive_kills_and_the_follower_goes_on() {
         let before = acknowledged.load(Ordering::Relaxed);
         // Vary the moment of the kill from round to round, but always allow at least one write.
         let moment = Instant::now() + Duration::from_millis(40 + (round as u64 * 37) % 190);
-        eventually(Duration::from_secs(30), "writes are acknowledged between two kills", || {
-            Instant::now() >= moment && acknowledged.load(Ordering::Relaxed) > before
-        });
-        let victim = if round % 2 == 0 { &mut leader } else { &mut follower };
+        eventually(
+            Duration::from_secs(30),
+            "writes are acknowledged between two kills",
+            || Instant::now() >= moment && acknowledged.load(Ordering::Relaxed) > before,
+        );
+        let victim = if round % 2 == 0 {
+            &mut leader
+        } else {
+            &mut follower
+        };
         victim.kill();
         victim.restart();
     }
@@ -132,11 +149,16 @@ fn ci_acknowledged_writes_survive_kills_and_the_follower_goes_on() {
     for writer in writers {
         view.extend(writer.join().unwrap());
     }
-    assert!(acknowledged.load(Ordering::Relaxed) > 1_000, "only {acknowledged:?} writes were acknowledged");
+    assert!(
+        acknowledged.load(Ordering::Relaxed) > 1_000,
+        "only {acknowledged:?} writes were acknowledged"
+    );
     check(&leader, &view);
 
     let stats = leader.must(200, "GET", "/w/_stats?level=shards", None);
-    let max_seq_no = stats["indices"]["w"]["shards"]["0"][0]["seq_no"]["max_seq_no"].as_i64().unwrap();
+    let max_seq_no = stats["indices"]["w"]["shards"]["0"][0]["seq_no"]["max_seq_no"]
+        .as_i64()
+        .unwrap();
     level(&follower, "w", max_seq_no);
     assert_same(&leader.documents("w"), &follower.documents("w"));
 }

@@ -1,4 +1,5 @@
-//! Requests beyond the indexing pressure limit are refused at once, and acknowledged writes are kept.
+//! Requests beyond the indexing pressure limit are refused at once, and acknowledged writes are
+//! kept.
 
 use crate::NODE;
 use procfs_core::FromRead as _;
@@ -18,8 +19,8 @@ const WRITES_LIMIT_BYTES: usize = 4 << 20;
 const DOCUMENTS: usize = 10;
 const DOCUMENT_BYTES: usize = 128 << 10;
 const CONNECTIONS: usize = 40;
-/// The allowed growth of the process: a few copies of the admitted bodies, the indexing buffer and the allocator's slack. Without the
-/// limit, one copy of all bodies would exceed it.
+/// The allowed growth of the process: a few copies of the admitted bodies, the indexing buffer and
+/// the allocator's slack. Without the limit, one copy of all bodies would exceed it.
 const GROWTH_BYTES_MAX: u64 = 40 << 20;
 
 /// A bulk request of which the first half of the body can be sent before the rest.
@@ -30,7 +31,11 @@ struct HalfSent {
 
 fn bulk(ids: impl Iterator<Item = String>) -> Vec<u8> {
     let text = "x".repeat(DOCUMENT_BYTES);
-    ids.map(|id| format!("{{\"index\":{{\"_id\":\"{id}\"}}}}\n{{\"id\":\"{id}\",\"t\":\"{text}\"}}\n")).collect::<String>().into_bytes()
+    ids.map(|id| {
+        format!("{{\"index\":{{\"_id\":\"{id}\"}}}}\n{{\"id\":\"{id}\",\"t\":\"{text}\"}}\n")
+    })
+    .collect::<String>()
+    .into_bytes()
 }
 
 fn half_sent(node: &TestNode, body: &[u8]) -> io::Result<HalfSent> {
@@ -44,7 +49,10 @@ fn half_sent(node: &TestNode, body: &[u8]) -> io::Result<HalfSent> {
     let (first, rest) = body.split_at(body.len() / 2);
     stream.write_all(head.as_bytes())?;
     stream.write_all(first)?;
-    Ok(HalfSent { stream, rest: rest.to_vec() })
+    Ok(HalfSent {
+        stream,
+        rest: rest.to_vec(),
+    })
 }
 
 impl HalfSent {
@@ -68,20 +76,28 @@ fn acknowledged(answer: &str) -> Vec<String> {
     let body: Value = serde_json::from_str(answer.split_once("\r\n\r\n").unwrap().1).unwrap();
     let items = body["items"].as_array().unwrap();
     let kept = items.iter().filter(|item| item["index"]["status"] == 201);
-    kept.map(|item| item["index"]["_id"].as_str().unwrap().to_owned()).collect()
+    kept.map(|item| item["index"]["_id"].as_str().unwrap().to_owned())
+        .collect()
 }
 
 #[test]
 fn ci_a_flood_of_writes_is_refused_in_part_and_loses_nothing_that_was_acknowledged() {
     let limit = format!("indexing_pressure.memory.limit={WRITES_LIMIT_BYTES}b");
-    let node = TestNode::start_with(NODE, "flood", &[&limit, "indices.memory.index_buffer_size=8mb"]);
+    let node = TestNode::start_with(
+        NODE,
+        "flood",
+        &[&limit, "indices.memory.index_buffer_size=8mb"],
+    );
     let mapping = json!({
         "settings": {"number_of_replicas": 0},
         "mappings": {"properties": {"id": {"type": "keyword"}, "t": {"type": "keyword", "index": false, "doc_values": false}}}
     });
     node.must(200, "PUT", "/flood", Some(&mapping));
     // Warm up, so that one-time allocations are not measured.
-    let warm = half_sent(&node, &bulk((0..DOCUMENTS).map(|n| format!("warm-{n}")))).unwrap().finish().unwrap();
+    let warm = half_sent(&node, &bulk((0..DOCUMENTS).map(|n| format!("warm-{n}"))))
+        .unwrap()
+        .finish()
+        .unwrap();
     let mut expected: BTreeSet<String> = acknowledged(&warm).into_iter().collect();
     assert_eq!(expected.len(), DOCUMENTS, "{warm}");
     let before = resident_bytes(&node);
@@ -101,7 +117,10 @@ fn ci_a_flood_of_writes_is_refused_in_part_and_loses_nothing_that_was_acknowledg
                 })
             })
             .collect();
-        running.into_iter().map(|thread| thread.join().unwrap()).collect()
+        running
+            .into_iter()
+            .map(|thread| thread.join().unwrap())
+            .collect()
     });
     let grown = resident_bytes(&node) - before;
 
@@ -111,7 +130,10 @@ fn ci_a_flood_of_writes_is_refused_in_part_and_loses_nothing_that_was_acknowledg
         let head = answer.split_once("\r\n\r\n").unwrap().0.to_lowercase();
         if head.starts_with("http/1.1 429") {
             assert!(head.contains("retry-after: 1"), "{head}");
-            assert!(answer.contains("rejected execution of coordinating operation"), "{answer}");
+            assert!(
+                answer.contains("rejected execution of coordinating operation"),
+                "{answer}"
+            );
             refused += 1;
         } else {
             taken += 1;
@@ -119,16 +141,32 @@ fn ci_a_flood_of_writes_is_refused_in_part_and_loses_nothing_that_was_acknowledg
         }
     }
     assert!(refused > 0 && taken > 0, "{refused} refused, {taken} taken");
-    assert!(grown < GROWTH_BYTES_MAX, "the process grew by {} MiB", grown >> 20);
+    assert!(
+        grown < GROWTH_BYTES_MAX,
+        "the process grew by {} MiB",
+        grown >> 20
+    );
 
     // The memory is released, so a retry succeeds.
     eventually(Duration::from_secs(10), "a bulk is taken again", || {
-        let again = half_sent(&node, &bulk(std::iter::once("again".to_owned()))).and_then(HalfSent::finish).unwrap_or_default();
-        again.starts_with("HTTP/1.1 200") && { !acknowledged(&again).is_empty() || again.contains("\"status\":200") }
+        let again = half_sent(&node, &bulk(std::iter::once("again".to_owned())))
+            .and_then(HalfSent::finish)
+            .unwrap_or_default();
+        again.starts_with("HTTP/1.1 200") && {
+            !acknowledged(&again).is_empty() || again.contains("\"status\":200")
+        }
     });
     expected.insert("again".to_owned());
-    let found: BTreeSet<String> = node.documents("flood").into_iter().map(|(id, _)| id).collect();
-    assert!(expected.is_subset(&found), "lost: {:?}", expected.difference(&found).collect::<Vec<_>>());
+    let found: BTreeSet<String> = node
+        .documents("flood")
+        .into_iter()
+        .map(|(id, _)| id)
+        .collect();
+    assert!(
+        expected.is_subset(&found),
+        "lost: {:?}",
+        expected.difference(&found).collect::<Vec<_>>()
+    );
 }
 
 /// The memory limit for all aggregations.
@@ -137,11 +175,21 @@ const AGGREGATIONS_LIMIT_BYTES: u64 = 8 << 20;
 #[test]
 fn ci_aggregations_over_the_memory_limit_are_rejected_while_other_searches_are_served() {
     let limit = format!("indices.breaker.request.limit={AGGREGATIONS_LIMIT_BYTES}b");
-    let node = TestNode::start_with(NODE, "aggregated", &[&limit, "indices.memory.index_buffer_size=8mb"]);
+    let node = TestNode::start_with(
+        NODE,
+        "aggregated",
+        &[&limit, "indices.memory.index_buffer_size=8mb"],
+    );
     for part in 0..4 {
-        let line =
-            |n: u32| format!("{{\"index\":{{}}}}\n{{\"id\":\"{part}-{n}\",\"group\":{},\"text\":\"{}\"}}\n", n % 100, "x".repeat(50));
-        node.bulk("a", &(0..5_000).map(line).collect::<String>()).unwrap();
+        let line = |n: u32| {
+            format!(
+                "{{\"index\":{{}}}}\n{{\"id\":\"{part}-{n}\",\"group\":{},\"text\":\"{}\"}}\n",
+                n % 100,
+                "x".repeat(50)
+            )
+        };
+        node.bulk("a", &(0..5_000).map(line).collect::<String>())
+            .unwrap();
     }
     node.must(200, "POST", "/a/_refresh", None);
     let before = resident_bytes(&node);
@@ -153,8 +201,14 @@ fn ci_aggregations_over_the_memory_limit_are_rejected_while_other_searches_are_s
     ];
     let ask = |aggregation: &Value| {
         let body = json!({"size": 0, "aggs": {"a": aggregation}});
-        let (status, answer) = node.client().json("POST", "/a/_search?request_cache=false", Some(&body)).unwrap();
-        assert!(status == 200 || answer.to_string().contains("circuit_breaking_exception"), "{status}: {answer}");
+        let (status, answer) = node
+            .client()
+            .json("POST", "/a/_search?request_cache=false", Some(&body))
+            .unwrap();
+        assert!(
+            status == 200 || answer.to_string().contains("circuit_breaking_exception"),
+            "{status}: {answer}"
+        );
         usize::from(status == 429)
     };
     let refused: usize = thread::scope(|scope| {
@@ -168,21 +222,39 @@ fn ci_aggregations_over_the_memory_limit_are_rejected_while_other_searches_are_s
             })
             .collect();
         for _ in 0..20 {
-            node.must(200, "POST", "/a/_search", Some(&json!({"query": {"term": {"group": 7}}})));
+            node.must(
+                200,
+                "POST",
+                "/a/_search",
+                Some(&json!({"query": {"term": {"group": 7}}})),
+            );
         }
-        running.into_iter().map(|thread| thread.join().unwrap()).sum()
+        running
+            .into_iter()
+            .map(|thread| thread.join().unwrap())
+            .sum()
     });
     let grown = resident_bytes(&node) - before;
     assert!(refused > 0, "nothing was too much");
-    assert!(grown < 16 * AGGREGATIONS_LIMIT_BYTES, "the process grew by {} MiB", grown >> 20);
+    assert!(
+        grown < 16 * AGGREGATIONS_LIMIT_BYTES,
+        "the process grew by {} MiB",
+        grown >> 20
+    );
     let stats = node.must(200, "GET", "/_nodes/stats/breaker", None);
-    let used = stats["nodes"].as_object().unwrap().values().next().unwrap()["breakers"]["request"]["estimated_size_in_bytes"].clone();
+    let used = stats["nodes"].as_object().unwrap().values().next().unwrap()["breakers"]["request"]
+        ["estimated_size_in_bytes"]
+        .clone();
     assert_eq!(used, 0);
 }
 
 #[test]
 fn ci_admin_requests_reach_a_flooded_node() {
-    let node = TestNode::start_with(NODE, "guarded", &["network.breaker.inflight_requests.limit=1kb"]);
+    let node = TestNode::start_with(
+        NODE,
+        "guarded",
+        &["network.breaker.inflight_requests.limit=1kb"],
+    );
     let big = json!({"query": {"match": {"f": "x".repeat(1000)}}});
     let refused = node.must(429, "POST", "/_search", Some(&big));
     assert_eq!(refused["error"]["type"], "circuit_breaking_exception");

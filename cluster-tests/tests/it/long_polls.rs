@@ -19,7 +19,8 @@ const LIMIT: Duration = Duration::from_secs(60);
 
 static POLLS: AtomicUsize = AtomicUsize::new(0);
 
-/// A leader on which nothing happens: it holds every poll, and answers any other call with its feature level.
+/// A leader on which nothing happens: it holds every poll, and answers any other call with its
+/// feature level.
 async fn answer<B>(request: http::Request<B>) -> Result<http::Response<String>, Infallible> {
     if request.uri().path().ends_with("/ReadOperations") {
         POLLS.fetch_add(1, Ordering::Relaxed);
@@ -27,28 +28,51 @@ async fn answer<B>(request: http::Request<B>) -> Result<http::Response<String>, 
     }
     // A message of two bytes: field 4 of `DescribeClusterResponse`, and its value.
     let message = format!("\0\0\0\0\x02\x20{}", char::from_u32(OLDEST_PEER).unwrap());
-    Ok(http::Response::builder().header("content-type", "application/grpc").header("grpc-status", "0").body(message).unwrap())
+    Ok(http::Response::builder()
+        .header("content-type", "application/grpc")
+        .header("grpc-status", "0")
+        .body(message)
+        .unwrap())
 }
 
 #[test]
 fn ci_more_follower_shards_than_a_connection_has_streams_delay_no_other_call() {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .unwrap();
     let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
     let mut settings = Settings::new();
-    settings.set("cluster.remote.east.seeds", listener.local_addr().unwrap().to_string());
+    settings.set(
+        "cluster.remote.east.seeds",
+        listener.local_addr().unwrap().to_string(),
+    );
     runtime.spawn(async move {
         while let Ok((socket, _)) = listener.accept().await {
             tokio::spawn(async move {
                 let mut server = Builder::new(TokioExecutor::new());
                 server.http2().max_concurrent_streams(1_024);
-                server.serve_connection(TokioIo::new(socket), TowerToHyperService::new(tower::service_fn(answer))).await.ok();
+                server
+                    .serve_connection(
+                        TokioIo::new(socket),
+                        TowerToHyperService::new(tower::service_fn(answer)),
+                    )
+                    .await
+                    .ok();
             });
         }
     });
-    let remote = RemoteClusters::new(Arc::new(settings)).get(&ClusterState::default(), "east").unwrap();
+    let remote = RemoteClusters::new(Arc::new(settings))
+        .get(&ClusterState::default(), "east")
+        .unwrap();
     for _ in 0..SHARDS {
         let remote = Arc::clone(&remote);
-        runtime.spawn(async move { remote.read_operations(ReadOperationsRequest::default(), LIMIT * 2).await.map(drop) });
+        runtime.spawn(async move {
+            remote
+                .read_operations(ReadOperationsRequest::default(), LIMIT * 2)
+                .await
+                .map(drop)
+        });
     }
     runtime.block_on(async {
         let all_wait = async {
@@ -56,7 +80,9 @@ fn ci_more_follower_shards_than_a_connection_has_streams_delay_no_other_call() {
                 tokio::time::sleep(Duration::from_millis(10)).await;
             }
         };
-        tokio::time::timeout(LIMIT, all_wait).await.expect("every poll reaches the leader");
+        tokio::time::timeout(LIMIT, all_wait)
+            .await
+            .expect("every poll reaches the leader");
         remote.greet().await.unwrap();
     });
 }

@@ -1,6 +1,9 @@
 //! Process tests: the responses of whole nodes, crash recovery, and replication between clusters.
 
-#![allow(clippy::disallowed_methods, reason = "these tests stand outside of the server, with the real clock and real files")]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "these tests stand outside of the server, with the real clock and real files"
+)]
 
 mod abuse;
 mod access;

@@ -9,19 +9,27 @@ use tandem_cluster_tests::process::{TestNode, eventually};
 
 /// Returns the names of the voters.
 fn voters(node: &TestNode) -> Option<BTreeSet<String>> {
-    let (_, state) = node.client().json("GET", "/_cluster/state/nodes,metadata", None).ok()?;
+    let (_, state) = node
+        .client()
+        .json("GET", "/_cluster/state/nodes,metadata", None)
+        .ok()?;
     let ids = state["metadata"]["cluster_coordination"]["last_committed_config"].as_array()?;
     let name = |id: &Value| Some(state["nodes"][id.as_str()?]["name"].as_str()?.to_owned());
     ids.iter().map(name).collect()
 }
 
 fn wait_for_voters(cluster: &TestCluster, what: &str, wanted: impl Fn(&BTreeSet<String>) -> bool) {
-    eventually(Duration::from_secs(20), what, || voters(cluster.any()).is_some_and(|voters| wanted(&voters)));
+    eventually(Duration::from_secs(20), what, || {
+        voters(cluster.any()).is_some_and(|voters| wanted(&voters))
+    });
 }
 
 fn node_id(node: &TestNode) -> String {
     let nodes = node.must(200, "GET", "/_nodes/_local", None)["nodes"].take();
-    nodes.as_object().and_then(|nodes| nodes.keys().next().cloned()).expect("it knows itself")
+    nodes
+        .as_object()
+        .and_then(|nodes| nodes.keys().next().cloned())
+        .expect("it knows itself")
 }
 
 /// Starts a cluster manager, and a second node that has no vote.
@@ -33,7 +41,10 @@ fn manager_and_data_node(cluster: &str) -> (TestNode, TestNode) {
 
 /// Starts a node that has no vote.
 fn data_node(cluster: &str, seed: &TestNode) -> TestNode {
-    let settings = vec![format!("discovery.seed_hosts={}", seed.seed()), "node.roles=data".to_owned()];
+    let settings = vec![
+        format!("discovery.seed_hosts={}", seed.seed()),
+        "node.roles=data".to_owned(),
+    ];
     let mut node = TestNode::new(NODE, cluster, "data", settings);
     node.restart();
     node
@@ -48,7 +59,9 @@ fn a_node_with_shards_refuses_to_lose_the_data_role_unless_it_has_run_without_it
     node.take_settings("node.roles");
     node.configure(["node.roles=ingest".to_owned()]);
     node.spawn();
-    eventually(Duration::from_secs(20), "the node refuses to start", || node.log().contains("no longer has [data]"));
+    eventually(Duration::from_secs(20), "the node refuses to start", || {
+        node.log().contains("no longer has [data]")
+    });
     node.kill();
 
     // The folder is moved away as the refusal says, and comes back after a run.
@@ -77,15 +90,36 @@ fn ci_nodes_obey_their_roles_and_may_change_their_address() {
         cluster.wait_for_nodes(5);
     }
     let name = cluster.nodes[data_only].name().to_owned();
-    wait_for_voters(&cluster, "three vote, and not the one that only holds data", |voters| voters.len() == 3 && !voters.contains(&name));
+    wait_for_voters(
+        &cluster,
+        "three vote, and not the one that only holds data",
+        |voters| voters.len() == 3 && !voters.contains(&name),
+    );
 
     // Four nodes hold data: a copy for each of them.
-    cluster.any().must(200, "PUT", "/m", Some(&json!({"settings": {"number_of_shards": 1, "number_of_replicas": 3}})));
+    cluster.any().must(
+        200,
+        "PUT",
+        "/m",
+        Some(&json!({"settings": {"number_of_shards": 1, "number_of_replicas": 3}})),
+    );
     cluster.wait_for_green();
-    let rows = cluster.any().must(200, "GET", "/_cat/shards/m?format=json&h=node", None);
-    let holders: BTreeSet<&str> = rows.as_array().unwrap().iter().filter_map(|row| row["node"].as_str()).collect();
-    assert!(holders.len() == 4 && !holders.contains(cluster.nodes[manager_only].name()), "{rows}");
-    cluster.any().must(201, "PUT", "/m/_doc/1", Some(&json!({"n": 1})));
+    let rows = cluster
+        .any()
+        .must(200, "GET", "/_cat/shards/m?format=json&h=node", None);
+    let holders: BTreeSet<&str> = rows
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter_map(|row| row["node"].as_str())
+        .collect();
+    assert!(
+        holders.len() == 4 && !holders.contains(cluster.nodes[manager_only].name()),
+        "{rows}"
+    );
+    cluster
+        .any()
+        .must(201, "PUT", "/m/_doc/1", Some(&json!({"n": 1})));
 
     let id = node_id(&cluster.nodes[moved]);
     cluster.nodes[moved].terminate();
@@ -94,15 +128,26 @@ fn ci_nodes_obey_their_roles_and_may_change_their_address() {
     cluster.wait_for_nodes(5);
     cluster.wait_for_green();
     assert_eq!(node_id(&cluster.nodes[moved]), id);
-    assert_eq!(cluster.nodes[moved].must(200, "GET", "/m/_doc/1?preference=_local", None)["_source"], json!({"n": 1}));
+    assert_eq!(
+        cluster.nodes[moved].must(200, "GET", "/m/_doc/1?preference=_local", None)["_source"],
+        json!({"n": 1})
+    );
 
     // The others reach it at its new address, which they need to elect a new cluster manager.
     let manager = cluster.manager();
     cluster.nodes[manager].kill();
-    eventually(Duration::from_secs(20), "another node manages the cluster", || {
-        let write = cluster.any().client().json("PUT", "/m/_doc/2?timeout=1s", Some(&json!({"n": 2})));
-        write.is_ok_and(|(status, _)| status == 201 || status == 200)
-    });
+    eventually(
+        Duration::from_secs(20),
+        "another node manages the cluster",
+        || {
+            let write =
+                cluster
+                    .any()
+                    .client()
+                    .json("PUT", "/m/_doc/2?timeout=1s", Some(&json!({"n": 2})));
+            write.is_ok_and(|(status, _)| status == 201 || status == 200)
+        },
+    );
 }
 
 #[test]
@@ -126,8 +171,11 @@ fn ci_a_removed_node_finds_the_manager_that_was_elected_while_it_hung() {
     cluster.wait_for_nodes(4);
     node.pause();
     cluster.wait_for_nodes(3);
-    // Meanwhile the cluster manager takes the node out of Raft, so that its successor sends it nothing.
-    cluster.any().must(201, "PUT", "/i/_doc/1", Some(&json!({})));
+    // Meanwhile the cluster manager takes the node out of Raft, so that its successor sends it
+    // nothing.
+    cluster
+        .any()
+        .must(201, "PUT", "/i/_doc/1", Some(&json!({})));
     cluster.wait_for_green();
     let manager = cluster.manager();
     cluster.nodes[manager].kill();

@@ -1,4 +1,5 @@
-//! Runs every scenario against two single-node clusters, and the replication scenarios also against clusters of three nodes.
+//! Runs every scenario against two single-node clusters, and the replication scenarios also against
+//! clusters of three nodes.
 
 use crate::{NODE, portable_program};
 use tandem_cluster_tests::cluster::TestCluster;
@@ -16,8 +17,13 @@ fn the_scenarios_of_documents_and_replication_pass() {
 
 #[test]
 fn ci_every_scenario_passes() {
-    // Emulated nodes are slow, so one pair runs alone, and `SCENARIOS` may name the folders and files that it takes.
-    let (pairs, chosen) = if emulated_program().is_some() { (1, std::env::var("SCENARIOS").ok()) } else { (PAIRS, None) };
+    // Emulated nodes are slow, so one pair runs alone, and `SCENARIOS` may name the folders and
+    // files that it takes.
+    let (pairs, chosen) = if emulated_program().is_some() {
+        (1, std::env::var("SCENARIOS").ok())
+    } else {
+        (PAIRS, None)
+    };
     let requests_min = if chosen.is_some() { 1 } else { 150 };
     run_on_pairs(&chosen.unwrap_or_default(), pairs, requests_min);
 }
@@ -28,12 +34,21 @@ fn run_on_pairs(paths: &str, pairs: usize, requests_min: usize) {
     let run_part = |part| {
         let leader = TestNode::start(portable_program(), "scenario-leader");
         let follower = TestNode::start(portable_program(), "scenario-follower");
-        let runner = Runner { leader: leader.client(), server: Server::Tandem, follower: Some((follower.client(), leader.seed())) };
+        let runner = Runner {
+            leader: leader.client(),
+            server: Server::Tandem,
+            follower: Some((follower.client(), leader.seed())),
+        };
         run(&runner, files.iter().skip(part).step_by(pairs))
     };
     std::thread::scope(|scope| {
         for part in 0..pairs {
-            scope.spawn(move || assert!(run_part(part) >= requests_min, "the scenarios send few requests"));
+            scope.spawn(move || {
+                assert!(
+                    run_part(part) >= requests_min,
+                    "the scenarios send few requests"
+                )
+            });
         }
     });
 }
@@ -45,8 +60,15 @@ fn nightly_replication_is_the_same_between_clusters_of_three() {
     // The nodes that get the requests are not always the cluster managers.
     let asked = &leader.nodes[1];
     let other = &follower.nodes[2];
-    let runner = Runner { leader: asked.client(), server: Server::Tandem, follower: Some((other.client(), asked.seed())) };
-    assert!(run(&runner, files_of("ccr").iter()) >= 100, "the scenarios send few requests");
+    let runner = Runner {
+        leader: asked.client(),
+        server: Server::Tandem,
+        follower: Some((other.client(), asked.seed())),
+    };
+    assert!(
+        run(&runner, files_of("ccr").iter()) >= 100,
+        "the scenarios send few requests"
+    );
 }
 
 fn files_of(folder: &str) -> Vec<ScenarioFile> {
@@ -62,7 +84,13 @@ fn run<'a>(runner: &Runner, files: impl Iterator<Item = &'a ScenarioFile>) -> us
             failures.push(format!("{title}\n    {why}"));
         }
     });
-    assert!(failures.is_empty(), "{} of {} scenarios failed:\n{}", failures.len(), tally.passed + tally.failed, failures.join("\n"));
+    assert!(
+        failures.is_empty(),
+        "{} of {} scenarios failed:\n{}",
+        failures.len(),
+        tally.passed + tally.failed,
+        failures.join("\n")
+    );
     assert_eq!(tally.skipped, 0, "every scenario is for this server");
     tally.requests
 }

@@ -18,7 +18,8 @@ const LIMIT: Duration = Duration::from_secs(60);
 struct Sample {
     east: TestNode,
     west: TestNode,
-    /// The port, method, target, body and response of each request, recorded before the clusters were killed.
+    /// The port, method, target, body and response of each request, recorded before the clusters
+    /// were killed.
     answers: Vec<(u16, String, String, Option<Value>, Value)>,
 }
 
@@ -29,13 +30,26 @@ fn unpack(format: u32) -> tempfile::TempDir {
 fn unpack_sample(name: &str) -> tempfile::TempDir {
     let folder = tempfile::tempdir().unwrap();
     let archive = crate_path(&format!("data/{name}.tar.gz"));
-    assert!(Command::new("tar").arg("xzf").arg(archive).arg("-C").arg(folder.path()).status().unwrap().success());
+    assert!(
+        Command::new("tar")
+            .arg("xzf")
+            .arg(archive)
+            .arg("-C")
+            .arg(folder.path())
+            .status()
+            .unwrap()
+            .success()
+    );
     folder
 }
 
 fn await_health(node: &TestNode, status: &str) {
     let target = format!("/_cluster/health?wait_for_status={status}&timeout=1s");
-    eventually(LIMIT, &target, || node.client().json("GET", &target, None).is_ok_and(|(found, _)| found == 200));
+    eventually(LIMIT, &target, || {
+        node.client()
+            .json("GET", &target, None)
+            .is_ok_and(|(found, _)| found == 200)
+    });
 }
 
 impl Sample {
@@ -49,16 +63,38 @@ impl Sample {
             node
         };
         let east = start("east", Vec::new());
-        // A connection in `rest` mode is a node setting. A push pauses on a node that starts without its connection.
-        let west = start("west", if format >= 9 { vec![format!("cluster.remote.old.url={}", east.url())] } else { Vec::new() });
-        west.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote.east.seeds": [east.seed()]}})));
-        Self { east, west, answers: serde_json::from_slice(&fs::read(folder.path().join("answers.json")).unwrap()).unwrap() }
+        // A connection in `rest` mode is a node setting. A push pauses on a node that starts
+        // without its connection.
+        let west = start(
+            "west",
+            if format >= 9 {
+                vec![format!("cluster.remote.old.url={}", east.url())]
+            } else {
+                Vec::new()
+            },
+        );
+        west.must(
+            200,
+            "PUT",
+            "/_cluster/settings",
+            Some(&json!({"persistent": {"cluster.remote.east.seeds": [east.seed()]}})),
+        );
+        Self {
+            east,
+            west,
+            answers: serde_json::from_slice(&fs::read(folder.path().join("answers.json")).unwrap())
+                .unwrap(),
+        }
     }
 
     fn assert_answers(&self) {
         assert!(self.answers.len() > 40);
         for (port, method, target, body, expected) in &self.answers {
-            let node = if *port == EAST { &self.east } else { &self.west };
+            let node = if *port == EAST {
+                &self.east
+            } else {
+                &self.west
+            };
             let body = body.clone().map(with_recorded_meaning);
             let mut found = node.must(200, method, target, body.as_ref());
             // Remove the fields that the samples did not record.
@@ -66,25 +102,54 @@ impl Sample {
             if let Some(Value::Object(hits)) = found.get_mut("hits") {
                 hits.shift_remove("max_score");
             }
-            assert!(is_as_recorded(&found, expected), "{method} {target} {}: {found}", json!(body));
+            assert!(
+                is_as_recorded(&found, expected),
+                "{method} {target} {}: {found}",
+                json!(body)
+            );
         }
     }
 
     /// Checks a running follower, a paused follower and an auto-follow rule.
     fn assert_replication_goes_on(&self) {
-        assert_eq!(replication_status(&self.west, "logs-a-copy")["status"], "PAUSED");
-        self.west.must(200, "POST", "/_plugins/_replication/logs-a-copy/_resume", Some(&json!({})));
-        for (leader, follower) in [("kinds", "kinds-copy"), ("logs-a", "logs-a-copy"), ("logs-b", "logs-b"), ("logs-b2", "logs-b2")] {
-            self.east.must(201, "PUT", &format!("/{leader}/_doc/later?refresh=true"), Some(&json!({"title": "later"})));
-            let count = self.east.must(200, "GET", &format!("/{leader}/_count"), None)["count"].take();
+        assert_eq!(
+            replication_status(&self.west, "logs-a-copy")["status"],
+            "PAUSED"
+        );
+        self.west.must(
+            200,
+            "POST",
+            "/_plugins/_replication/logs-a-copy/_resume",
+            Some(&json!({})),
+        );
+        for (leader, follower) in [
+            ("kinds", "kinds-copy"),
+            ("logs-a", "logs-a-copy"),
+            ("logs-b", "logs-b"),
+            ("logs-b2", "logs-b2"),
+        ] {
+            self.east.must(
+                201,
+                "PUT",
+                &format!("/{leader}/_doc/later?refresh=true"),
+                Some(&json!({"title": "later"})),
+            );
+            let count = self
+                .east
+                .must(200, "GET", &format!("/{leader}/_count"), None)["count"]
+                .take();
             eventually(LIMIT, &format!("{follower} has {count} documents"), || {
-                self.west.client().json("GET", &format!("/{follower}/_count"), None).is_ok_and(|(_, found)| found["count"] == count)
+                self.west
+                    .client()
+                    .json("GET", &format!("/{follower}/_count"), None)
+                    .is_ok_and(|(_, found)| found["count"] == count)
             });
         }
     }
 }
 
-/// The samples recorded synonyms as terms that each add to the score. They now score as one term, so this spells the old query out.
+/// The samples recorded synonyms as terms that each add to the score. They now score as one term,
+/// so this spells the old query out.
 fn with_recorded_meaning(mut body: Value) -> Value {
     if body["query"] == json!({"match": {"title": "quick stone"}}) {
         body["query"] = json!({"bool": {"should": (["quick", "fast", "stone"].map(|word| json!({"term": {"title": word}})))}});
@@ -96,13 +161,23 @@ fn with_recorded_meaning(mut body: Value) -> Value {
 fn is_as_recorded(found: &Value, recorded: &Value) -> bool {
     match (found, recorded) {
         (Value::Array(found), Value::Array(recorded)) => {
-            found.len() == recorded.len() && found.iter().zip(recorded).all(|(found, recorded)| is_as_recorded(found, recorded))
+            found.len() == recorded.len()
+                && found
+                    .iter()
+                    .zip(recorded)
+                    .all(|(found, recorded)| is_as_recorded(found, recorded))
         }
         (Value::Object(found), Value::Object(recorded)) => {
             found.len() == recorded.len()
-                && recorded.iter().all(|(key, recorded)| found.get(key).is_some_and(|found| is_as_recorded(found, recorded)))
+                && recorded.iter().all(|(key, recorded)| {
+                    found
+                        .get(key)
+                        .is_some_and(|found| is_as_recorded(found, recorded))
+                })
         }
-        _ if found.is_f64() && recorded.is_f64() => (found.as_f64().unwrap() - recorded.as_f64().unwrap()).abs() < 1e-4,
+        _ if found.is_f64() && recorded.is_f64() => {
+            (found.as_f64().unwrap() - recorded.as_f64().unwrap()).abs() < 1e-4
+        }
         _ => found == recorded,
     }
 }
@@ -114,7 +189,10 @@ fn every_format_answers_as_before_and_goes_on_replicating() {
         sample.assert_answers();
         sample.assert_replication_goes_on();
         sample.east.must(200, "POST", "/old-closed/_open", None);
-        assert_eq!(sample.east.must(200, "GET", "/old-closed/_count", None)["count"], 1);
+        assert_eq!(
+            sample.east.must(200, "GET", "/old-closed/_count", None)["count"],
+            1
+        );
     }
 }
 
@@ -131,32 +209,80 @@ fn data_of_the_first_format_answers_aggregations() {
     });
     let found = node.must(200, "POST", "/logs-a/_search", Some(&body))["aggregations"].take();
     let buckets = found["status"]["buckets"].as_array().unwrap().iter();
-    let counts: Vec<_> = buckets.map(|bucket| (bucket["key"].as_u64().unwrap(), bucket["doc_count"].as_u64().unwrap())).collect();
+    let counts: Vec<_> = buckets
+        .map(|bucket| {
+            (
+                bucket["key"].as_u64().unwrap(),
+                bucket["doc_count"].as_u64().unwrap(),
+            )
+        })
+        .collect();
     assert_eq!(counts, [(200, 500), (201, 100), (404, 500), (500, 500)]);
-    assert!(found["texts"]["value"].as_u64().unwrap() > 1_000 && found["last"]["value"].is_number(), "{found}");
+    assert!(
+        found["texts"]["value"].as_u64().unwrap() > 1_000 && found["last"]["value"].is_number(),
+        "{found}"
+    );
     // A field of a newer type is searchable from its first write.
-    node.must(201, "POST", "/logs-a/_doc?refresh=true", Some(&json!({"status": 201, "_doc_count": 10})));
-    let found = node.must(200, "POST", "/logs-a/_search", Some(&json!({"size": 0, "aggs": {"a": {"terms": {"field": "status"}}}})));
-    assert!(found["aggregations"]["a"]["buckets"].as_array().unwrap().iter().any(|bucket| bucket["doc_count"] == 110), "{found}");
+    node.must(
+        201,
+        "POST",
+        "/logs-a/_doc?refresh=true",
+        Some(&json!({"status": 201, "_doc_count": 10})),
+    );
+    let found = node.must(
+        200,
+        "POST",
+        "/logs-a/_search",
+        Some(&json!({"size": 0, "aggs": {"a": {"terms": {"field": "status"}}}})),
+    );
+    assert!(
+        found["aggregations"]["a"]["buckets"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .any(|bucket| bucket["doc_count"] == 110),
+        "{found}"
+    );
 }
 
 #[test]
 fn the_users_and_the_repository_of_the_fourth_format_are_read() {
     let folder = unpack(4);
     let repository = folder.path().join("repository");
-    let mut node = TestNode::new(portable_program(), "secured", "secured", vec![format!("path.repo={}", repository.display())]);
+    let mut node = TestNode::new(
+        portable_program(),
+        "secured",
+        "secured",
+        vec![format!("path.repo={}", repository.display())],
+    );
     fs::rename(folder.path().join("secured"), node.data()).unwrap();
     node.secure();
     node.restart();
     await_health(&node, "yellow");
     let reader = node.client_as("reader", "a-password-for-the-Sample-4");
     let hits = reader.must(200, "GET", "/notes/_search", None)["hits"]["hits"].take();
-    assert_eq!((hits.as_array().unwrap().len(), &hits[0]["_source"]), (1, &json!({"owner": "reader"})));
+    assert_eq!(
+        (hits.as_array().unwrap().len(), &hits[0]["_source"]),
+        (1, &json!({"owner": "reader"}))
+    );
     reader.must(403, "DELETE", "/notes", None);
 
-    node.must(200, "PUT", "/_snapshot/old", Some(&json!({"type": "fs", "settings": {"location": repository, "readonly": true}})));
-    node.must(200, "POST", "/_snapshot/old/first/_restore?wait_for_completion=true", None);
-    assert_eq!(node.must(200, "GET", "/events/_count?q=tag:piped", None)["count"], 2);
+    node.must(
+        200,
+        "PUT",
+        "/_snapshot/old",
+        Some(&json!({"type": "fs", "settings": {"location": repository, "readonly": true}})),
+    );
+    node.must(
+        200,
+        "POST",
+        "/_snapshot/old/first/_restore?wait_for_completion=true",
+        None,
+    );
+    assert_eq!(
+        node.must(200, "GET", "/events/_count?q=tag:piped", None)["count"],
+        2
+    );
 }
 
 #[test]
@@ -166,7 +292,11 @@ fn the_groups_of_the_fifth_format_are_converted_and_keep_their_delay_and_their_v
     let mut witness = TestNode::new(portable_program(), "witness", "witness", Vec::new());
     fs::rename(unpack(5).path().join("witness"), witness.data()).unwrap();
     witness.restart();
-    for (node, alias, other) in [(&east, "west", &west), (&east, "w", &witness), (&west, "w", &witness)] {
+    for (node, alias, other) in [
+        (&east, "west", &west),
+        (&east, "w", &witness),
+        (&west, "w", &witness),
+    ] {
         node.must(
             200,
             "PUT",
@@ -175,22 +305,43 @@ fn the_groups_of_the_fifth_format_are_converted_and_keep_their_delay_and_their_v
         );
     }
     let is_written = |node: &TestNode, id: &str| {
-        let answer = node.client().json("PUT", &format!("/voted/_doc/{id}?timeout=2s"), Some(&json!({})));
+        let answer = node.client().json(
+            "PUT",
+            &format!("/voted/_doc/{id}?timeout=2s"),
+            Some(&json!({})),
+        );
         answer.is_ok_and(|(status, _)| status < 300)
     };
-    eventually(LIMIT, "one of the two has the lead", || is_written(&east, "later") || is_written(&west, "later"));
+    eventually(LIMIT, "one of the two has the lead", || {
+        is_written(&east, "later") || is_written(&west, "later")
+    });
     // In the fifth format each member copied its own settings, and no blocks.
     let block = json!({"index.blocks.write": true});
     let is_blocked = |node: &TestNode| {
-        let answer = node.client().json("GET", "/voted/_settings?flat_settings=true", None);
+        let answer = node
+            .client()
+            .json("GET", "/voted/_settings?flat_settings=true", None);
         answer.is_ok_and(|(_, found)| found["voted"]["settings"]["index.blocks.write"] == "true")
     };
-    let blocks = |node: &TestNode| node.client().json("PUT", "/voted/_settings", Some(&block)).is_ok_and(|(status, _)| status == 200);
-    eventually(LIMIT, "the leader takes a block", || blocks(&east) || blocks(&west));
-    eventually(LIMIT, "its follower takes it too", || is_blocked(&east) && is_blocked(&west));
+    let blocks = |node: &TestNode| {
+        node.client()
+            .json("PUT", "/voted/_settings", Some(&block))
+            .is_ok_and(|(status, _)| status == 200)
+    };
+    eventually(LIMIT, "the leader takes a block", || {
+        blocks(&east) || blocks(&west)
+    });
+    eventually(LIMIT, "its follower takes it too", || {
+        is_blocked(&east) && is_blocked(&west)
+    });
     east.kill();
     west.must(404, "GET", "/delayed/_doc/held", None);
-    west.must(200, "POST", &format!("{GROUP}/delayed/_promote?drain_timeout=0s"), None);
+    west.must(
+        200,
+        "POST",
+        &format!("{GROUP}/delayed/_promote?drain_timeout=0s"),
+        None,
+    );
     west.must(200, "GET", "/delayed/_doc/held", None);
     west.must(200, "GET", "/voted/_doc/first", None);
 }
@@ -201,25 +352,48 @@ fn a_standby_of_the_sixth_format_keeps_its_retired_indices_and_can_be_promoted()
     let mut south = TestNode::new(portable_program(), "south", "south", Vec::new());
     fs::rename(unpack(6).path().join("south"), south.data()).unwrap();
     south.restart();
-    south.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote.north.seeds": null}})));
+    south.must(
+        200,
+        "PUT",
+        "/_cluster/settings",
+        Some(&json!({"persistent": {"cluster.remote.north.seeds": null}})),
+    );
     await_health(&south, "green");
-    south.must(200, "POST", &format!("{REPLICATION}/_group/all/_promote?drain_timeout=0s"), None);
-    let retired = south.must(200, "GET", &format!("{REPLICATION}/_retired"), None)["retired"].take();
+    south.must(
+        200,
+        "POST",
+        &format!("{REPLICATION}/_group/all/_promote?drain_timeout=0s"),
+        None,
+    );
+    let retired =
+        south.must(200, "GET", &format!("{REPLICATION}/_retired"), None)["retired"].take();
     for (position, stored_in) in ["snapshot", "log"].into_iter().enumerate() {
-        south.must(200, "POST", &format!("{REPLICATION}/_retired/{}/_restore", retired[position]["id"].as_str().unwrap()), None);
+        south.must(
+            200,
+            "POST",
+            &format!(
+                "{REPLICATION}/_retired/{}/_restore",
+                retired[position]["id"].as_str().unwrap()
+            ),
+            None,
+        );
         south.must(200, "GET", &format!("/deleted-{stored_in}/_doc/1"), None);
         south.must(400, "GET", &format!("/closed-{stored_in}/_doc/1"), None);
         south.must(200, "POST", &format!("/closed-{stored_in}/_open"), None);
         south.must(200, "GET", &format!("/closed-{stored_in}/_doc/1"), None);
         south.must(200, "GET", &format!("/_ingest/pipeline/{stored_in}"), None);
     }
-    assert_eq!(south.must(201, "PUT", "/writes/_doc/2", Some(&json!({})))["_index"], "orders");
+    assert_eq!(
+        south.must(201, "PUT", "/writes/_doc/2", Some(&json!({})))["_index"],
+        "orders"
+    );
 }
 
 #[test]
 fn the_compressed_index_of_the_tenth_format_is_read_and_merged() {
     let node = Sample::open(10).east;
-    let hits = || node.must(200, "GET", "/tenth/_search?size=2000&sort=n", None)["hits"]["hits"].take();
+    let hits =
+        || node.must(200, "GET", "/tenth/_search?size=2000&sort=n", None)["hits"]["hits"].take();
     let before = hits();
     assert_eq!(before.as_array().unwrap().len(), 1_000);
     node.must(200, "POST", "/tenth/_forcemerge?max_num_segments=1", None);
@@ -229,10 +403,19 @@ fn the_compressed_index_of_the_tenth_format_is_read_and_merged() {
 #[test]
 fn the_field_names_of_the_eleventh_format_are_found_and_merged() {
     let node = Sample::open(11).east;
-    node.must(200, "POST", "/eleventh/_forcemerge?max_num_segments=1", None);
+    node.must(
+        200,
+        "POST",
+        "/eleventh/_forcemerge?max_num_segments=1",
+        None,
+    );
     for name in ["-a", "a\0b", "_root", "_primary_term"] {
         let search = json!({"query": {"range": {name: {"gte": 2}}}, "aggs": {"a": {"sum": {"field": name}}}});
-        assert_eq!(node.must(200, "POST", "/eleventh/_search", Some(&search))["aggregations"]["a"]["value"], 5.0, "{name:?}");
+        assert_eq!(
+            node.must(200, "POST", "/eleventh/_search", Some(&search))["aggregations"]["a"]["value"],
+            5.0,
+            "{name:?}"
+        );
     }
 }
 
@@ -243,11 +426,28 @@ fn the_twelfth_format_keeps_retired_aliases_and_an_interrupted_removal() {
     fs::rename(unpack(12).path().join("north"), north.data()).unwrap();
     north.restart();
     await_health(&north, "yellow");
-    let removal = north.must(200, "POST", &format!("{REPLICATION}/_protection/_remove"), None);
+    let removal = north.must(
+        200,
+        "POST",
+        &format!("{REPLICATION}/_protection/_remove"),
+        None,
+    );
     assert_eq!(removal["summary"], "north has left its pair with south.");
-    let retired = north.must(200, "GET", &format!("{REPLICATION}/_retired"), None)["retired"][0].take();
-    north.must(200, "POST", &format!("{REPLICATION}/_retired/{}/_restore", retired["id"].as_str().unwrap()), None);
-    assert_eq!(north.must(200, "GET", "/alias-of-stray/_doc/1", None)["_index"], "stray");
+    let retired =
+        north.must(200, "GET", &format!("{REPLICATION}/_retired"), None)["retired"][0].take();
+    north.must(
+        200,
+        "POST",
+        &format!(
+            "{REPLICATION}/_retired/{}/_restore",
+            retired["id"].as_str().unwrap()
+        ),
+        None,
+    );
+    assert_eq!(
+        north.must(200, "GET", "/alias-of-stray/_doc/1", None)["_index"],
+        "stray"
+    );
 }
 
 #[test]
@@ -258,24 +458,53 @@ fn the_indices_that_a_field_name_has_failed_in_the_tenth_format_open_again() {
     await_health(&node, "green");
     node.must(200, "POST", "/_refresh", None);
     for (index, name) in [("dash", "-a"), ("term", "_primary_term")] {
-        assert_eq!(node.must(200, "GET", &format!("/{index}/_count"), None)["count"], 2);
-        assert_eq!(node.must(200, "POST", &format!("/{index}/_count"), Some(&json!({"query": {"term": {name: 1}}})))["count"], 1);
+        assert_eq!(
+            node.must(200, "GET", &format!("/{index}/_count"), None)["count"],
+            2
+        );
+        assert_eq!(
+            node.must(
+                200,
+                "POST",
+                &format!("/{index}/_count"),
+                Some(&json!({"query": {"term": {name: 1}}}))
+            )["count"],
+            1
+        );
     }
 }
 
 #[test]
 fn the_migration_the_push_and_the_consumer_of_the_ninth_format_go_on() {
     let Sample { east, west, .. } = Sample::open(9);
-    assert_eq!(west.must(200, "GET", "/_plugins/_replication/_migration/old", None)["phase"], "following");
+    assert_eq!(
+        west.must(200, "GET", "/_plugins/_replication/_migration/old", None)["phase"],
+        "following"
+    );
     east.must(200, "DELETE", "/ninth/_doc/0", None);
     east.must(201, "PUT", "/ninth/_doc/4", Some(&json!({"n": 4})));
     west.must(201, "PUT", "/pushed/_doc/2", Some(&json!({"n": 2})));
-    for (node, target, status) in [(&west, "/ninth/_doc/0", 404), (&west, "/ninth/_doc/4", 200), (&east, "/pushed/_doc/2", 200)] {
-        eventually(LIMIT, target, || node.client().json("GET", target, None).is_ok_and(|(found, _)| found == status));
+    for (node, target, status) in [
+        (&west, "/ninth/_doc/0", 404),
+        (&west, "/ninth/_doc/4", 200),
+        (&east, "/pushed/_doc/2", 200),
+    ] {
+        eventually(LIMIT, target, || {
+            node.client()
+                .json("GET", target, None)
+                .is_ok_and(|(found, _)| found == status)
+        });
     }
     // The leases of the sample last a hundred years.
-    let (status, feed) = east.client().json("GET", "/ninth/_changes?consumer=audit", None).unwrap();
-    assert_eq!((status, feed["changes"].as_array().map(Vec::len)), (200, Some(6)), "{feed}");
+    let (status, feed) = east
+        .client()
+        .json("GET", "/ninth/_changes?consumer=audit", None)
+        .unwrap();
+    assert_eq!(
+        (status, feed["changes"].as_array().map(Vec::len)),
+        (200, Some(6)),
+        "{feed}"
+    );
 }
 
 #[test]
@@ -291,19 +520,40 @@ fn the_encrypted_archive_of_the_second_format_restores_each_of_its_times_with_it
 fn assert_archive_restores(name: &str) {
     let folder = unpack_sample(name);
     let repository = folder.path().join("repository");
-    let sample: Value = serde_json::from_slice(&fs::read(folder.path().join("answers.json")).unwrap()).unwrap();
+    let sample: Value =
+        serde_json::from_slice(&fs::read(folder.path().join("answers.json")).unwrap()).unwrap();
     let times = sample["times"].as_array().unwrap();
     assert_eq!(times.len(), 2);
     for time in times {
-        let node = TestNode::start_secured(portable_program(), "restored", &[&format!("path.repo={}", repository.display())]);
-        node.must(200, "PUT", "/_snapshot/old", Some(&json!({"type": "fs", "settings": {"location": repository, "readonly": true}})));
+        let node = TestNode::start_secured(
+            portable_program(),
+            "restored",
+            &[&format!("path.repo={}", repository.display())],
+        );
+        node.must(
+            200,
+            "PUT",
+            "/_snapshot/old",
+            Some(&json!({"type": "fs", "settings": {"location": repository, "readonly": true}})),
+        );
         let request = json!({"at": time["at"], "key": sample["key"]});
-        let restore = node.must(200, "POST", "/_plugins/_archive/_repository/old/_restore?wait_for_completion=true", Some(&request));
+        let restore = node.must(
+            200,
+            "POST",
+            "/_plugins/_archive/_repository/old/_restore?wait_for_completion=true",
+            Some(&request),
+        );
         assert_eq!(restore["progress"]["state"], "done", "{restore}");
-        let answers: Vec<(String, Value)> = serde_json::from_value(time["answers"].clone()).unwrap();
+        let answers: Vec<(String, Value)> =
+            serde_json::from_value(time["answers"].clone()).unwrap();
         for (target, expected) in answers {
-            assert_eq!(node.client().json("GET", &target, None).unwrap().1, expected, "{target}");
+            assert_eq!(
+                node.client().json("GET", &target, None).unwrap().1,
+                expected,
+                "{target}"
+            );
         }
-        node.client_as("ann", sample["password"].as_str().unwrap()).must(200, "GET", "/_plugins/_security/authinfo", None);
+        node.client_as("ann", sample["password"].as_str().unwrap())
+            .must(200, "GET", "/_plugins/_security/authinfo", None);
     }
 }

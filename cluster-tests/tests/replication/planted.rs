@@ -1,4 +1,5 @@
-//! Each test plants a bug in the nodes of one of two clusters. A chaos run must find it through the guarantee that it breaks.
+//! Each test plants a bug in the nodes of one of two clusters. A chaos run must find it through the
+//! guarantee that it breaks.
 //!
 //! | bug | in | what finds it |
 //! |---|---|---|
@@ -30,66 +31,148 @@ enum In {
 }
 
 fn finds(bug: &str, place: In, phase: Phase, fault: Fault, expected: &[Kind]) {
-    let mut options = Options::new(&format!("planted-{}", bug.to_lowercase()), 7, Until::Rounds(ROUNDS_MAX));
+    let mut options = Options::new(
+        &format!("planted-{}", bug.to_lowercase()),
+        7,
+        Until::Rounds(ROUNDS_MAX),
+    );
     options.variables[place as usize] = vec![("PLANTED_BUG".into(), bug.into())];
     (options.phases, options.faults) = (vec![phase], vec![fault]);
     let report = replication::run(NODE, &options);
-    let found = report.violations.iter().find(|(.., violation)| expected.contains(&violation.kind));
-    assert!(found.is_some(), "[{bug}] breaks none of {expected:?}: {report}");
-    eprintln!("[{bug}] found after {} rounds: {}", report.rounds, found.map(|(.., violation)| violation.to_string()).unwrap_or_default());
+    let found = report
+        .violations
+        .iter()
+        .find(|(.., violation)| expected.contains(&violation.kind));
+    assert!(
+        found.is_some(),
+        "[{bug}] breaks none of {expected:?}: {report}"
+    );
+    eprintln!(
+        "[{bug}] found after {} rounds: {}",
+        report.rounds,
+        found
+            .map(|(.., violation)| violation.to_string())
+            .unwrap_or_default()
+    );
 }
 
 #[test]
 fn losing_a_document_of_the_leader_is_found() {
-    finds("ReplicatedDocumentLost", In::Follower, Phase::Sync, Fault::LinkFlapping, &[Kind::NotAPrefix]);
+    finds(
+        "ReplicatedDocumentLost",
+        In::Follower,
+        Phase::Sync,
+        Fault::LinkFlapping,
+        &[Kind::NotAPrefix],
+    );
 }
 
 #[test]
 fn applying_operations_in_another_order_is_found() {
-    finds("NumberedByArrival", In::Follower, Phase::Sync, Fault::LinkFlapping, &[Kind::NotAPrefix]);
+    finds(
+        "NumberedByArrival",
+        In::Follower,
+        Phase::Sync,
+        Fault::LinkFlapping,
+        &[Kind::NotAPrefix],
+    );
 }
 
 #[test]
 fn losing_a_deletion_of_the_leader_is_found() {
-    finds("DeletionLost", In::Follower, Phase::Sync, Fault::LinkFlapping, &[Kind::NotAPrefix]);
+    finds(
+        "DeletionLost",
+        In::Follower,
+        Phase::Sync,
+        Fault::LinkFlapping,
+        &[Kind::NotAPrefix],
+    );
 }
 
 #[test]
 fn naming_a_checkpoint_that_is_not_shown_yet_is_found() {
-    finds("CheckpointAhead", In::Follower, Phase::Sync, Fault::LinkFlapping, &[Kind::NotAPrefix]);
+    finds(
+        "CheckpointAhead",
+        In::Follower,
+        Phase::Sync,
+        Fault::LinkFlapping,
+        &[Kind::NotAPrefix],
+    );
 }
 
 #[test]
 fn keeping_what_lies_above_the_shared_history_is_found() {
-    finds("ForkKept", In::Follower, Phase::Stop, Fault::LinkFlapping, &[Kind::Stuck]);
+    finds(
+        "ForkKept",
+        In::Follower,
+        Phase::Stop,
+        Fault::LinkFlapping,
+        &[Kind::Stuck],
+    );
 }
 
 #[test]
 fn handing_out_what_is_not_committed_is_found() {
-    finds("UncommittedShipped", In::Leader, Phase::Sync, Fault::KillLeaderPrimary, &[Kind::NotAPrefix, Kind::Phantom, Kind::Stuck]);
+    finds(
+        "UncommittedShipped",
+        In::Leader,
+        Phase::Sync,
+        Fault::KillLeaderPrimary,
+        &[Kind::NotAPrefix, Kind::Phantom, Kind::Stuck],
+    );
 }
 
 #[test]
 fn not_telling_replicas_of_leases_is_found() {
-    finds("LeasesKeptToOneself", In::Leader, Phase::Sync, Fault::KillLeaderPrimary, &[Kind::LeaseBroken]);
+    finds(
+        "LeasesKeptToOneself",
+        In::Leader,
+        Phase::Sync,
+        Fault::KillLeaderPrimary,
+        &[Kind::LeaseBroken],
+    );
 }
 
 #[test]
 fn leaving_a_lease_behind_is_found() {
-    finds("LeaseLeftBehind", In::Follower, Phase::Stop, Fault::KillFollowerPrimary, &[Kind::LeftBehind]);
+    finds(
+        "LeaseLeftBehind",
+        In::Follower,
+        Phase::Stop,
+        Fault::KillFollowerPrimary,
+        &[Kind::LeftBehind],
+    );
 }
 
 #[test]
 fn opening_a_follower_for_writes_is_found() {
-    finds("FollowerNotBlocked", In::Follower, Phase::Sync, Fault::LinkFlapping, &[Kind::NotReadOnly]);
+    finds(
+        "FollowerNotBlocked",
+        In::Follower,
+        Phase::Sync,
+        Fault::LinkFlapping,
+        &[Kind::NotReadOnly],
+    );
 }
 
 #[test]
 fn reporting_less_than_was_lost_is_found() {
-    finds("LossUnderstated", In::Follower, Phase::Stop, Fault::KillFollowerPrimary, &[Kind::LossMisreported]);
+    finds(
+        "LossUnderstated",
+        In::Follower,
+        Phase::Stop,
+        Fault::KillFollowerPrimary,
+        &[Kind::LossMisreported],
+    );
 }
 
 #[test]
 fn not_looking_for_newer_mappings_is_found() {
-    finds("MappingNotFetched", In::Follower, Phase::Sync, Fault::LinkFlapping, &[Kind::Diverged, Kind::Stuck]);
+    finds(
+        "MappingNotFetched",
+        In::Follower,
+        Phase::Sync,
+        Fault::LinkFlapping,
+        &[Kind::Diverged, Kind::Stuck],
+    );
 }

@@ -1,5 +1,5 @@
-//! Injects every fault in every replication phase. Each state that the follower shows must be a past state of its leader, and both must
-//! converge.
+//! Injects every fault in every replication phase. Each state that the follower shows must be a
+//! past state of its leader, and both must converge.
 
 use crate::NODE;
 use tandem_cluster_tests::chaos::Until;
@@ -16,9 +16,16 @@ fn check_phase(phase: Phase) {
     options.enough = Some((SNAPSHOTS_MIN, WRITES_MIN));
     let report = replication::run(NODE, &options);
     eprintln!("{report}");
-    assert!(report.violations.is_empty(), "promises were broken: {:?}", report.violations);
+    assert!(
+        report.violations.is_empty(),
+        "promises were broken: {:?}",
+        report.violations
+    );
     let shortcomings = report.shortcomings(SNAPSHOTS_MIN, WRITES_MIN);
-    assert!(shortcomings.is_empty(), "the run proves nothing: {shortcomings:?}");
+    assert!(
+        shortcomings.is_empty(),
+        "the run proves nothing: {shortcomings:?}"
+    );
 }
 
 #[test]

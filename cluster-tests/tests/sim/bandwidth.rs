@@ -1,4 +1,5 @@
-//! Limits the traffic between simulated hosts in ways that turmoil cannot: by bandwidth, or by who has opened the connection.
+//! Limits the traffic between simulated hosts in ways that turmoil cannot: by bandwidth, or by who
+//! has opened the connection.
 //!
 //! Connections take turns, and no router queues or drops packets.
 
@@ -34,7 +35,12 @@ thread_local! {
 
 /// Limits the sum of the traffic from some hosts to others, also on open connections.
 pub(crate) fn limit(from: &[IpAddr], to: &[IpAddr], megabits_per_second: u64) {
-    let bottleneck = Bottleneck { from: from.to_vec(), to: to.to_vec(), megabits_per_second, free_at: Duration::ZERO };
+    let bottleneck = Bottleneck {
+        from: from.to_vec(),
+        to: to.to_vec(),
+        megabits_per_second,
+        free_at: Duration::ZERO,
+    };
     BOTTLENECKS.with_borrow_mut(|all| all.push(bottleneck));
 }
 
@@ -61,22 +67,39 @@ pub(crate) struct LimitedStream {
 
 impl LimitedStream {
     pub(crate) fn accepted(stream: TcpStream) -> io::Result<Self> {
-        Ok(Self { from: stream.local_addr()?.ip(), to: stream.peer_addr()?.ip(), is_client: false, stream, transmission: None })
+        Ok(Self {
+            from: stream.local_addr()?.ip(),
+            to: stream.peer_addr()?.ip(),
+            is_client: false,
+            stream,
+            transmission: None,
+        })
     }
 
     pub(crate) fn opened(stream: TcpStream) -> io::Result<Self> {
-        Ok(Self { is_client: true, ..Self::accepted(stream)? })
+        Ok(Self {
+            is_client: true,
+            ..Self::accepted(stream)?
+        })
     }
 }
 
 impl AsyncRead for LimitedStream {
-    fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
         Pin::new(&mut self.stream).poll_read(context, buffer)
     }
 }
 
 impl AsyncWrite for LimitedStream {
-    fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+    fn poll_write(
+        self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
         let this = self.get_mut();
         loop {
             if let Some(transmission) = &mut this.transmission {
@@ -90,12 +113,19 @@ impl AsyncWrite for LimitedStream {
         }
 
         BOTTLENECKS.with_borrow_mut(|all| -> Poll<io::Result<usize>> {
-            let Some(link) = all.iter_mut().find(|link| link.from.contains(&this.from) && link.to.contains(&this.to)) else {
+            let Some(link) = all
+                .iter_mut()
+                .find(|link| link.from.contains(&this.from) && link.to.contains(&this.to))
+            else {
                 return Pin::new(&mut this.stream).poll_write(context, bytes);
             };
-            let written = ready!(Pin::new(&mut this.stream).poll_write(context, &bytes[..bytes.len().min(TURN_BYTES)]))?;
+            let written = ready!(
+                Pin::new(&mut this.stream)
+                    .poll_write(context, &bytes[..bytes.len().min(TURN_BYTES)])
+            )?;
             let now = turmoil::sim_elapsed().unwrap_or_default();
-            link.free_at = link.free_at.max(now) + Duration::from_micros(written as u64 * 8 / link.megabits_per_second);
+            link.free_at = link.free_at.max(now)
+                + Duration::from_micros(written as u64 * 8 / link.megabits_per_second);
             this.transmission = Some(Box::pin(tokio::time::sleep(link.free_at - now)));
             Poll::Ready(Ok(written))
         })

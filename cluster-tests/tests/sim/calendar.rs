@@ -1,6 +1,9 @@
-//! Simulated wall and monotonic clocks for code that bypasses `env`: HTTP's `Date` header, and the timer of reset streams in HTTP/2.
+//! Simulated wall and monotonic clocks for code that bypasses `env`: HTTP's `Date` header, and the
+//! timer of reset streams in HTTP/2.
 
-use nix::libc::{CLOCK_MONOTONIC, CLOCK_REALTIME, SYS_clock_gettime, c_int, clockid_t, syscall, timespec};
+use nix::libc::{
+    CLOCK_MONOTONIC, CLOCK_REALTIME, SYS_clock_gettime, c_int, clockid_t, syscall, timespec,
+};
 use std::cell::Cell;
 use std::time::Duration;
 
@@ -19,7 +22,10 @@ pub(crate) fn set(elapsed: Duration) {
     ELAPSED.set(Some(elapsed));
 }
 
-#[allow(unsafe_code, reason = "what the C library calls time is to be that of the simulation, for code that asks it directly")]
+#[allow(
+    unsafe_code,
+    reason = "what the C library calls time is to be that of the simulation, for code that asks it directly"
+)]
 /// Overrides the C library's function in this program.
 ///
 /// # Safety
@@ -37,7 +43,10 @@ unsafe extern "C" fn clock_gettime(clock: clockid_t, time: *mut timespec) -> c_i
         let outcome = unsafe { syscall(SYS_clock_gettime, clock, time) };
         return c_int::try_from(outcome).unwrap_or(-1);
     };
-    let shown = timespec { tv_sec: i64::try_from(simulated.as_secs()).unwrap_or(i64::MAX), tv_nsec: i64::from(simulated.subsec_nanos()) };
+    let shown = timespec {
+        tv_sec: i64::try_from(simulated.as_secs()).unwrap_or(i64::MAX),
+        tv_nsec: i64::from(simulated.subsec_nanos()),
+    };
     // SAFETY: the caller guarantees that `time` is valid for writes.
     unsafe { time.write(shown) };
     0

@@ -1,4 +1,5 @@
-//! Runs each simulation in its own process, so that its result depends only on the seed and not on earlier runs.
+//! Runs each simulation in its own process, so that its result depends only on the seed and not on
+//! earlier runs.
 
 use crate::run::Outcome;
 use nix::time::clock_getcpuclockid;
@@ -16,7 +17,8 @@ pub(crate) const SEED_VARIABLE: &str = "TANDEM_SIM_SEED";
 pub(crate) const OUTCOME_VARIABLE: &str = "TANDEM_SIM_OUTCOME";
 /// The CPU time after which a process is killed. Wall time would depend on the load of the machine.
 const CPU_LIMIT: Duration = Duration::from_secs(180);
-/// For how long a process may use no CPU time at all. A simulation never waits, so it has deadlocked by then.
+/// For how long a process may use no CPU time at all. A simulation never waits, so it has
+/// deadlocked by then.
 const IDLE_LIMIT: Duration = Duration::from_secs(120);
 /// The interval at which a process is polled.
 const LOOK_INTERVAL: Duration = Duration::from_millis(10);
@@ -46,7 +48,10 @@ pub(crate) struct Child {
 /// Prepares this process for the run that its environment describes, and returns the seed.
 pub(crate) fn given_seed() -> u64 {
     tandem_cluster_tests::planted::plant_from_environment();
-    std::env::var(SEED_VARIABLE).ok().and_then(|text| text.parse().ok()).expect("TANDEM_SIM_SEED names the seed")
+    std::env::var(SEED_VARIABLE)
+        .ok()
+        .and_then(|text| text.parse().ok())
+        .expect("TANDEM_SIM_SEED names the seed")
 }
 
 /// Serializes the outcome of a run for [`Child::read`].
@@ -60,7 +65,15 @@ pub(crate) fn text_of(outcome: &Outcome) -> String {
 
 /// Serializes the outcome of a multi-region run.
 pub(crate) fn text_with_counts(counts: &Counts, wrong: &[String], trace: &str) -> String {
-    finished(format!("{ACKNOWLEDGED}{}\n{COUNTS}{}\n", counts.acknowledged, serde_json::json!(counts)), wrong, trace)
+    finished(
+        format!(
+            "{ACKNOWLEDGED}{}\n{COUNTS}{}\n",
+            counts.acknowledged,
+            serde_json::json!(counts)
+        ),
+        wrong,
+        trace,
+    )
 }
 
 fn finished(mut text: String, wrong: &[String], trace: &str) -> String {
@@ -72,15 +85,35 @@ fn finished(mut text: String, wrong: &[String], trace: &str) -> String {
 
 impl Child {
     fn read(seed: u64, text: &str, said: String) -> Self {
-        let after = |prefix: &'static str| text.lines().filter_map(move |line| line.strip_prefix(prefix).map(str::to_owned));
+        let after = |prefix: &'static str| {
+            text.lines()
+                .filter_map(move |line| line.strip_prefix(prefix).map(str::to_owned))
+        };
         let mut wrong: Vec<String> = after(WRONG).collect();
-        let acknowledged = after(ACKNOWLEDGED).next().and_then(|text| text.parse().ok());
+        let acknowledged = after(ACKNOWLEDGED)
+            .next()
+            .and_then(|text| text.parse().ok());
         if acknowledged.is_none() {
             wrong.push("the process did not come to its end".to_owned());
         }
-        let trace = text.lines().filter(|line| line.starts_with(' ')).flat_map(|line| [line, "\n"]).collect();
-        let counts = after(COUNTS).next().and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_default();
-        Self { seed, trace, wrong, acknowledged: acknowledged.unwrap_or(0), faults: after(FAULT).collect(), counts, said }
+        let trace = text
+            .lines()
+            .filter(|line| line.starts_with(' '))
+            .flat_map(|line| [line, "\n"])
+            .collect();
+        let counts = after(COUNTS)
+            .next()
+            .and_then(|text| serde_json::from_str(&text).ok())
+            .unwrap_or_default();
+        Self {
+            seed,
+            trace,
+            wrong,
+            acknowledged: acknowledged.unwrap_or(0),
+            faults: after(FAULT).collect(),
+            counts,
+            said,
+        }
     }
 
     /// Returns the diagnostics of a failed run.
@@ -103,7 +136,11 @@ impl Child {
 
 /// The first run of a seed in this test.
 pub(crate) fn first_run(seed: u64) -> &'static Child {
-    let run = *FIRST.lock().unwrap_or_else(PoisonError::into_inner).entry(seed).or_insert_with(|| Box::leak(Box::default()));
+    let run = *FIRST
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .entry(seed)
+        .or_insert_with(|| Box::leak(Box::default()));
     run.get_or_init(|| run_again(seed))
 }
 
@@ -127,10 +164,18 @@ fn processors() -> usize {
 }
 
 /// Like `run_test`, with another limit of CPU time.
-pub(crate) fn run_test_within(cpu_limit: Duration, test: &str, seed: u64, variables: &[(&str, &str)]) -> Child {
+pub(crate) fn run_test_within(
+    cpu_limit: Duration,
+    test: &str,
+    seed: u64,
+    variables: &[(&str, &str)],
+) -> Child {
     let (count, changed) = &RUNNING;
     let mut running = changed
-        .wait_while(count.lock().unwrap_or_else(PoisonError::into_inner), |running| *running >= processors())
+        .wait_while(
+            count.lock().unwrap_or_else(PoisonError::into_inner),
+            |running| *running >= processors(),
+        )
         .unwrap_or_else(PoisonError::into_inner);
     *running += 1;
     drop(running);
@@ -156,7 +201,11 @@ fn run_now(cpu_limit: Duration, test: &str, seed: u64, variables: &[(&str, &str)
         .unwrap();
     let killed_for = wait_within(&mut process, cpu_limit);
     let text = std::fs::read_to_string(&outcome).unwrap_or_default();
-    let mut child = Child::read(seed, &text, std::fs::read_to_string(&said).unwrap_or_default());
+    let mut child = Child::read(
+        seed,
+        &text,
+        std::fs::read_to_string(&said).unwrap_or_default(),
+    );
     child.wrong.extend(killed_for);
     child
 }
@@ -175,7 +224,10 @@ fn wait_within(process: &mut std::process::Child, cpu_limit: Duration) -> Option
         if used > cpu_limit || last_busy.elapsed() > IDLE_LIMIT {
             process.kill().unwrap();
             process.wait().unwrap();
-            return Some(format!("it was killed after {used:.0?} of CPU time, and {:.0?} without any", last_busy.elapsed()));
+            return Some(format!(
+                "it was killed after {used:.0?} of CPU time, and {:.0?} without any",
+                last_busy.elapsed()
+            ));
         }
         std::thread::sleep(LOOK_INTERVAL);
     }
@@ -190,18 +242,32 @@ fn a_process_is_bounded_by_its_cpu_time_and_not_by_the_time_that_it_waits() {
     assert!(wait_within(&mut start("while :; do :; done"), limit).is_some());
 }
 
-/// Calls a function for each of many seeds, with one thread per processor. The results are unordered.
+/// Calls a function for each of many seeds, with one thread per processor. The results are
+/// unordered.
 pub(crate) fn in_turn<T: Send>(seeds: &[u64], work: impl Fn(u64) -> T + Sync) -> Vec<T> {
     let next = AtomicUsize::new(0);
-    let take_turns = |_| std::iter::from_fn(|| seeds.get(next.fetch_add(1, Ordering::Relaxed))).map(|seed| work(*seed)).collect::<Vec<T>>();
-    side_by_side(0..processors() as u64, take_turns).into_iter().flatten().collect()
+    let take_turns = |_| {
+        std::iter::from_fn(|| seeds.get(next.fetch_add(1, Ordering::Relaxed)))
+            .map(|seed| work(*seed))
+            .collect::<Vec<T>>()
+    };
+    side_by_side(0..processors() as u64, take_turns)
+        .into_iter()
+        .flatten()
+        .collect()
 }
 
 /// Calls a function for all seeds concurrently, limited by the number of processors.
-pub(crate) fn side_by_side<T: Send>(seeds: impl Iterator<Item = u64>, work: impl Fn(u64) -> T + Sync) -> Vec<T> {
+pub(crate) fn side_by_side<T: Send>(
+    seeds: impl Iterator<Item = u64>,
+    work: impl Fn(u64) -> T + Sync,
+) -> Vec<T> {
     let work = &work;
     std::thread::scope(|scope| {
         let threads: Vec<_> = seeds.map(|seed| scope.spawn(move || work(seed))).collect();
-        threads.into_iter().map(|thread| thread.join().unwrap()).collect()
+        threads
+            .into_iter()
+            .map(|thread| thread.join().unwrap())
+            .collect()
     })
 }

@@ -1,4 +1,5 @@
-//! Seeded entropy for code that bypasses `env`: the standard library's hash maps and the runtime's random numbers.
+//! Seeded entropy for code that bypasses `env`: the standard library's hash maps and the runtime's
+//! random numbers.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -13,8 +14,8 @@ static THREADS: Mutex<BTreeMap<String, u64>> = Mutex::new(BTreeMap::new());
 const STEP: u64 = 0x9e37_79b9_7f4a_7c15;
 
 thread_local! {
-    /// The generator state of this thread; 0 before its first number. Each thread has its own, because tantivy's threads draw a number when
-    /// they start, at an unpredictable time.
+    /// The generator state of this thread; 0 before its first number. Each thread has its own,
+    /// because tantivy's threads draw a number when they start, at an unpredictable time.
     static STATE: Cell<u64> = const { Cell::new(0) };
 }
 
@@ -25,7 +26,11 @@ pub(crate) fn seed(seed: u64) {
 
 fn next(seed: u64) -> u64 {
     STATE.with(|state| {
-        let before = if state.get() == 0 { first(seed) } else { state.get() };
+        let before = if state.get() == 0 {
+            first(seed)
+        } else {
+            state.get()
+        };
         let now = before.wrapping_add(STEP);
         state.set(now);
         mix(now)
@@ -35,7 +40,9 @@ fn next(seed: u64) -> u64 {
 /// Returns the initial state of this thread's generator.
 fn first(seed: u64) -> u64 {
     let name = std::thread::current().name().unwrap_or_default().to_owned();
-    let from_name = name.bytes().fold(seed, |mixed, byte| mix(mixed ^ u64::from(byte)));
+    let from_name = name
+        .bytes()
+        .fold(seed, |mixed, byte| mix(mixed ^ u64::from(byte)));
     let mut threads = THREADS.lock().unwrap_or_else(PoisonError::into_inner);
     let number = threads.entry(name).or_default();
     *number += 1;
@@ -49,7 +56,10 @@ const fn mix(mut mixed: u64) -> u64 {
     mixed ^ (mixed >> 31)
 }
 
-#[allow(unsafe_code, reason = "what the C library calls entropy is to follow from the seed, for code that asks it directly")]
+#[allow(
+    unsafe_code,
+    reason = "what the C library calls entropy is to follow from the seed, for code that asks it directly"
+)]
 /// Overrides the C library's function in this program.
 ///
 /// # Safety

@@ -76,7 +76,12 @@ pub(crate) enum Act {
 }
 
 /// Returns the steps of a fault, each with its offset in milliseconds.
-pub(crate) fn plan(fault: Fault, count: usize, millis: usize, random: &mut Random) -> Vec<(usize, Act)> {
+pub(crate) fn plan(
+    fault: Fault,
+    count: usize,
+    millis: usize,
+    random: &mut Random,
+) -> Vec<(usize, Act)> {
     let any = random.below(count);
     let other = (any + 1 + random.below(count - 1)) % count;
     let others = move || (0..count).filter(move |one| *one != any);
@@ -87,16 +92,37 @@ pub(crate) fn plan(fault: Fault, count: usize, millis: usize, random: &mut Rando
         Fault::Replace => vec![(0, Act::Wipe(any)), (random.below(300), Act::Start(any))],
         Fault::Isolate => at_once(others().map(|one| Act::Part(any, one)).collect()),
         Fault::Stall => at_once(others().map(|one| Act::Hold(any, one)).collect()),
-        Fault::OneWay => at_once(vec![Act::Deafen { from: other, to: any }]),
+        Fault::OneWay => at_once(vec![Act::Deafen {
+            from: other,
+            to: any,
+        }]),
         Fault::Bridge => at_once(vec![Act::Part(any, other)]),
-        Fault::Ring => at_once((0..count).map(|one| Act::Deafen { from: (one + 1) % count, to: one }).collect()),
+        Fault::Ring => at_once(
+            (0..count)
+                .map(|one| Act::Deafen {
+                    from: (one + 1) % count,
+                    to: one,
+                })
+                .collect(),
+        ),
         Fault::Slow => at_once(pairs().map(|(one, two)| Act::Slow(one, two)).collect()),
         Fault::Lossy => at_once(pairs().map(|(one, two)| Act::Lossy(one, two)).collect()),
         Fault::Cut => at_once(vec![Act::Cut(any)]),
         Fault::CutTwo => at_once(vec![Act::Cut(any), Act::Cut(other)]),
         Fault::CutAll => at_once((0..count).map(Act::Cut).collect()),
-        Fault::CutInTurn => vec![(0, Act::Cut(any)), (millis / 3, Act::Cut(other)), (millis / 2, Act::Start(any))],
-        Fault::CutLoop => (0..4).flat_map(|turn| [(turn * millis / 4, Act::Cut(any)), (turn * millis / 4 + 50, Act::Start(any))]).collect(),
+        Fault::CutInTurn => vec![
+            (0, Act::Cut(any)),
+            (millis / 3, Act::Cut(other)),
+            (millis / 2, Act::Start(any)),
+        ],
+        Fault::CutLoop => (0..4)
+            .flat_map(|turn| {
+                [
+                    (turn * millis / 4, Act::Cut(any)),
+                    (turn * millis / 4 + 50, Act::Start(any)),
+                ]
+            })
+            .collect(),
     }
 }
 

@@ -1,10 +1,13 @@
-//! Deterministic simulation of a cluster. The listeners, Raft and shards of all nodes run in one thread, with a network, clock, disks and
-//! entropy that all derive from a seed.
+//! Deterministic simulation of a cluster. The listeners, Raft and shards of all nodes run in one
+//! thread, with a network, clock, disks and entropy that all derive from a seed.
 //!
-//! Each seed needs its own process, so this program runs itself once per seed. To run one seed alone:
-//! `TANDEM_SIM_SEED=17 cargo test --test sim -- --ignored --exact one_seed --nocapture`. Add `TANDEM_LOG=debug`
-//! for the nodes' logs, with simulated timestamps.
-#![allow(clippy::disallowed_methods, reason = "these tests stand outside of the server, with real processes, files and threads")]
+//! Each seed needs its own process, so this program runs itself once per seed. To run one seed
+//! alone: `TANDEM_SIM_SEED=17 cargo test --test sim -- --ignored --exact one_seed --nocapture`. Add
+//! `TANDEM_LOG=debug` for the nodes' logs, with simulated timestamps.
+#![allow(
+    clippy::disallowed_methods,
+    reason = "these tests stand outside of the server, with real processes, files and threads"
+)]
 
 mod bandwidth;
 mod calendar;
@@ -39,6 +42,11 @@ fn one_seed() {
     );
     match std::env::var(children::OUTCOME_VARIABLE) {
         Ok(path) => std::fs::write(path, children::text_of(&outcome)).unwrap(),
-        Err(_) => assert!(outcome.wrong.is_empty(), "{}{:#?}", outcome.trace, outcome.wrong),
+        Err(_) => assert!(
+            outcome.wrong.is_empty(),
+            "{}{:#?}",
+            outcome.trace,
+            outcome.wrong
+        ),
     }
 }

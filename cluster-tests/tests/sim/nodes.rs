@@ -1,4 +1,5 @@
-//! The nodes of a simulation. Each is a complete server on its own host, with a disk that can lose unsynced writes.
+//! The nodes of a simulation. Each is a complete server on its own host, with a disk that can lose
+//! unsynced writes.
 
 use crate::world;
 use std::cell::{Cell, RefCell};
@@ -34,11 +35,25 @@ pub(crate) struct SimNode {
 
 impl SimNode {
     /// Starts one node of a cluster. The first node bootstraps the cluster.
-    pub(crate) fn start(sim: &mut Sim<'_>, root: &Path, name: &str, all: &[String], zone: Option<String>) -> Self {
-        Self::start_in(sim, root, None, name, all, zone.map(|zone| (ZONE_SETTING, zone)).as_slice())
+    pub(crate) fn start(
+        sim: &mut Sim<'_>,
+        root: &Path,
+        name: &str,
+        all: &[String],
+        zone: Option<String>,
+    ) -> Self {
+        Self::start_in(
+            sim,
+            root,
+            None,
+            name,
+            all,
+            zone.map(|zone| (ZONE_SETTING, zone)).as_slice(),
+        )
     }
 
-    /// Like `start`, in a named cluster. [`world::set_conditions`] takes that name. `more` are further settings.
+    /// Like `start`, in a named cluster. [`world::set_conditions`] takes that name. `more` are
+    /// further settings.
     pub(crate) fn start_in(
         sim: &mut Sim<'_>,
         root: &Path,
@@ -68,14 +83,25 @@ impl SimNode {
             ("transport.publish_host", name.to_owned()),
             ("http.port", HTTP_PORT.to_string()),
             ("transport.port", TRANSPORT_PORT.to_string()),
-            ("discovery.seed_hosts", all.iter().map(|name| format!("{name}:{TRANSPORT_PORT}")).collect::<Vec<_>>().join(",")),
+            (
+                "discovery.seed_hosts",
+                all.iter()
+                    .map(|name| format!("{name}:{TRANSPORT_PORT}"))
+                    .collect::<Vec<_>>()
+                    .join(","),
+            ),
             ("cluster.initial_cluster_manager_nodes", all.join(",")),
         ];
         let settings = [&settings[..], more].concat();
         sim.host(name, move || {
             let data = folder(&root, life.get()).to_string_lossy().into_owned();
             let named = cluster.map(|cluster| ("cluster.name", cluster.to_owned()));
-            let settings: Vec<(&str, String)> = settings.iter().cloned().chain([("path.data", data)]).chain(named).collect();
+            let settings: Vec<(&str, String)> = settings
+                .iter()
+                .cloned()
+                .chain([("path.data", data)])
+                .chain(named)
+                .collect();
             let (sender, mut wanted) = unbounded_channel();
             *jumps.borrow_mut() = Some(sender);
             let (sender, signal) = oneshot::channel();
@@ -171,8 +197,15 @@ impl SimNode {
         self.life.set(self.life.get() + 1);
         if let Some(mut replay) = replay {
             replay.advance(replay.len());
-            let variant = if random.percent(50) { Variant::Synced } else { Variant::Any(random.draw()) };
-            replay.state(variant).write_to(&folder(&self.root, self.life.get())).expect("a folder can be written");
+            let variant = if random.percent(50) {
+                Variant::Synced
+            } else {
+                Variant::Any(random.draw())
+            };
+            replay
+                .state(variant)
+                .write_to(&folder(&self.root, self.life.get()))
+                .expect("a folder can be written");
         }
         self.down = true;
     }
@@ -209,7 +242,8 @@ impl SimNode {
         let folder = folder(&self.root, self.life.get());
         copy.write_to(&folder).expect("a folder can be written");
         // Simulated folders all have the same birthmark, so the one that is noted has to differ.
-        std::fs::write(folder.join("raft/birthmark"), "of the original").expect("a file can be written");
+        std::fs::write(folder.join("raft/birthmark"), "of the original")
+            .expect("a file can be written");
     }
 
     /// Powers it on again. One that is still stopping is started when it has exited.

@@ -18,7 +18,9 @@ const HUNTED: std::ops::Range<u64> = 7..47;
 /// The seeds of this check.
 fn seeds() -> Vec<u64> {
     let part = share::part(PARTS);
-    SEEDS.filter(|seed| part.is_none_or(|part| seed % PARTS == part)).collect()
+    SEEDS
+        .filter(|seed| part.is_none_or(|part| seed % PARTS == part))
+        .collect()
 }
 
 #[test]
@@ -26,7 +28,11 @@ fn ci_a_cluster_keeps_its_promises_whatever_the_seed() {
     let runs: Vec<&Child> = children::side_by_side(seeds().into_iter(), first_run);
     for child in &runs {
         assert!(child.wrong.is_empty(), "{}", child.told());
-        assert!(child.acknowledged >= ACKNOWLEDGED_MIN, "the run proves nothing: {}", child.told());
+        assert!(
+            child.acknowledged >= ACKNOWLEDGED_MIN,
+            "the run proves nothing: {}",
+            child.told()
+        );
     }
 }
 
@@ -34,22 +40,42 @@ fn ci_a_cluster_keeps_its_promises_whatever_the_seed() {
 #[test]
 fn nightly_every_fault_happens_under_some_seed() {
     let runs: Vec<&Child> = children::side_by_side(SEEDS, first_run);
-    let happened: BTreeSet<&str> = runs.iter().flat_map(|child| child.faults.iter().map(String::as_str)).collect();
+    let happened: BTreeSet<&str> = runs
+        .iter()
+        .flat_map(|child| child.faults.iter().map(String::as_str))
+        .collect();
     for fault in Fault::ALL {
-        assert!(happened.contains(format!("{fault:?}").as_str()), "{fault:?} never happened");
+        assert!(
+            happened.contains(format!("{fault:?}").as_str()),
+            "{fault:?} never happened"
+        );
     }
 }
 
 #[test]
 fn ci_two_runs_of_a_seed_are_identical() {
-    let pairs = children::side_by_side(seeds().into_iter().step_by(TWICE), |seed| (first_run(seed), run_again(seed)));
+    let pairs = children::side_by_side(seeds().into_iter().step_by(TWICE), |seed| {
+        (first_run(seed), run_again(seed))
+    });
     for (first, second) in pairs {
         for run in [first, &second] {
             assert!(run.wrong.is_empty(), "{}", run.told());
         }
-        let differs = first.trace.lines().zip(second.trace.lines()).position(|(one, other)| one != other);
-        let places = |child: &Child| differs.and_then(|line| child.trace.lines().nth(line).map(str::to_owned));
-        assert!(first.trace == second.trace, "seed {}: line {differs:?}: {:?}, {:?}", first.seed, places(first), places(&second));
+        let differs = first
+            .trace
+            .lines()
+            .zip(second.trace.lines())
+            .position(|(one, other)| one != other);
+        let places = |child: &Child| {
+            differs.and_then(|line| child.trace.lines().nth(line).map(str::to_owned))
+        };
+        assert!(
+            first.trace == second.trace,
+            "seed {}: line {differs:?}: {:?}, {:?}",
+            first.seed,
+            places(first),
+            places(&second)
+        );
     }
 }
 
@@ -58,7 +84,11 @@ fn is_found(bug: &str, expected: &[&str]) {
     let mut told = String::new();
     for seed in HUNTED {
         let child = run_with(seed, &[(tandem_cluster_tests::planted::VARIABLE, bug)]);
-        if child.wrong.iter().any(|wrong| expected.iter().any(|kind| wrong.starts_with(kind))) {
+        if child
+            .wrong
+            .iter()
+            .any(|wrong| expected.iter().any(|kind| wrong.starts_with(kind)))
+        {
             eprintln!("[{bug}] found by seed {seed}: {:?}", child.wrong.first());
             return;
         }

@@ -1,8 +1,9 @@
 //! Runs blocking client threads in the simulation.
 //!
-//! The workloads use blocking requests. Each thread hands its request to the simulation and blocks until the response arrives. The
-//! simulation in turn blocks while a thread prepares its next request. So only one of them runs at a time, in an order that the seed
-//! determines, and no simulated time passes while a client computes.
+//! The workloads use blocking requests. Each thread hands its request to the simulation and blocks
+//! until the response arrives. The simulation in turn blocks while a thread prepares its next
+//! request. So only one of them runs at a time, in an order that the seed determines, and no
+//! simulated time passes while a client computes.
 
 use crate::trace::Trace;
 use std::cell::RefCell;
@@ -21,7 +22,11 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(1);
 /// A request from a thread to the simulation.
 #[derive(Debug)]
 enum Wish {
-    Send { address: String, request: Request, limit: Duration },
+    Send {
+        address: String,
+        request: Request,
+        limit: Duration,
+    },
     Pause(Duration),
 }
 
@@ -51,23 +56,41 @@ pub(crate) struct Threads {
 
 impl Threads {
     pub(crate) fn new(trace: Trace) -> Self {
-        Self { fresh: Rc::default(), running: Rc::default(), now: Arc::default(), trace }
+        Self {
+            fresh: Rc::default(),
+            running: Rc::default(),
+            now: Arc::default(),
+            trace,
+        }
     }
 
-    /// Connects one thread to the simulation. The thread is registered under this name until it drops the handle.
+    /// Connects one thread to the simulation. The thread is registered under this name until it
+    /// drops the handle.
     pub(crate) fn way(&self, name: String) -> Arc<dyn SimTransport> {
         let (wishes, asked) = channel();
         let (answers, told) = channel();
-        self.fresh.borrow_mut().push(Outside { name, wishes: asked, answers });
+        self.fresh.borrow_mut().push(Outside {
+            name,
+            wishes: asked,
+            answers,
+        });
         *self.running.borrow_mut() += 1;
-        Arc::new(Inside { wishes, answers: Mutex::new(told), now: self.now.clone() })
+        Arc::new(Inside {
+            wishes,
+            answers: Mutex::new(told),
+            now: self.now.clone(),
+        })
     }
 
     /// Returns a handle that can only read the time.
     pub(crate) fn clock(&self) -> Arc<dyn SimTransport> {
         let (wishes, _) = channel();
         let (_, told) = channel();
-        Arc::new(Inside { wishes, answers: Mutex::new(told), now: self.now.clone() })
+        Arc::new(Inside {
+            wishes,
+            answers: Mutex::new(told),
+            now: self.now.clone(),
+        })
     }
 
     /// How many threads there are.
@@ -99,12 +122,18 @@ impl Threads {
                     tokio::time::sleep(duration).await;
                     Ok(Response::default())
                 }
-                Wish::Send { address, request, limit } => {
-                    let answer = match tokio::time::timeout(limit, exchange(&address, &request)).await {
-                        Ok(answer) => answer,
-                        Err(_) => Err(io::Error::new(io::ErrorKind::TimedOut, "no answer")),
-                    };
-                    self.trace.note_answer(&outside.name, &address, &request, &answer);
+                Wish::Send {
+                    address,
+                    request,
+                    limit,
+                } => {
+                    let answer =
+                        match tokio::time::timeout(limit, exchange(&address, &request)).await {
+                            Ok(answer) => answer,
+                            Err(_) => Err(io::Error::new(io::ErrorKind::TimedOut, "no answer")),
+                        };
+                    self.trace
+                        .note_answer(&outside.name, &address, &request, &answer);
                     answer
                 }
             };
@@ -118,7 +147,10 @@ impl Threads {
 
     fn tell_time(&self) {
         let now = turmoil::sim_elapsed().unwrap_or_default();
-        self.now.store(u64::try_from(now.as_micros()).unwrap_or(u64::MAX), Ordering::SeqCst);
+        self.now.store(
+            u64::try_from(now.as_micros()).unwrap_or(u64::MAX),
+            Ordering::SeqCst,
+        );
     }
 }
 
@@ -134,13 +166,21 @@ impl Inside {
     fn wish(&self, wish: Wish) -> io::Result<Response> {
         let over = || io::Error::new(io::ErrorKind::NotConnected, "the simulation is over");
         self.wishes.send(wish).map_err(|_| over())?;
-        self.answers.lock().unwrap_or_else(PoisonError::into_inner).recv().map_err(|_| over())?
+        self.answers
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .recv()
+            .map_err(|_| over())?
     }
 }
 
 impl SimTransport for Inside {
     fn send(&self, address: &str, request: &Request, limit: Duration) -> io::Result<Response> {
-        self.wish(Wish::Send { address: address.to_owned(), request: request.clone(), limit })
+        self.wish(Wish::Send {
+            address: address.to_owned(),
+            request: request.clone(),
+            limit,
+        })
     }
 
     fn pause(&self, duration: Duration) {

@@ -17,13 +17,25 @@ impl Trace {
     }
 
     /// Records the digest of a response.
-    pub(crate) fn note_answer(&self, client: &str, address: &str, request: &Request, answer: &io::Result<Response>) {
+    pub(crate) fn note_answer(
+        &self,
+        client: &str,
+        address: &str,
+        request: &Request,
+        answer: &io::Result<Response>,
+    ) {
         let now = turmoil::sim_elapsed().unwrap_or_default().as_micros();
         let told = match answer {
             Ok(response) => format!("{} {:016x}", response.status, digest(&response.body)),
             Err(error) => format!("{:?}: {error}", error.kind()),
         };
-        self.note(now, &format!("{client} {address} {} {} -> {told}", request.method, request.target));
+        self.note(
+            now,
+            &format!(
+                "{client} {address} {} {} -> {told}",
+                request.method, request.target
+            ),
+        );
     }
 
     /// All lines.
@@ -34,5 +46,7 @@ impl Trace {
 
 /// FNV-1a
 fn digest(bytes: &[u8]) -> u64 {
-    bytes.iter().fold(0xcbf2_9ce4_8422_2325, |digest, byte| (digest ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3))
+    bytes.iter().fold(0xcbf2_9ce4_8422_2325, |digest, byte| {
+        (digest ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3)
+    })
 }

@@ -1,4 +1,5 @@
-//! The environment of simulated nodes: turmoil's network, one random number generator, and a simulated wall clock.
+//! The environment of simulated nodes: turmoil's network, one random number generator, and a
+//! simulated wall clock.
 
 use crate::bandwidth::LimitedStream;
 use crate::calendar::BEGINNING;
@@ -19,7 +20,10 @@ const SLOW_PERCENT: usize = 2;
 /// The maximum delay of a slow task, in milliseconds.
 const SLOW_MAX: usize = 25;
 /// Disks are large and almost empty.
-const DISK: DiskSpace = DiskSpace { total: 1 << 40, available: 1 << 39 };
+const DISK: DiskSpace = DiskSpace {
+    total: 1 << 40,
+    available: 1 << 39,
+};
 
 /// The faults that apply to all machines of one cluster.
 #[derive(Clone, Copy, Default)]
@@ -50,9 +54,19 @@ pub(crate) fn set_conditions(cluster: &'static str, conditions: Conditions) {
 
 /// Returns the conditions of the currently running node.
 fn conditions() -> Conditions {
-    let Ok(runtime) = Handle::try_current().map(|handle| handle.id()) else { return Conditions::default() };
-    let cluster = CLUSTERS.with_borrow(|clusters| clusters.iter().rev().find(|(id, _)| *id == runtime).map(|(_, cluster)| *cluster));
-    cluster.and_then(|cluster| CONDITIONS.with_borrow(|all| all.get(cluster).copied())).unwrap_or_default()
+    let Ok(runtime) = Handle::try_current().map(|handle| handle.id()) else {
+        return Conditions::default();
+    };
+    let cluster = CLUSTERS.with_borrow(|clusters| {
+        clusters
+            .iter()
+            .rev()
+            .find(|(id, _)| *id == runtime)
+            .map(|(_, cluster)| *cluster)
+    });
+    cluster
+        .and_then(|cluster| CONDITIONS.with_borrow(|all| all.get(cluster).copied()))
+        .unwrap_or_default()
 }
 
 /// The implementation of [`simulation::World`] on turmoil.
@@ -65,7 +79,9 @@ struct TurmoilListener(turmoil::net::TcpListener);
 impl TurmoilWorld {
     /// Creates a world whose random numbers all derive from the seed.
     pub(crate) fn new(seed: u64) -> Self {
-        Self { random: Mutex::new(Random::new(seed)) }
+        Self {
+            random: Mutex::new(Random::new(seed)),
+        }
     }
 
     fn with_random<T>(&self, draw: impl FnOnce(&mut Random) -> T) -> T {
@@ -89,7 +105,8 @@ impl simulation::World for TurmoilWorld {
     }
 
     fn resolve(&self, address: &str) -> io::Result<SocketAddr> {
-        let unknown = || io::Error::new(io::ErrorKind::NotFound, format!("no address for {address}"));
+        let unknown =
+            || io::Error::new(io::ErrorKind::NotFound, format!("no address for {address}"));
         let (host, port) = address.rsplit_once(':').ok_or_else(unknown)?;
         let port = port.parse().map_err(|_| unknown())?;
         let ip: IpAddr = match host.parse() {
@@ -101,7 +118,9 @@ impl simulation::World for TurmoilWorld {
 
     fn wall_millis(&self) -> i64 {
         let now = BEGINNING + turmoil::sim_elapsed().unwrap_or_default();
-        i64::try_from(now.as_millis()).unwrap_or(i64::MAX).saturating_add(conditions().wall_offset_millis)
+        i64::try_from(now.as_millis())
+            .unwrap_or(i64::MAX)
+            .saturating_add(conditions().wall_offset_millis)
     }
 
     fn fill(&self, bytes: &mut [u8]) {
@@ -135,7 +154,10 @@ impl Listener for TurmoilListener {
     fn accept(&self) -> Later<'_, io::Result<(Box<dyn Stream>, SocketAddr)>> {
         Box::pin(async move {
             let (stream, from) = self.0.accept().await?;
-            Ok((Box::new(LimitedStream::accepted(stream)?) as Box<dyn Stream>, from))
+            Ok((
+                Box::new(LimitedStream::accepted(stream)?) as Box<dyn Stream>,
+                from,
+            ))
         })
     }
 

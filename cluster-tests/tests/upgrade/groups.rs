@@ -1,4 +1,5 @@
-//! A synchronous group with automatic failover, made by the earlier release, stays protected while its three clusters are upgraded.
+//! A synchronous group with automatic failover, made by the earlier release, stays protected while
+//! its three clusters are upgraded.
 
 use crate::{CURRENT, previous};
 use serde_json::{Value, json};
@@ -40,7 +41,11 @@ impl Writer {
     fn run(&self, clients: &[Client]) {
         let mut at = 0;
         for id in (0_u64..).take_while(|_| !self.is_stopped.load(Ordering::Relaxed)) {
-            match clients[at].json("PUT", &format!("/shop-orders/_doc/{id}?timeout=2s"), Some(&json!({"n": id}))) {
+            match clients[at].json(
+                "PUT",
+                &format!("/shop-orders/_doc/{id}?timeout=2s"),
+                Some(&json!({"n": id})),
+            ) {
                 Ok((201, _)) => self.acknowledged.lock().unwrap().push(id.to_string()),
                 _ => at = (at + 1) % clients.len(),
             }
@@ -54,7 +59,9 @@ impl Writer {
 
     fn await_progress(&self) {
         let wanted = self.acknowledged().len() + WRITES_BETWEEN;
-        eventually(LIMIT, "writes are acknowledged", || self.acknowledged().len() >= wanted);
+        eventually(LIMIT, "writes are acknowledged", || {
+            self.acknowledged().len() >= wanted
+        });
     }
 
     /// Asserts that a leader has every write that was acknowledged so far.
@@ -62,11 +69,25 @@ impl Writer {
         let body = json!({"ids": self.acknowledged()});
         let mut documents = Vec::new();
         eventually(LIMIT, "every shard answers", || {
-            let answer = leader.client().json("POST", "/shop-orders/_mget?_source=false&preference=_primary", Some(&body));
-            documents = answer.ok().and_then(|(_, answer)| answer["docs"].as_array().cloned()).unwrap_or_default();
-            !documents.is_empty() && documents.iter().all(|document| document["found"].is_boolean())
+            let answer = leader.client().json(
+                "POST",
+                "/shop-orders/_mget?_source=false&preference=_primary",
+                Some(&body),
+            );
+            documents = answer
+                .ok()
+                .and_then(|(_, answer)| answer["docs"].as_array().cloned())
+                .unwrap_or_default();
+            !documents.is_empty()
+                && documents
+                    .iter()
+                    .all(|document| document["found"].is_boolean())
         });
-        let lost: Vec<&Value> = documents.iter().filter(|document| document["found"] == false).map(|document| &document["_id"]).collect();
+        let lost: Vec<&Value> = documents
+            .iter()
+            .filter(|document| document["found"] == false)
+            .map(|document| &document["_id"])
+            .collect();
         assert!(lost.is_empty(), "{} lacks {lost:?}", leader.name());
     }
 }
@@ -75,7 +96,10 @@ impl Writer {
 struct Regions([TestCluster; 3]);
 
 fn get(node: &TestNode, target: &str) -> Value {
-    node.client().json("GET", target, None).map(|(_, body)| body).unwrap_or_default()
+    node.client()
+        .json("GET", target, None)
+        .map(|(_, body)| body)
+        .unwrap_or_default()
 }
 
 impl Regions {
@@ -84,14 +108,23 @@ impl Regions {
         let regions = Self(NAMES.map(|name| TestCluster::start(&previous(), name, nodes)));
         let replicas = u32::from(nodes > 1);
         let index = json!({"settings": {"number_of_shards": 2, "number_of_replicas": replicas}});
-        regions.0[EAST].any().must(200, "PUT", "/shop-orders", Some(&index));
+        regions.0[EAST]
+            .any()
+            .must(200, "PUT", "/shop-orders", Some(&index));
         for side in [EAST, WEST] {
-            let mut settings = json!({"plugins.replication.leader.may_hold_writes": [NAMES[1 - side]]});
+            let mut settings =
+                json!({"plugins.replication.leader.may_hold_writes": [NAMES[1 - side]]});
             for remote in [1 - side, WITNESS] {
-                let seeds: Vec<String> = regions.0[remote].nodes.iter().map(TestNode::seed).collect();
+                let seeds: Vec<String> =
+                    regions.0[remote].nodes.iter().map(TestNode::seed).collect();
                 settings[format!("cluster.remote.{}.seeds", NAMES[remote])] = json!(seeds);
             }
-            regions.0[side].any().must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": settings})));
+            regions.0[side].any().must(
+                200,
+                "PUT",
+                "/_cluster/settings",
+                Some(&json!({"persistent": settings})),
+            );
         }
         let failover = json!({"mode": "automatic", "witnesses": ["witness"], "lease": "4s"});
         let group = json!({"leader_alias": "east", "pattern": "shop-*", "synchronous": true, "failover": failover});
@@ -101,14 +134,19 @@ impl Regions {
 
     /// Waits until one side leads and the other could take over. Returns the leader.
     fn leader_with_heir(&self) -> usize {
-        self.0.iter().for_each(|cluster| cluster.wait_for_nodes(cluster.nodes.len()));
+        self.0
+            .iter()
+            .for_each(|cluster| cluster.wait_for_nodes(cluster.nodes.len()));
         let mut leader = None;
         eventually(LIMIT, "one cluster leads, and the other is an heir", || {
-            let states = [EAST, WEST].map(|side| get(self.0[side].any(), &format!("{GROUP}/_failover")));
+            let states =
+                [EAST, WEST].map(|side| get(self.0[side].any(), &format!("{GROUP}/_failover")));
             leader = [EAST, WEST].into_iter().find(|side| {
                 let own = &states[*side];
                 let other = &states[1 - *side];
-                own["state"] == "leading" && own["heirs"] == json!(["east", "west"]) && other["takeover"]["eligible"] == true
+                own["state"] == "leading"
+                    && own["heirs"] == json!(["east", "west"])
+                    && other["takeover"]["eligible"] == true
             });
             leader.is_some()
         });
@@ -124,7 +162,8 @@ impl Regions {
         }
     }
 
-    /// Kills the leader, brings it back once the other side has taken over, and gives it the lead again.
+    /// Kills the leader, brings it back once the other side has taken over, and gives it the lead
+    /// again.
     fn fail_over_and_back(&mut self, writer: &Writer) {
         let lost = self.leader_with_heir();
         self.0[lost].nodes.iter_mut().for_each(TestNode::kill);
@@ -133,7 +172,9 @@ impl Regions {
 
         self.0[lost].nodes.iter_mut().for_each(TestNode::spawn);
         assert_eq!(self.leader_with_heir(), 1 - lost);
-        self.0[lost].any().must(200, "POST", &format!("{GROUP}/_promote"), None);
+        self.0[lost]
+            .any()
+            .must(200, "POST", &format!("{GROUP}/_promote"), None);
         assert_eq!(self.leader_with_heir(), lost);
         writer.await_progress();
         writer.assert_nothing_lost(self.0[lost].any());
@@ -143,11 +184,23 @@ impl Regions {
         let side = self.leader_with_heir();
         let leader = self.0[side].any();
         let follower = self.0[1 - side].any();
-        leader.must(200, "PUT", "/shop-old", Some(&varied("shop-old", json!({"settings": {"number_of_replicas": 0}}))));
+        leader.must(
+            200,
+            "PUT",
+            "/shop-old",
+            Some(&varied(
+                "shop-old",
+                json!({"settings": {"number_of_replicas": 0}}),
+            )),
+        );
         leader.must(201, "PUT", "/shop-old/_doc/1", Some(&json!({})));
-        eventually(LIMIT, "the follower has the index", || get(follower, "/shop-old/_doc/1")["found"] == true);
+        eventually(LIMIT, "the follower has the index", || {
+            get(follower, "/shop-old/_doc/1")["found"] == true
+        });
         leader.must(200, "DELETE", "/shop-old", None);
-        eventually(LIMIT, "it is retired", || get(follower, "/_plugins/_replication/_retired")["retired"][0]["index"] == "shop-old");
+        eventually(LIMIT, "it is retired", || {
+            get(follower, "/_plugins/_replication/_retired")["retired"][0]["index"] == "shop-old"
+        });
         follower.must(404, "GET", "/shop-old", None);
     }
 }
@@ -155,15 +208,23 @@ impl Regions {
 fn stays_protected(nodes: usize, order: [usize; 3]) {
     let mut regions = Regions::start(nodes);
     regions.leader_with_heir();
-    let sides = regions.0[..WITNESS].iter().flat_map(|cluster| &cluster.nodes);
-    let clients: Vec<Client> = sides.map(|node| node.client().with_silence_limit(Duration::from_secs(3))).collect();
+    let sides = regions.0[..WITNESS]
+        .iter()
+        .flat_map(|cluster| &cluster.nodes);
+    let clients: Vec<Client> = sides
+        .map(|node| node.client().with_silence_limit(Duration::from_secs(3)))
+        .collect();
     let writer = Writer::default();
     std::thread::scope(|scope| {
         let _stopper = Stopper(&writer);
         scope.spawn(|| writer.run(&clients));
         writer.await_progress();
         for region in order {
-            eprintln!("upgrading {} of {:?}", NAMES[region], order.map(|region| NAMES[region]));
+            eprintln!(
+                "upgrading {} of {:?}",
+                NAMES[region],
+                order.map(|region| NAMES[region])
+            );
             regions.upgrade(region, &writer);
             regions.fail_over_and_back(&writer);
         }
@@ -173,7 +234,11 @@ fn stays_protected(nodes: usize, order: [usize; 3]) {
 
 #[test]
 fn a_group_of_single_nodes_stays_protected_in_every_order_of_upgrades() {
-    for (first, second, third) in [(EAST, WEST, WITNESS), (WEST, WITNESS, EAST), (WITNESS, EAST, WEST)] {
+    for (first, second, third) in [
+        (EAST, WEST, WITNESS),
+        (WEST, WITNESS, EAST),
+        (WITNESS, EAST, WEST),
+    ] {
         stays_protected(1, [first, second, third]);
         stays_protected(1, [first, third, second]);
     }

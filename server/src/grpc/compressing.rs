@@ -1,4 +1,5 @@
-//! Zstandard for a service: it reads compressed requests, and compresses the responses to callers that ask for it.
+//! Zstandard for a service: it reads compressed requests, and compresses the responses to callers
+//! that ask for it.
 
 use futures::future::BoxFuture;
 use http::{Request, Response};
@@ -22,7 +23,10 @@ pub(super) struct Compressing<S> {
 
 impl<S> Compressing<S> {
     pub(super) fn new(service: S, services: &CcrServices) -> Self {
-        Self { service, services: Arc::new(services.clone()) }
+        Self {
+            service,
+            services: Arc::new(services.clone()),
+        }
     }
 }
 
@@ -46,14 +50,25 @@ where
     fn call(&mut self, request: Request<Body>) -> Self::Future {
         let (mut head, body) = request.into_parts();
         let is_accepted = take_acceptance(&mut head.headers);
-        // Background tasks have no budget, whichever cluster they are of: replication must go on when memory is short.
+        // Background tasks have no budget, whichever cluster they are of: replication must go on
+        // when memory is short.
         let is_budgeted = head.headers.contains_key(BUDGETED_KEY);
-        let body = expanded(&mut head.headers, body, || if is_budgeted { self.services.budget() } else { Budget::default() });
+        let body = expanded(&mut head.headers, body, || {
+            if is_budgeted {
+                self.services.budget()
+            } else {
+                Budget::default()
+            }
+        });
         let answer = self.service.call(Request::from_parts(head, body));
         Box::pin(async move {
             answer.await.map(|response| {
                 let (mut head, body) = response.into_parts();
-                let body = if is_accepted { compressed(&mut head.headers, body) } else { body };
+                let body = if is_accepted {
+                    compressed(&mut head.headers, body)
+                } else {
+                    body
+                };
                 Response::from_parts(head, body)
             })
         })

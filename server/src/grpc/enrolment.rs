@@ -29,10 +29,16 @@ impl Enrolment for EnrolmentHandlers {
     async fn enrol(&self, request: Request<wire::EnrolRequest>) -> RpcResult<wire::EnrolResponse> {
         let _context = context_of(&request, Action("internal:security/enrol"))?;
         let address = address_of(&request);
-        audited(address, certificates::answer_enrol(&self.services.cluster, request.into_inner()).await)
+        audited(
+            address,
+            certificates::answer_enrol(&self.services.cluster, request.into_inner()).await,
+        )
     }
 
-    async fn invite(&self, request: Request<wire::InviteRequest>) -> RpcResult<wire::InviteResponse> {
+    async fn invite(
+        &self,
+        request: Request<wire::InviteRequest>,
+    ) -> RpcResult<wire::InviteResponse> {
         let _context = context_of(&request, Action("internal:security/invite"))?;
         let address = address_of(&request);
         let outcome = match &self.inviter {
@@ -45,12 +51,18 @@ impl Enrolment for EnrolmentHandlers {
     async fn pair(&self, request: Request<wire::PairMessage>) -> RpcResult<wire::PairMessage> {
         let context = context_of(&request, Action("internal:security/pair"))?;
         let address = address_of(&request);
-        audited(address, pairing::answer_pair(&self.services, &context, request.into_inner()).await)
+        audited(
+            address,
+            pairing::answer_pair(&self.services, &context, request.into_inner()).await,
+        )
     }
 }
 
 fn address_of<T>(request: &Request<T>) -> Option<IpAddr> {
-    request.extensions().get::<Arc<Peer>>().map(|peer| peer.address)
+    request
+        .extensions()
+        .get::<Arc<Peer>>()
+        .map(|peer| peer.address)
 }
 
 fn audited<T>(address: Option<IpAddr>, outcome: tandem_common::Result<T>) -> RpcResult<T> {

@@ -1,4 +1,5 @@
-//! The `Region` service: consistent points, votes and forwarded writes, for the other clusters of a replication group.
+//! The `Region` service: consistent points, votes and forwarded writes, for the other clusters of a
+//! replication group.
 
 use super::{answer, context_of};
 use tandem_action::write::forward;
@@ -21,38 +22,108 @@ type RpcResult<T> = Result<Response<T>, Status>;
 
 #[tonic::async_trait]
 impl Region for RegionHandlers {
-    async fn take_moment(&self, request: Request<wire::TakeMomentRequest>) -> RpcResult<wire::TakeMomentResponse> {
-        let context = context_of(&request, Action("indices:admin/plugins/replication/index/setup/validate"))?;
-        answer(self.services.cluster.as_gateway(group::answer_take_point(&self.services, &context, request.into_inner())).await)
+    async fn take_moment(
+        &self,
+        request: Request<wire::TakeMomentRequest>,
+    ) -> RpcResult<wire::TakeMomentResponse> {
+        let context = context_of(
+            &request,
+            Action("indices:admin/plugins/replication/index/setup/validate"),
+        )?;
+        answer(
+            self.services
+                .cluster
+                .as_gateway(group::answer_take_point(
+                    &self.services,
+                    &context,
+                    request.into_inner(),
+                ))
+                .await,
+        )
     }
 
-    async fn watch_group(&self, request: Request<wire::WatchGroupRequest>) -> RpcResult<wire::WatchGroupResponse> {
-        let context = context_of(&request, Action("indices:admin/plugins/replication/index/setup/validate"))?;
-        answer(self.services.cluster.as_gateway(group::answer_watch_group(&self.services, &context, request.into_inner())).await)
+    async fn watch_group(
+        &self,
+        request: Request<wire::WatchGroupRequest>,
+    ) -> RpcResult<wire::WatchGroupResponse> {
+        let context = context_of(
+            &request,
+            Action("indices:admin/plugins/replication/index/setup/validate"),
+        )?;
+        answer(
+            self.services
+                .cluster
+                .as_gateway(group::answer_watch_group(
+                    &self.services,
+                    &context,
+                    request.into_inner(),
+                ))
+                .await,
+        )
     }
 
     async fn renew(&self, request: Request<wire::RenewRequest>) -> RpcResult<wire::RenewResponse> {
-        let context = context_of(&request, Action("cluster:admin/plugins/replication/lead/vote"))?;
-        answer(election::answer(&self.services, &context, &request.get_ref().call).await.map(|reply| wire::RenewResponse { reply }))
+        let context = context_of(
+            &request,
+            Action("cluster:admin/plugins/replication/lead/vote"),
+        )?;
+        answer(
+            election::answer(&self.services, &context, &request.get_ref().call)
+                .await
+                .map(|reply| wire::RenewResponse { reply }),
+        )
     }
 
     async fn take(&self, request: Request<wire::TakeRequest>) -> RpcResult<wire::TakeResponse> {
-        let context = context_of(&request, Action("cluster:admin/plugins/replication/lead/vote"))?;
-        answer(election::answer(&self.services, &context, &request.get_ref().call).await.map(|reply| wire::TakeResponse { reply }))
+        let context = context_of(
+            &request,
+            Action("cluster:admin/plugins/replication/lead/vote"),
+        )?;
+        answer(
+            election::answer(&self.services, &context, &request.get_ref().call)
+                .await
+                .map(|reply| wire::TakeResponse { reply }),
+        )
     }
 
-    async fn forward(&self, request: Request<wire::ForwardRequest>) -> RpcResult<wire::ForwardResponse> {
+    async fn forward(
+        &self,
+        request: Request<wire::ForwardRequest>,
+    ) -> RpcResult<wire::ForwardResponse> {
         let context = context_of(&request, Action::BULK)?;
-        answer(self.services.cluster.as_gateway(forward::answer(&self.services, &context, request.into_inner())).await)
+        answer(
+            self.services
+                .cluster
+                .as_gateway(forward::answer(
+                    &self.services,
+                    &context,
+                    request.into_inner(),
+                ))
+                .await,
+        )
     }
 
-    async fn operate(&self, request: Request<wire::OperateRequest>) -> RpcResult<wire::OperateResponse> {
-        let context = context_of(&request, Action("indices:admin/plugins/replication/index/setup/validate"))?;
+    async fn operate(
+        &self,
+        request: Request<wire::OperateRequest>,
+    ) -> RpcResult<wire::OperateResponse> {
+        let context = context_of(
+            &request,
+            Action("indices:admin/plugins/replication/index/setup/validate"),
+        )?;
         answer(pair::answer_operate(&self.services, &context, request.into_inner()).await)
     }
 
     async fn relay(&self, request: Request<wire::RelayRequest>) -> RpcResult<wire::RelayResponse> {
         let context = context_of(&request, forwarding::ACTION)?;
-        answer(forwarding::answer(&self.services, &context, &self.dispatcher, request.into_inner()).await)
+        answer(
+            forwarding::answer(
+                &self.services,
+                &context,
+                &self.dispatcher,
+                request.into_inner(),
+            )
+            .await,
+        )
     }
 }

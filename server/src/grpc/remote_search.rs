@@ -17,6 +17,10 @@ pub(super) struct RemoteSearchHandlers {
 impl RemoteSearch for RemoteSearchHandlers {
     async fn ask(&self, request: Request<AskRequest>) -> Result<Response<AskResponse>, Status> {
         let context = context_of(&request, Action("indices:data/read/search"))?;
-        answer_within(budget_of(&request, &self.services), contexts::answer_remote(&self.services, &context, request.into_inner())).await
+        answer_within(
+            budget_of(&request, &self.services),
+            contexts::answer_remote(&self.services, &context, request.into_inner()),
+        )
+        .await
     }
 }

@@ -20,20 +20,23 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::Semaphore;
 use tonic::transport::server::Connected;
 
-/// The limit on a connection's unsent bytes, so that the reply to a ping queues behind no more than this.
+/// The limit on a connection's unsent bytes, so that the reply to a ping queues behind no more than
+/// this.
 const UNSENT_MAX: u32 = 64 << 10;
 /// How many handshakes run at once. The one that has taken longest makes room for a new one.
 const HANDSHAKES_MAX: usize = 512;
 /// Handshakes take at most one in this many file descriptors, and so do untrusted callers.
 const DESCRIPTORS_SHARE: usize = 16;
-/// Without TLS, the handshake counts as over once the caller has sent this much: more than HTTP/2's preface and settings.
+/// Without TLS, the handshake counts as over once the caller has sent this much: more than HTTP/2's
+/// preface and settings.
 const HANDSHAKE_BYTES: usize = 128;
 /// The maximum number of open connections from untrusted callers. Further ones are closed.
 const STRANGERS_MAX: usize = 128;
 /// How long such a connection is kept open: enough for one `Enrolment` call.
 const STRANGER_LIFETIME: Duration = enrolment::LIMIT.saturating_add(Duration::from_secs(2));
 
-/// How much such a connection may send: the largest messages of two such calls, and their frames. It bounds the calls that it can cancel.
+/// How much such a connection may send: the largest messages of two such calls, and their frames.
+/// It bounds the calls that it can cancel.
 const STRANGER_BYTES_MAX: usize = 2 * super::enrolment::MESSAGE_BYTES_MAX + (16 << 10);
 
 /// A connection of another node or cluster.
@@ -64,30 +67,56 @@ impl Life {
         match self {
             Life::Handshake { missing, .. } if bytes >= *missing => *self = Life::Unlimited,
             Life::Stranger { bytes_left, .. } if bytes >= *bytes_left => *self = Life::Over,
-            Life::Handshake { missing: left, .. } | Life::Stranger { bytes_left: left, .. } => *left -= bytes,
+            Life::Handshake { missing: left, .. }
+            | Life::Stranger {
+                bytes_left: left, ..
+            } => *left -= bytes,
             Life::Unlimited | Life::Over => {}
         }
     }
 }
 
 /// The stream of accepted connections.
-pub(super) fn accepted(listener: TcpListener, cluster: ClusterService) -> BoxStream<'static, io::Result<Socket>> {
+pub(super) fn accepted(
+    listener: TcpListener,
+    cluster: ClusterService,
+) -> BoxStream<'static, io::Result<Socket>> {
     let newcomers = Connections::new(share_of_descriptors(DESCRIPTORS_SHARE, HANDSHAKES_MAX));
-    let connections = futures::stream::unfold((listener, newcomers), |(listener, mut newcomers)| async move {
-        let (socket, from) = listener.next_connection().await;
-        let slot = newcomers.admit().await;
-        Some(((socket, from, slot), (listener, newcomers)))
-    });
+    let connections = futures::stream::unfold(
+        (listener, newcomers),
+        |(listener, mut newcomers)| async move {
+            let (socket, from) = listener.next_connection().await;
+            let slot = newcomers.admit().await;
+            Some(((socket, from, slot), (listener, newcomers)))
+        },
+    );
     let Some(tls) = cluster.tls().cloned() else {
         let plain = |(socket, from, slot): (TcpStream, SocketAddr, Slot)| -> io::Result<Socket> {
-            let life = Life::Handshake { evicted: Box::pin(slot.eviction().cancelled_owned()), missing: HANDSHAKE_BYTES, _slot: slot };
-            Ok(Socket { stream: Stream::plain(configured(socket)?), peer: Arc::new(Peer::of_open_node(from.ip())), life })
+            let life = Life::Handshake {
+                evicted: Box::pin(slot.eviction().cancelled_owned()),
+                missing: HANDSHAKE_BYTES,
+                _slot: slot,
+            };
+            Ok(Socket {
+                stream: Stream::plain(configured(socket)?),
+                peer: Arc::new(Peer::of_open_node(from.ip())),
+                life,
+            })
         };
         return connections.map(plain).boxed();
     };
-    let strangers = Arc::new(Semaphore::new(share_of_descriptors(DESCRIPTORS_SHARE, STRANGERS_MAX)));
+    let strangers = Arc::new(Semaphore::new(share_of_descriptors(
+        DESCRIPTORS_SHARE,
+        STRANGERS_MAX,
+    )));
     let handshakes = connections.map(move |(socket, from, slot)| {
-        let handshake = Box::pin(secured(socket, from, Arc::clone(&tls), cluster.clone(), Arc::clone(&strangers)));
+        let handshake = Box::pin(secured(
+            socket,
+            from,
+            Arc::clone(&tls),
+            cluster.clone(),
+            Arc::clone(&strangers),
+        ));
         async move {
             let socket = slot.eviction().run_until_cancelled(handshake).await;
             drop(slot);
@@ -95,22 +124,46 @@ pub(super) fn accepted(listener: TcpListener, cluster: ClusterService) -> BoxStr
         }
     });
     // One more than there are slots, so that the listener is still asked when all are taken.
-    handshakes.buffer_unordered(HANDSHAKES_MAX + 1).filter_map(|socket| std::future::ready(socket.map(Ok))).boxed()
+    handshakes
+        .buffer_unordered(HANDSHAKES_MAX + 1)
+        .filter_map(|socket| std::future::ready(socket.map(Ok)))
+        .boxed()
 }
 
-async fn secured(socket: TcpStream, from: SocketAddr, tls: Arc<Tls>, cluster: ClusterService, strangers: Arc<Semaphore>) -> Option<Socket> {
+async fn secured(
+    socket: TcpStream,
+    from: SocketAddr,
+    tls: Arc<Tls>,
+    cluster: ClusterService,
+    strangers: Arc<Semaphore>,
+) -> Option<Socket> {
     let socket = configured(socket).ok()?;
-    let (stream, caller) = tls.accept_transport(socket).await.inspect_err(|error| refused_handshake(from, error)).ok()?;
+    let (stream, caller) = tls
+        .accept_transport(socket)
+        .await
+        .inspect_err(|error| refused_handshake(from, error))
+        .ok()?;
     let peer = Arc::new(Peer::new(from.ip(), &tls, caller));
     if !peer.is_stranger(&cluster.state()) {
-        return Some(Socket { stream, peer, life: Life::Unlimited });
+        return Some(Socket {
+            stream,
+            peer,
+            life: Life::Unlimited,
+        });
     }
     let permit = strangers.try_acquire_owned().ok()?;
     let end = Box::pin(async move {
         clock::sleep(STRANGER_LIFETIME).await;
         drop(permit);
     });
-    Some(Socket { stream, peer, life: Life::Stranger { end, bytes_left: STRANGER_BYTES_MAX } })
+    Some(Socket {
+        stream,
+        peer,
+        life: Life::Stranger {
+            end,
+            bytes_left: STRANGER_BYTES_MAX,
+        },
+    })
 }
 
 fn refused_handshake(from: SocketAddr, error: &io::Error) {
@@ -121,7 +174,8 @@ fn refused_handshake(from: SocketAddr, error: &io::Error) {
 }
 
 fn configured(socket: TcpStream) -> io::Result<TcpStream> {
-    // tonic sets no options on sockets that it is given. Without this, small responses wait 40 ms for an acknowledgement.
+    // tonic sets no options on sockets that it is given. Without this, small responses wait 40 ms
+    // for an acknowledgement.
     socket.set_nodelay(true)?;
     socket.set_unsent_max(UNSENT_MAX)?;
     Ok(socket.metered(Direction::Accepted))
@@ -135,7 +189,11 @@ impl Socket {
         {
             self.life = Life::Over;
         }
-        if matches!(self.life, Life::Over) { Err(io::ErrorKind::TimedOut.into()) } else { Ok(Pin::new(&mut self.stream)) }
+        if matches!(self.life, Life::Over) {
+            Err(io::ErrorKind::TimedOut.into())
+        } else {
+            Ok(Pin::new(&mut self.stream))
+        }
     }
 }
 
@@ -148,7 +206,11 @@ impl Connected for Socket {
 }
 
 impl AsyncRead for Socket {
-    fn poll_read(self: Pin<&mut Self>, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+    fn poll_read(
+        self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
         let socket = self.get_mut();
         let before = buffer.filled().len();
         let polled = socket.alive(context)?.poll_read(context, buffer);
@@ -158,7 +220,11 @@ impl AsyncRead for Socket {
 }
 
 impl AsyncWrite for Socket {
-    fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+    fn poll_write(
+        self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
         self.get_mut().alive(context)?.poll_write(context, bytes)
     }
 
@@ -170,8 +236,14 @@ impl AsyncWrite for Socket {
         self.get_mut().alive(context)?.poll_shutdown(context)
     }
 
-    fn poll_write_vectored(self: Pin<&mut Self>, context: &mut Context<'_>, parts: &[io::IoSlice<'_>]) -> Poll<io::Result<usize>> {
-        self.get_mut().alive(context)?.poll_write_vectored(context, parts)
+    fn poll_write_vectored(
+        self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        parts: &[io::IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        self.get_mut()
+            .alive(context)?
+            .poll_write_vectored(context, parts)
     }
 
     fn is_write_vectored(&self) -> bool {

@@ -1,4 +1,5 @@
-//! The top modules of replication's crates form no cycle, so each can be read with only those below it.
+//! The top modules of replication's crates form no cycle, so each can be read with only those below
+//! it.
 
 use crate::tidy::{server, sources};
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,7 +18,14 @@ fn first_names(path: &str) -> Vec<&str> {
             }
         }
     }
-    starts.into_iter().filter_map(|start| start.split(|letter: char| !letter.is_alphanumeric() && letter != '_').next()).collect()
+    starts
+        .into_iter()
+        .filter_map(|start| {
+            start
+                .split(|letter: char| !letter.is_alphanumeric() && letter != '_')
+                .next()
+        })
+        .collect()
 }
 
 /// Returns what each top module of a crate names of the crate's root.
@@ -26,12 +34,28 @@ fn imports(name: &str) -> BTreeMap<String, BTreeSet<String>> {
     let mut found: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for (path, text) in sources(&root) {
         let path = path.strip_prefix(&root).unwrap().with_extension("");
-        let module: Vec<&str> = path.iter().map(|part| part.to_str().unwrap()).filter(|part| *part != "mod").collect();
-        let lines = text.split("mod tests {").next().unwrap().lines().filter(|line| !line.trim_start().starts_with("//"));
+        let module: Vec<&str> = path
+            .iter()
+            .map(|part| part.to_str().unwrap())
+            .filter(|part| *part != "mod")
+            .collect();
+        let lines = text
+            .split("mod tests {")
+            .next()
+            .unwrap()
+            .lines()
+            .filter(|line| !line.trim_start().starts_with("//"));
         let code = lines.collect::<Vec<_>>().join("\n");
         for prefix in ["crate::".to_owned(), "super::".repeat(module.len())] {
-            let names = code.split(&prefix).skip(1).flat_map(first_names).filter(|name| *name != module[0]);
-            found.entry(module[0].to_owned()).or_default().extend(names.map(str::to_owned));
+            let names = code
+                .split(&prefix)
+                .skip(1)
+                .flat_map(first_names)
+                .filter(|name| *name != module[0]);
+            found
+                .entry(module[0].to_owned())
+                .or_default()
+                .extend(names.map(str::to_owned));
         }
     }
     found
@@ -41,10 +65,22 @@ fn imports(name: &str) -> BTreeMap<String, BTreeSet<String>> {
 fn the_top_modules_of_replication_form_no_cycle() {
     for name in ["following", "failover", "bridge"] {
         let mut left = imports(name);
-        assert!(left.values().flatten().any(|import| left.contains_key(import)), "the imports of {name} are not understood");
-        while let Some(lowest) = left.keys().find(|module| !left[*module].iter().any(|import| left.contains_key(import))).cloned() {
+        assert!(
+            left.values()
+                .flatten()
+                .any(|import| left.contains_key(import)),
+            "the imports of {name} are not understood"
+        );
+        while let Some(lowest) = left
+            .keys()
+            .find(|module| !left[*module].iter().any(|import| left.contains_key(import)))
+            .cloned()
+        {
             left.remove(&lowest);
         }
-        assert!(left.is_empty(), "these modules of {name} are in a cycle, or above one: {left:?}");
+        assert!(
+            left.is_empty(),
+            "these modules of {name} are in a cycle, or above one: {left:?}"
+        );
     }
 }

@@ -30,7 +30,9 @@ impl Got {
     }
 
     pub(crate) fn header(&self, name: &str) -> &str {
-        self.headers.get(name).map_or("", |value| value.to_str().unwrap())
+        self.headers
+            .get(name)
+            .map_or("", |value| value.to_str().unwrap())
     }
 }
 
@@ -41,24 +43,52 @@ impl TestDoor {
 
     pub(crate) async fn configured(settings: &[(&str, &str)]) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let usual = [("path.data", folder.path().to_str().unwrap()), ("node.name", "n1"), ("cluster.name", "c1")];
+        let usual = [
+            ("path.data", folder.path().to_str().unwrap()),
+            ("node.name", "n1"),
+            ("cluster.name", "c1"),
+        ];
         let config = Config::of([&usual, settings].concat()).unwrap();
         // Nothing connects to these addresses: the REST API is called in process.
-        let addresses = Addresses { http: "127.0.0.1:1".parse().unwrap(), transport: "127.0.0.1:2".parse().unwrap() };
+        let addresses = Addresses {
+            http: "127.0.0.1:1".parse().unwrap(),
+            transport: "127.0.0.1:2".parse().unwrap(),
+        };
         let node = Node::open(config, addresses).await.unwrap();
         node.join().await;
-        let app = App { services: node.services().clone(), content_bytes_max: 1 << 20, head_bytes_max: 16 << 10 };
-        Self { door: Dispatcher::new(app), node, _folder: folder }
+        let app = App {
+            services: node.services().clone(),
+            content_bytes_max: 1 << 20,
+            head_bytes_max: 16 << 10,
+        };
+        Self {
+            door: Dispatcher::new(app),
+            node,
+            _folder: folder,
+        }
     }
 
-    pub(crate) async fn send(&self, method: &str, uri: &str, body: impl Into<Bytes>, headers: &[(&str, &str)]) -> Got {
+    pub(crate) async fn send(
+        &self,
+        method: &str,
+        uri: &str,
+        body: impl Into<Bytes>,
+        headers: &[(&str, &str)],
+    ) -> Got {
         let mut request = Request::builder().method(method).uri(uri);
         for (name, value) in headers {
             request = request.header(*name, *value);
         }
-        let response = self.door.handle(request.body(Full::new(body.into())).unwrap()).await;
+        let response = self
+            .door
+            .handle(request.body(Full::new(body.into())).unwrap())
+            .await;
         let (head, body) = response.into_parts();
-        Got { status: head.status.as_u16(), headers: head.headers, bytes: body.collect().await.unwrap().to_bytes() }
+        Got {
+            status: head.status.as_u16(),
+            headers: head.headers,
+            bytes: body.collect().await.unwrap().to_bytes(),
+        }
     }
 
     pub(crate) async fn get(&self, uri: &str) -> Got {
@@ -66,10 +96,22 @@ impl TestDoor {
     }
 
     pub(crate) async fn with(&self, method: &str, uri: &str, body: Value) -> Got {
-        self.send(method, uri, body.to_string(), &[("content-type", "application/json")]).await
+        self.send(
+            method,
+            uri,
+            body.to_string(),
+            &[("content-type", "application/json")],
+        )
+        .await
     }
 
     pub(crate) async fn lines(&self, uri: &str, body: &str) -> Got {
-        self.send("POST", uri, body.to_owned(), &[("content-type", "application/x-ndjson")]).await
+        self.send(
+            "POST",
+            uri,
+            body.to_owned(),
+            &[("content-type", "application/x-ndjson")],
+        )
+        .await
     }
 }

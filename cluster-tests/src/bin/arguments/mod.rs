@@ -1,4 +1,5 @@
-//! The arguments that both chaos programs begin with. A mistyped one is refused, because another run would pass in its place.
+//! The arguments that both chaos programs begin with. A mistyped one is refused, because another
+//! run would pass in its place.
 
 use std::num::{NonZeroU32, ParseIntError};
 use std::str::FromStr;
@@ -18,9 +19,15 @@ impl Soak {
     /// Takes up to three words, and leaves the rest.
     pub(crate) fn parse(words: &mut impl Iterator<Item = String>) -> Result<Self, String> {
         let program = words.next().ok_or("the node program is missing")?;
-        let minutes = number::<NonZeroU32>("minutes", words.next())?.map_or(DEFAULT_MINUTES, NonZeroU32::get);
-        let seed = number::<u64>("seed", words.next())?.unwrap_or_else(|| u64::from(std::process::id()));
-        Ok(Self { program, minutes, seed })
+        let minutes =
+            number::<NonZeroU32>("minutes", words.next())?.map_or(DEFAULT_MINUTES, NonZeroU32::get);
+        let seed =
+            number::<u64>("seed", words.next())?.unwrap_or_else(|| u64::from(std::process::id()));
+        Ok(Self {
+            program,
+            minutes,
+            seed,
+        })
     }
 
     pub(crate) fn until(&self) -> Until {
@@ -29,8 +36,15 @@ impl Soak {
 }
 
 /// Parses a number that may be left out.
-pub(crate) fn number<T: FromStr<Err = ParseIntError>>(name: &str, word: Option<String>) -> Result<Option<T>, String> {
-    word.map(|word| word.parse::<T>().map_err(|cause| format!("{name} cannot be [{word}]: {cause}"))).transpose()
+pub(crate) fn number<T: FromStr<Err = ParseIntError>>(
+    name: &str,
+    word: Option<String>,
+) -> Result<Option<T>, String> {
+    word.map(|word| {
+        word.parse::<T>()
+            .map_err(|cause| format!("{name} cannot be [{word}]: {cause}"))
+    })
+    .transpose()
 }
 
 /// Refuses a word that is left over.

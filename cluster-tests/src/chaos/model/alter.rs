@@ -1,5 +1,5 @@
-//! The round in which a fault hits a step of an online reindex. The plain cluster never has the index, since it would share any bug of
-//! `_alter`: the judge is the client's own record.
+//! The round in which a fault hits a step of an online reindex. The plain cluster never has the
+//! index, since it would share any bug of `_alter`: the judge is the client's own record.
 
 use super::director::{Checked, Director, Response};
 use super::faults::PATIENCE;
@@ -30,7 +30,13 @@ impl Director<'_> {
     pub(super) fn alter_under_fault(&mut self, step: AlterStep) -> Checked {
         let round = self.report.counts.faults;
         let record = ClientRecord::new(format!("shop-altered-{round}"));
-        AlterRound { director: self, path: format!("/{}/_alter", record.index), record, is_calm: round == 1 }.play(step)
+        AlterRound {
+            director: self,
+            path: format!("/{}/_alter", record.index),
+            record,
+            is_calm: round == 1,
+        }
+        .play(step)
     }
 }
 
@@ -53,7 +59,9 @@ impl AlterRound<'_, '_> {
             None => has_failed_over || (step == AlterStep::Prepare && !is_acknowledged),
         };
         if !is_right {
-            let detail = format!("altered: {is_altered}, failed over: {has_failed_over}, and the status is {status}");
+            let detail = format!(
+                "altered: {is_altered}, failed over: {has_failed_over}, and the status is {status}"
+            );
             return Err(Violation::new(Kind::Diverged, detail));
         }
         if !is_altered {
@@ -62,51 +70,68 @@ impl AlterRound<'_, '_> {
             self.director.send_alone(&start)?;
             let status = self.finish()?;
             if !self.compare_leader()? {
-                return Err(Violation::new(Kind::Stuck, format!("a second alter does not succeed: {status}")));
+                return Err(Violation::new(
+                    Kind::Stuck,
+                    format!("a second alter does not succeed: {status}"),
+                ));
             }
         }
         self.compare_follower(&shape_after())?;
-        self.director.send_alone(&Call::new("DELETE", &format!("/{}", self.record.index)))
+        self.director
+            .send_alone(&Call::new("DELETE", &format!("/{}", self.record.index)))
     }
 
     fn create_index(&mut self) -> Checked {
         let settings = json!({"number_of_shards": 2, "number_of_replicas": usize::from(self.director.plan.nodes > 1)});
         let mappings = json!({"properties": {"code": {"type": "keyword"}}});
         let body = json!({"settings": settings, "mappings": mappings, "aliases": {ALIAS: {}}});
-        self.director.send_alone(&Call::with("PUT", &format!("/{}", self.record.index), body))?;
+        self.director
+            .send_alone(&Call::with("PUT", &format!("/{}", self.record.index), body))?;
         self.director.settle()?;
         (0..IDS).try_for_each(|id| self.write(&self.record.put(id, "0")))
     }
 
     fn start_call(&self, rate: Option<u32>) -> Call {
         let mappings = json!({"properties": {"code": {"type": "long"}}});
-        Call::with("POST", &self.path, json!({"shards": NEW_SHARDS, "mappings": mappings, "documents_per_second": rate}))
+        Call::with(
+            "POST",
+            &self.path,
+            json!({"shards": NEW_SHARDS, "mappings": mappings, "documents_per_second": rate}),
+        )
     }
 
     /// Brings the run to a step. A throttle keeps it in `copy`, and a refused document in `verify`.
     fn reach(&mut self, step: AlterStep) -> Checked {
         let is_reached: fn(&Value) -> bool = match step {
             AlterStep::Prepare => return Ok(()),
-            AlterStep::Copy | AlterStep::Retreat => |status| status["step"] == "copy" && status["copied"] != 0,
-            AlterStep::Verify => |status| status["step"] == "verify" && status["refused_count"] == 1,
-            // The later steps take only as long as a few requests, so the switch would be over by the time that it is seen.
+            AlterStep::Copy | AlterStep::Retreat => {
+                |status| status["step"] == "copy" && status["copied"] != 0
+            }
+            AlterStep::Verify => {
+                |status| status["step"] == "verify" && status["refused_count"] == 1
+            }
+            // The later steps take only as long as a few requests, so the switch would be over by
+            // the time that it is seen.
             AlterStep::Switch => |status| status["step"] != "prepare",
             AlterStep::Done => |status| status["state"] == "done",
         };
         if step == AlterStep::Verify {
             self.write(&self.record.put(REFUSED_ID, "none"))?;
         }
-        let start = self.start_call(matches!(step, AlterStep::Copy | AlterStep::Retreat).then_some(1));
+        let start =
+            self.start_call(matches!(step, AlterStep::Copy | AlterStep::Retreat).then_some(1));
         self.director.send_alone(&start)?;
         self.write_until(is_reached)?;
         if step == AlterStep::Switch {
-            let pause = Duration::from_millis(*self.director.random.pick(&[0, 0, 0, 5, 10, 20, 40, 80]));
+            let pause =
+                Duration::from_millis(*self.director.random.pick(&[0, 0, 0, 5, 10, 20, 40, 80]));
             self.director.pass(pause);
         }
         Ok(())
     }
 
-    /// Lets a fault hit the start, the cancellation or a write, and heals it. Returns whether that request was acknowledged.
+    /// Lets a fault hit the start, the cancellation or a write, and heals it. Returns whether that
+    /// request was acknowledged.
     fn suffer_fault(&mut self, step: AlterStep) -> Checked<bool> {
         let fault = *self.director.random.pick(&self.director.plan.alter_faults);
         let leader = self.director.leader;
@@ -118,14 +143,17 @@ impl AlterRound<'_, '_> {
         };
         self.is_calm = false;
         self.director.note(&format!("{fault:?} hits {step:?}"));
-        let response = self.director.inject(fault, control.as_ref().unwrap_or(&write.impatient_call()))?;
+        let response = self
+            .director
+            .inject(fault, control.as_ref().unwrap_or(&write.impatient_call()))?;
         let response = response.filter(|(status, _)| *status < 300);
         let is_acknowledged = response.is_some();
         let is_failover = Fault::TAKEOVERS.contains(&fault);
         if is_failover {
             self.director.await_lead(&[leader.other()])?;
         } else {
-            self.director.heal((fault == Fault::FollowerRebuilt).then_some(leader.other()))?;
+            self.director
+                .heal((fault == Fault::FollowerRebuilt).then_some(leader.other()))?;
             self.director.pass(PATIENCE);
         }
         if control.is_none() {
@@ -134,7 +162,8 @@ impl AlterRound<'_, '_> {
         self.compare_leader()?;
         if is_failover {
             self.write_any()?;
-            self.director.heal((fault == Fault::LeaderRebuilt).then_some(leader))?;
+            self.director
+                .heal((fault == Fault::LeaderRebuilt).then_some(leader))?;
         }
         if step == AlterStep::Verify {
             self.write(&self.record.put(REFUSED_ID, "0"))?;
@@ -142,10 +171,18 @@ impl AlterRound<'_, '_> {
         Ok(is_acknowledged)
     }
 
-    /// Lifts the throttle, and writes until the leader has no running alter, and once more. Returns the last status.
+    /// Lifts the throttle, and writes until the leader has no running alter, and once more. Returns
+    /// the last status.
     fn finish(&mut self) -> Checked<Value> {
         // It is refused if the run has ended.
-        self.director.send(&Call::with("POST", &format!("{}/_throttle", self.path), json!({"documents_per_second": null})), REQUEST_LIMIT);
+        self.director.send(
+            &Call::with(
+                "POST",
+                &format!("{}/_throttle", self.path),
+                json!({"documents_per_second": null}),
+            ),
+            REQUEST_LIMIT,
+        );
         let status = self.write_until(|status| status["state"] != "running")?;
         self.write_any()?;
         Ok(status)
@@ -155,19 +192,28 @@ impl AlterRound<'_, '_> {
         let client = self.director.operator.client(self.director.leader);
         let clock = client.clock();
         loop {
-            let status = self.director.insist("reading the status", || match client.json("GET", &self.path, None) {
-                Ok((200 | 404, status)) => Ok(status),
-                other => Err(format!("{other:?}")),
+            let status = self.director.insist("reading the status", || {
+                match client.json("GET", &self.path, None) {
+                    Ok((200 | 404, status)) => Ok(status),
+                    other => Err(format!("{other:?}")),
+                }
             })?;
             if is_reached(&status) {
                 self.director.note(&format!("the alter is at {status}"));
                 return Ok(status);
             }
             if status["state"] != "running" || clock.elapsed() > STEP_TIMEOUT {
-                return Err(Violation::new(Kind::Stuck, format!("the alter does not reach its next step: {status}")));
+                return Err(Violation::new(
+                    Kind::Stuck,
+                    format!("the alter does not reach its next step: {status}"),
+                ));
             }
             // A write can outlast a whole step, which would then be missed.
-            if self.director.random.percent(if self.is_calm { 25 } else { 100 }) {
+            if self
+                .director
+                .random
+                .percent(if self.is_calm { 25 } else { 100 })
+            {
                 self.write_any()?;
             }
             self.director.pass(clock.elapsed() / 50);
@@ -185,8 +231,15 @@ impl AlterRound<'_, '_> {
         loop {
             match self.director.send(&write.call, REQUEST_LIMIT) {
                 response @ Some((200 | 201, _)) => return self.account_for(write, response),
-                Some((503, _)) if !self.is_calm && clock.elapsed() < STEP_TIMEOUT => self.director.pass(PATIENCE),
-                other => return Err(Violation::new(Kind::Diverged, format!("{} is answered with {other:?}", write.call.shown))),
+                Some((503, _)) if !self.is_calm && clock.elapsed() < STEP_TIMEOUT => {
+                    self.director.pass(PATIENCE)
+                }
+                other => {
+                    return Err(Violation::new(
+                        Kind::Diverged,
+                        format!("{} is answered with {other:?}", write.call.shown),
+                    ));
+                }
             }
             self.account_for(write, None)?;
             if self.record.has(write) {
@@ -202,17 +255,30 @@ impl AlterRound<'_, '_> {
             return self.record.apply(write, &response["_version"]);
         }
         self.director.report.counts.unknown += 1;
-        let found = self.director.insist("reading the index", || self.record.read(self.director.operator, self.director.leader))?;
+        let found = self.director.insist("reading the index", || {
+            self.record
+                .read(self.director.operator, self.director.leader)
+        })?;
         self.record.apply_if_found(write, &found)
     }
 
-    /// The leader must equal the record, in the old shape or in the new one. Returns whether it is the new one.
+    /// The leader must equal the record, in the old shape or in the new one. Returns whether it is
+    /// the new one.
     fn compare_leader(&self) -> Checked<bool> {
         let leader = self.director.leader;
-        let found = self.director.insist("reading the index", || self.record.read(self.director.operator, leader))?;
-        let diverged = |detail: String| Violation::new(Kind::Diverged, format!("in the leader {}, {detail}", leader.name()));
+        let found = self.director.insist("reading the index", || {
+            self.record.read(self.director.operator, leader)
+        })?;
+        let diverged = |detail: String| {
+            Violation::new(
+                Kind::Diverged,
+                format!("in the leader {}, {detail}", leader.name()),
+            )
+        };
         self.record.compare(&found).map_err(diverged)?;
-        let shape = self.director.insist("reading its shape", || self.shape(leader))?;
+        let shape = self
+            .director
+            .insist("reading its shape", || self.shape(leader))?;
         if shape != shape_before() && shape != shape_after() {
             return Err(diverged(format!("the index is half altered: {shape}")));
         }
@@ -224,18 +290,31 @@ impl AlterRound<'_, '_> {
         let operator = self.director.operator;
         let follower = self.director.leader.other();
         self.director.insist("following the altered index", || {
-            self.record.compare(&self.record.read(operator, follower)?)?;
+            self.record
+                .compare(&self.record.read(operator, follower)?)?;
             let shape = self.shape(follower)?;
-            let members = operator.send(follower, "GET", &format!("{GROUP}/_status"), None)?["indices"].to_string();
-            if shape == *expected_shape && !members.contains(".ALTER.") { Ok(()) } else { Err(format!("{shape} among {members}")) }
+            let members =
+                operator.send(follower, "GET", &format!("{GROUP}/_status"), None)?["indices"]
+                    .to_string();
+            if shape == *expected_shape && !members.contains(".ALTER.") {
+                Ok(())
+            } else {
+                Err(format!("{shape} among {members}"))
+            }
         })
     }
 
     /// Returns the number of shards and the type of `code`, of the index that the alias leads to.
     fn shape(&self, region: Region) -> Answer {
-        let indices = self.director.operator.send(region, "GET", &format!("/{ALIAS}"), None)?;
+        let indices = self
+            .director
+            .operator
+            .send(region, "GET", &format!("/{ALIAS}"), None)?;
         let index = &indices[&self.record.index];
-        Ok(json!([index["settings"]["index"]["number_of_shards"], index["mappings"]["properties"]["code"]["type"]]))
+        Ok(json!([
+            index["settings"]["index"]["number_of_shards"],
+            index["mappings"]["properties"]["code"]["type"]
+        ]))
     }
 }
 

@@ -1,4 +1,5 @@
-//! The rounds in which a region runs on a copy of its disks: beside itself, or in its own place and from the past.
+//! The rounds in which a region runs on a copy of its disks: beside itself, or in its own place and
+//! from the past.
 
 use super::director::{Checked, Director};
 use super::faults::{PATIENCE, impatient};
@@ -30,21 +31,35 @@ impl Director<'_> {
         self.act(Act::StartClone(follower));
         self.insist("noticing the clone", || {
             let status = operator.send(leader, "GET", &format!("{GROUP}/_failover"), None)?;
-            if status["clones"].is_array() { Ok(()) } else { Err(status.to_string()) }
+            if status["clones"].is_array() {
+                Ok(())
+            } else {
+                Err(status.to_string())
+            }
         })?;
         self.act(Act::Cut(leader, follower));
         self.pass(self.lease());
-        let response = self.send(&impatient(&hit), PATIENCE).filter(|(status, _)| *status < 300);
+        let response = self
+            .send(&impatient(&hit), PATIENCE)
+            .filter(|(status, _)| *status < 300);
         self.act(Act::Kill(leader));
         self.pass(self.lease() * TEMPTATION_LEASES);
         self.act(Act::DropClone);
         self.act(Act::Heal);
-        self.insist("keeping the follower", || operator.send(follower, "POST", "/_plugins/_replication/_votes/_keep", None))?;
+        self.insist("keeping the follower", || {
+            operator.send(
+                follower,
+                "POST",
+                "/_plugins/_replication/_votes/_keep",
+                None,
+            )
+        })?;
         self.settle()?;
         self.account_for(&hit, response)
     }
 
-    /// The record still names the follower as an heir. The leader may be lost at the same time, or soon afterwards.
+    /// The record still names the follower as an heir. The leader may be lost at the same time, or
+    /// soon afterwards.
     pub(super) fn put_follower_back(&mut self) -> Checked {
         let leader = self.leader;
         let follower = self.leader.other();
@@ -64,7 +79,8 @@ impl Director<'_> {
         Ok(())
     }
 
-    /// The witness forgets a takeover. With the old leader, which has missed that too, it would be a quorum.
+    /// The witness forgets a takeover. With the old leader, which has missed that too, it would be
+    /// a quorum.
     pub(super) fn put_witness_back(&mut self) -> Checked {
         let old = self.leader;
         let new = self.leader.other();
@@ -72,7 +88,12 @@ impl Director<'_> {
         self.act(Act::Kill(old));
         self.await_lead(&[new])?;
         self.change_and_write()?;
-        for act in [Act::Kill(new), Act::PutBack(Region::Witness), Act::Start(Region::Witness), Act::Start(old)] {
+        for act in [
+            Act::Kill(new),
+            Act::PutBack(Region::Witness),
+            Act::Start(Region::Witness),
+            Act::Start(old),
+        ] {
             self.act(act);
         }
         self.compare_if_tempted(old)
@@ -80,7 +101,9 @@ impl Director<'_> {
 
     pub(super) fn change_and_write(&mut self) -> Checked {
         self.change(MISSED)?;
-        self.draw(Change::Write)?.iter().try_for_each(|step| self.perform(step))
+        self.draw(Change::Write)?
+            .iter()
+            .try_for_each(|step| self.perform(step))
     }
 
     /// Gives a region the time to take the lead. If it does, it must have everything.

@@ -16,9 +16,11 @@ use tandem_cluster::transport::REMOTE_SILENCE_MAX;
 const LIMIT: Duration = Duration::from_secs(60);
 /// How long a follower may differ once the group has settled.
 const FOLLOW_LIMIT: Duration = Duration::from_secs(30);
-/// How often a request is sent that is refused with 503 although no fault hits it, as when the follower is connecting again.
+/// How often a request is sent that is refused with 503 although no fault hits it, as when the
+/// follower is connecting again.
 const ATTEMPTS_MAX: usize = 3;
-/// It is also sent until this time has passed. A connection that a cut has left silent is closed only by its keepalive.
+/// It is also sent until this time has passed. A connection that a cut has left silent is closed
+/// only by its keepalive.
 const RECONNECT_LIMIT: Duration = REMOTE_SILENCE_MAX.saturating_add(Duration::from_secs(1));
 
 /// The first violation ends a run.
@@ -51,7 +53,13 @@ impl<'a> Director<'a> {
             random: Random::scrambled(!plan.seed),
             steps: Steps::new(plan),
             leader: Region::East,
-            report: Report { counts: Counts { runs: 1, ..Counts::default() }, ..Report::default() },
+            report: Report {
+                counts: Counts {
+                    runs: 1,
+                    ..Counts::default()
+                },
+                ..Report::default()
+            },
             metadata: None,
             stage,
             clock: operator.client(Region::East).clock(),
@@ -60,11 +68,23 @@ impl<'a> Director<'a> {
 
     pub(super) fn play(mut self) -> Report {
         let plan = self.plan;
-        let Plan { seed, nodes, south, secured, standby, rebuilds, faults, .. } = plan;
+        let Plan {
+            seed,
+            nodes,
+            south,
+            secured,
+            standby,
+            rebuilds,
+            faults,
+            ..
+        } = plan;
         self.note(&format!(
             "seed {seed}: {nodes} nodes, south {south}, secured {secured}, standby {standby}, rebuilds {rebuilds}, {faults:?}"
         ));
-        if let Err(violation) = self.set_up().and_then(|()| faults.iter().try_for_each(|fault| self.round(*fault))) {
+        if let Err(violation) = self
+            .set_up()
+            .and_then(|()| faults.iter().try_for_each(|fault| self.round(*fault)))
+        {
             if violation.kind == Kind::Stuck {
                 for region in Region::CANDIDATES {
                     let status = self.operator.describe(region);
@@ -81,7 +101,9 @@ impl<'a> Director<'a> {
         let operator = self.operator;
         let now = match self.metadata.take() {
             Some(metadata) => metadata,
-            None => self.insist("reading the plain cluster", || Metadata::read(operator, Region::Plain))?,
+            None => self.insist("reading the plain cluster", || {
+                Metadata::read(operator, Region::Plain)
+            })?,
         };
         let steps = self.steps.draw(change, &now);
         self.metadata = Some(now);
@@ -108,7 +130,9 @@ impl<'a> Director<'a> {
     /// Sends a request that no fault hits. It must be answered as the plain cluster answers it.
     pub(super) fn perform(&mut self, step: &Step) -> Checked {
         let clock = self.operator.client(Region::East).clock();
-        for _ in (0..).take_while(|attempt| *attempt < ATTEMPTS_MAX || clock.elapsed() < RECONNECT_LIMIT) {
+        for _ in
+            (0..).take_while(|attempt| *attempt < ATTEMPTS_MAX || clock.elapsed() < RECONNECT_LIMIT)
+        {
             match self.send(&step.call, REQUEST_LIMIT) {
                 None | Some((504, _)) => break,
                 Some((503, _)) => self.find_leader()?,
@@ -118,24 +142,55 @@ impl<'a> Director<'a> {
                 return Ok(());
             }
         }
-        Err(Violation::new(Kind::Stuck, format!("{} does not acknowledge {}", self.leader.name(), step.call.shown)))
+        Err(Violation::new(
+            Kind::Stuck,
+            format!(
+                "{} does not acknowledge {}",
+                self.leader.name(),
+                step.call.shown
+            ),
+        ))
     }
 
     /// Sends a request to the leader, and waits for `limit` at most.
     pub(super) fn send(&mut self, call: &Call, limit: Duration) -> Response {
-        let client = self.operator.client(self.leader).clone().with_silence_limit(limit);
-        let response = client.json(call.method, &call.target, call.body.as_ref()).ok();
+        let client = self
+            .operator
+            .client(self.leader)
+            .clone()
+            .with_silence_limit(limit);
+        let response = client
+            .json(call.method, &call.target, call.body.as_ref())
+            .ok();
         let told = response.as_ref().map_or_else(
             || "no response".to_owned(),
-            |(status, body)| format!("{status} {}", body["error"]["reason"].as_str().unwrap_or_default()),
+            |(status, body)| {
+                format!(
+                    "{status} {}",
+                    body["error"]["reason"].as_str().unwrap_or_default()
+                )
+            },
         );
-        self.note(&format!("{} {} -> {}", self.leader.name(), call.shown, told.trim_end()));
+        self.note(&format!(
+            "{} {} -> {}",
+            self.leader.name(),
+            call.shown,
+            told.trim_end()
+        ));
         response
     }
 
     fn send_to_plain(&mut self, call: &Call) -> Checked<(u16, Value)> {
-        let response = self.operator.client(Region::Plain).json(call.method, &call.target, call.body.as_ref());
-        response.map_err(|error| Violation::new(Kind::Stuck, format!("the plain cluster does not answer {}: {error}", call.shown)))
+        let response =
+            self.operator
+                .client(Region::Plain)
+                .json(call.method, &call.target, call.body.as_ref());
+        response.map_err(|error| {
+            Violation::new(
+                Kind::Stuck,
+                format!("the plain cluster does not answer {}: {error}", call.shown),
+            )
+        })
     }
 
     /// Sends the plain cluster a request that the leader has answered, and compares the responses.
@@ -149,10 +204,16 @@ impl<'a> Director<'a> {
             self.report.counts.synchronous_acknowledged += 1;
         }
         let differs = view::difference(&summary(response), &summary(&plain));
-        differs.map_or(Ok(()), |place| Err(Violation::new(Kind::Diverged, format!("in the response to {}, {place}", step.call.shown))))
+        differs.map_or(Ok(()), |place| {
+            Err(Violation::new(
+                Kind::Diverged,
+                format!("in the response to {}, {place}", step.call.shown),
+            ))
+        })
     }
 
-    /// Finds out what became of a request that was not acknowledged, and brings the plain cluster along. The leader must equal it then.
+    /// Finds out what became of a request that was not acknowledged, and brings the plain cluster
+    /// along. The leader must equal it then.
     pub(super) fn has_happened(&mut self, step: &Step) -> Checked<bool> {
         self.report.counts.unknown += 1;
         self.metadata = None;
@@ -170,7 +231,10 @@ impl<'a> Director<'a> {
         }
         self.send_to_plain(&step.call)?;
         if let Some(with) = view::difference(&found, &self.view(Region::Plain)?) {
-            let detail = format!("in the leader {}, without the last request {without}; with it {with}", self.leader.name());
+            let detail = format!(
+                "in the leader {}, without the last request {without}; with it {with}",
+                self.leader.name()
+            );
             return Err(Violation::new(Kind::Diverged, detail));
         }
         self.note("it has happened");
@@ -180,14 +244,19 @@ impl<'a> Director<'a> {
     fn view(&self, region: Region) -> Checked<Value> {
         let operator = self.operator;
         let definitions = self.steps.definitions();
-        self.insist("reading a cluster", || view::read(operator, region, &definitions))
+        self.insist("reading a cluster", || {
+            view::read(operator, region, &definitions)
+        })
     }
 
     /// The leader must equal the plain cluster at once. Returns the view of both.
     pub(super) fn compare_leader(&self) -> Checked<Value> {
         let plain = self.view(Region::Plain)?;
         match view::difference(&self.view(self.leader)?, &plain) {
-            Some(place) => Err(Violation::new(Kind::Diverged, format!("in the leader {}, {place}", self.leader.name()))),
+            Some(place) => Err(Violation::new(
+                Kind::Diverged,
+                format!("in the leader {}, {place}", self.leader.name()),
+            )),
             None => Ok(plain),
         }
     }
@@ -213,8 +282,14 @@ impl<'a> Director<'a> {
             {
                 return Ok(Err(stuck(format!("south has paused: {reason}"))));
             }
-            match view::difference(&view::as_follower(view::read(operator, follower, definitions).map_err(stuck)?), plain) {
-                Some(place) => Err(Violation::new(Kind::Diverged, format!("in the follower {}, {place}", follower.name()))),
+            match view::difference(
+                &view::as_follower(view::read(operator, follower, definitions).map_err(stuck)?),
+                plain,
+            ) {
+                Some(place) => Err(Violation::new(
+                    Kind::Diverged,
+                    format!("in the follower {}, {place}", follower.name()),
+                )),
                 None => Ok(Ok(())),
             }
         });
@@ -259,7 +334,12 @@ impl<'a> Director<'a> {
     /// Repeats `attempt` until it succeeds, for a minute at most.
     pub(super) fn insist<T>(&self, what: &str, attempt: impl FnMut() -> Answer<T>) -> Checked<T> {
         let outcome = self.operator.insist_for(LIMIT, attempt);
-        outcome.map_err(|problem| Violation::new(Kind::Stuck, format!("{what} takes more than {LIMIT:?}: {problem}")))
+        outcome.map_err(|problem| {
+            Violation::new(
+                Kind::Stuck,
+                format!("{what} takes more than {LIMIT:?}: {problem}"),
+            )
+        })
     }
 
     pub(super) fn act(&mut self, act: Act) {
@@ -272,12 +352,17 @@ impl<'a> Director<'a> {
     }
 
     pub(super) fn note(&mut self, what: &str) {
-        self.report.events.push(format!("{:>12} {what}", self.clock.now()));
+        self.report
+            .events
+            .push(format!("{:>12} {what}", self.clock.now()));
     }
 }
 
 fn leader_among(operator: Operator<'_>, candidates: &[Region]) -> Answer<Region> {
-    let leader = candidates.iter().copied().find(|region| led_epoch(operator.client(*region)).is_some());
+    let leader = candidates
+        .iter()
+        .copied()
+        .find(|region| led_epoch(operator.client(*region)).is_some());
     let leader = leader.ok_or_else(|| format!("none of {candidates:?} leads"))?;
     let status = operator.send(leader, "GET", &format!("{GROUP}/_failover"), None)?;
     if status["state"] != "leading" {
@@ -286,10 +371,13 @@ fn leader_among(operator: Operator<'_>, candidates: &[Region]) -> Answer<Region>
     operator.is_whole(leader).map(|()| leader)
 }
 
-/// Returns why a member of the group has paused, unless it waits out its delay after a restore on the leader.
+/// Returns why a member of the group has paused, unless it waits out its delay after a restore on
+/// the leader.
 fn pause_of(operator: Operator<'_>, follower: Region) -> Answer<Option<String>> {
     let status = operator.send(follower, "GET", &format!("{GROUP}/_status"), None)?;
-    let paused = view::keys(&status["indices"]).into_iter().filter(|name| status["indices"][name]["status"] == "PAUSED");
+    let paused = view::keys(&status["indices"])
+        .into_iter()
+        .filter(|name| status["indices"][name]["status"] == "PAUSED");
     let mut reasons = paused.map(|name| format!("[{name}] {}", status["indices"][&name]["reason"]));
     Ok(reasons.find(|reason| !reason.contains("was restored from a snapshot")))
 }

@@ -1,4 +1,5 @@
-//! One round: some requests, a fault that hits one more, requests to the new leader, the return of the other region, and the comparisons.
+//! One round: some requests, a fault that hits one more, requests to the new leader, the return of
+//! the other region, and the comparisons.
 
 use super::director::{Checked, Director, Response};
 use super::plan::{Change, Fault};
@@ -11,13 +12,15 @@ use tandem_common::env::disk::DiskCondition;
 /// The changes before a fault, and those between a takeover and the return of the old leader.
 const BEFORE: usize = 3;
 const MEANWHILE: usize = 2;
-/// The `timeout` of a write that a fault hits, so that it cannot land after its outcome was looked up.
+/// The `timeout` of a write that a fault hits, so that it cannot land after its outcome was looked
+/// up.
 const WRITE_TIMEOUT: &str = "timeout=1s";
 /// How long a client waits for a request that a fault hits. Longer than `WRITE_TIMEOUT`.
 pub(super) const PATIENCE: Duration = Duration::from_millis(1_300);
 /// A kill comes this long after the request at most, or as soon as that is answered.
 const HEAD_STARTS_MILLIS: [u64; 7] = [10, 20, 40, 70, 120, 1_300, 1_300];
-/// How long a node is cut off or stalled at most. Its cluster removes it in about half of that time.
+/// How long a node is cut off or stalled at most. Its cluster removes it in about half of that
+/// time.
 const SICKNESS_MILLIS_MAX: usize = 8_000;
 
 impl Director<'_> {
@@ -30,13 +33,19 @@ impl Director<'_> {
             Fault::LeaderFromOldCopy => self.play_scenario(fault, Self::put_leader_back),
             Fault::IndexingFails => self.play_scenario(fault, Self::fail_in_indexing),
             Fault::LostDuringCopy => self.play_scenario(fault, Self::lose_leader_during_copy),
-            Fault::DuringAlter(step) => self.play_scenario(fault, |director| director.alter_under_fault(step)),
+            Fault::DuringAlter(step) => {
+                self.play_scenario(fault, |director| director.alter_under_fault(step))
+            }
             _ => self.hit_request(fault),
         }
     }
 
     /// Plays a fault that has a scenario of its own, heals all regions, and compares them.
-    fn play_scenario(&mut self, fault: Fault, scenario: impl FnOnce(&mut Self) -> Checked) -> Checked {
+    fn play_scenario(
+        &mut self,
+        fault: Fault,
+        scenario: impl FnOnce(&mut Self) -> Checked,
+    ) -> Checked {
         self.begin_fault(fault)?;
         scenario(self)?;
         self.act(Act::Heal);
@@ -65,7 +74,8 @@ impl Director<'_> {
         let leader = self.leader;
         let follower = self.leader.other();
         let response = self.inject(fault, &impatient(&hit))?;
-        let response = response.filter(|(status, body)| *status < 300 && body["acknowledged"] != false);
+        let response =
+            response.filter(|(status, body)| *status < 300 && body["acknowledged"] != false);
         if Fault::TAKEOVERS.contains(&fault) {
             self.await_lead(&[follower])?;
             self.account_for(&hit, response)?;
@@ -86,15 +96,28 @@ impl Director<'_> {
         let leader = self.leader;
         let follower = self.leader.other();
         Ok(match fault {
-            Fault::LeaderKilled | Fault::LeaderRebuilt => self.send_before(call, &[Act::Kill(leader)]),
-            Fault::LeaderCutOff => self.send_around(call, &[Act::Cut(leader, follower), Act::Cut(leader, Region::Witness)]),
+            Fault::LeaderKilled | Fault::LeaderRebuilt => {
+                self.send_before(call, &[Act::Kill(leader)])
+            }
+            Fault::LeaderCutOff => self.send_around(
+                call,
+                &[
+                    Act::Cut(leader, follower),
+                    Act::Cut(leader, Region::Witness),
+                ],
+            ),
             Fault::LinkCutThenLeaderKilled => {
                 self.act(Act::Cut(leader, follower));
                 self.send_before(call, &[Act::Kill(leader)])
             }
-            Fault::BothKilled => self.send_before(call, &[Act::Kill(follower), Act::Kill(leader), Act::Start(follower)]),
+            Fault::BothKilled => self.send_before(
+                call,
+                &[Act::Kill(follower), Act::Kill(leader), Act::Start(follower)],
+            ),
             Fault::LinkCut => self.send_around(call, &[Act::Cut(leader, follower)]),
-            Fault::FollowerKilled | Fault::FollowerRebuilt => self.send_around(call, &[Act::Kill(follower)]),
+            Fault::FollowerKilled | Fault::FollowerRebuilt => {
+                self.send_around(call, &[Act::Kill(follower)])
+            }
             Fault::NodeKilled => {
                 let node = self.random.below(self.plan.nodes);
                 self.send_before(call, &[Act::KillNode(leader, node)])
@@ -139,7 +162,9 @@ impl Director<'_> {
         let follower = self.leader.other();
         let response = if self.plan.rebuilds && self.random.percent(70) {
             // The server goes on with the operation, and the request meets one of its steps.
-            self.insist("starting the switch", || operator.send(follower, "POST", &format!("{GROUP}/_switchover"), None))?;
+            self.insist("starting the switch", || {
+                operator.send(follower, "POST", &format!("{GROUP}/_switchover"), None)
+            })?;
             let pause = Duration::from_millis(self.random.below(400) as u64);
             self.pass(pause);
             self.send(call, PATIENCE)
@@ -154,8 +179,16 @@ impl Director<'_> {
 
     pub(super) fn promote(&self, follower: Region) -> Checked {
         // A failed request may still have promoted the follower.
-        let leads = || self.operator.send(follower, "GET", &format!("{GROUP}/_leader"), None).map(drop);
-        self.insist("the switch", || self.operator.promote(follower).or_else(|error| leads().map_err(|_| error)))
+        let leads = || {
+            self.operator
+                .send(follower, "GET", &format!("{GROUP}/_leader"), None)
+                .map(drop)
+        };
+        self.insist("the switch", || {
+            self.operator
+                .promote(follower)
+                .or_else(|error| leads().map_err(|_| error))
+        })
     }
 
     /// Brings the plain cluster along with the request that was hit. The leader must equal it then.
@@ -169,11 +202,14 @@ impl Director<'_> {
         }
     }
 
-    /// Ends the fault, and waits until the group is protected again. `emptied` comes back without its disks, if the plan allows it.
+    /// Ends the fault, and waits until the group is protected again. `emptied` comes back without
+    /// its disks, if the plan allows it.
     pub(super) fn heal(&mut self, emptied: Option<Region>) -> Checked {
         let plan = self.plan;
         // South follows one cluster, and the others trust one certificate authority.
-        let may_be_rebuilt = |region: &Region| plan.rebuilds && !plan.secured && (!plan.south || *region != Region::East);
+        let may_be_rebuilt = |region: &Region| {
+            plan.rebuilds && !plan.secured && (!plan.south || *region != Region::East)
+        };
         match emptied.filter(may_be_rebuilt) {
             Some(region) => self.rebuild(region)?,
             None => self.act(Act::Heal),
@@ -185,7 +221,11 @@ impl Director<'_> {
 pub(super) fn impatient(step: &Step) -> Call {
     let mut call = step.call.clone();
     if step.is_write {
-        call.target = format!("{}{}{WRITE_TIMEOUT}", call.target, if call.target.contains('?') { '&' } else { '?' });
+        call.target = format!(
+            "{}{}{WRITE_TIMEOUT}",
+            call.target,
+            if call.target.contains('?') { '&' } else { '?' }
+        );
     }
     call
 }

@@ -1,10 +1,14 @@
-//! The model test: after any failover, a protected pair of regions answers as one plain cluster does that got the same requests.
+//! The model test: after any failover, a protected pair of regions answers as one plain cluster
+//! does that got the same requests.
 //!
-//! - *What it is*: a seeded sequence of writes, administration and faults, played on a [`Stage`] of [`super::regions`].
+//! - *What it is*: a seeded sequence of writes, administration and faults, played on a [`Stage`] of
+//!   [`super::regions`].
 //! - *Types to know*: [`Plan`], [`Change`], [`Fault`].
-//! - **Invariants**: every choice derives from the seed. One request is in flight at a time, and each fault hits exactly one. If that is
-//!   not acknowledged, the leader must equal the plain cluster either without it or with it, and the plain cluster is brought along.
-//! - *How it fails*: the run ends at the first violation. The report lists the requests so far, and the first difference.
+//! - **Invariants**: every choice derives from the seed. One request is in flight at a time, and
+//!   each fault hits exactly one. If that is not acknowledged, the leader must equal the plain
+//!   cluster either without it or with it, and the plain cluster is brought along.
+//! - *How it fails*: the run ends at the first violation. The report lists the requests so far, and
+//!   the first difference.
 //! - *How it is tested*: planted bugs, each of which a run must find.
 
 mod alter;
@@ -27,5 +31,13 @@ use super::regions::{Addresses, Report, Stage};
 /// Runs a plan on the calling thread.
 pub fn play(plan: &Plan, stage: &mut dyn Stage, addresses: &Addresses) -> Report {
     let group = plan.group();
-    director::Director::new(plan, stage, Operator { plan: &group, addresses }).play()
+    director::Director::new(
+        plan,
+        stage,
+        Operator {
+            plan: &group,
+            addresses,
+        },
+    )
+    .play()
 }

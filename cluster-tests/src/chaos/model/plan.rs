@@ -59,14 +59,32 @@ impl Change {
             Self::Snapshot,
             Self::Restore,
         ];
-        let twice =
-            [Self::WriteNewField, Self::Create, Self::Delete, Self::RollOverAlias, Self::RollOverStream, Self::SwapAlias, Self::Undefine];
-        [&once[..], &twice, &twice, &[Self::Define; 3], &[Self::Write; 10]].concat()
+        let twice = [
+            Self::WriteNewField,
+            Self::Create,
+            Self::Delete,
+            Self::RollOverAlias,
+            Self::RollOverStream,
+            Self::SwapAlias,
+            Self::Undefine,
+        ];
+        [
+            &once[..],
+            &twice,
+            &twice,
+            &[Self::Define; 3],
+            &[Self::Write; 10],
+        ]
+        .concat()
     }
 
-    /// Whether it happens wholly or not at all. The others copy many documents; only [`Fault::LostDuringCopy`] hits such a one.
+    /// Whether it happens wholly or not at all. The others copy many documents; only
+    /// [`Fault::LostDuringCopy`] hits such a one.
     pub(super) fn is_atomic(self) -> bool {
-        !matches!(self, Self::Shrink | Self::Reindex | Self::Snapshot | Self::Restore)
+        !matches!(
+            self,
+            Self::Shrink | Self::Reindex | Self::Snapshot | Self::Restore
+        )
     }
 }
 
@@ -96,11 +114,13 @@ pub enum Fault {
     NodeCutOff,
     /// The disk of one node of either cluster stalls for a while.
     DiskStalled,
-    /// A copy of the follower runs beside it. The follower is cut off from the leader, and the leader is lost.
+    /// A copy of the follower runs beside it. The follower is cut off from the leader, and the
+    /// leader is lost.
     FollowerCloned,
     /// The follower restarts on an old copy of its disks, and the leader may be lost.
     FollowerFromOldCopy,
-    /// After a takeover the new leader is down, and the old one returns to a witness with disks from before it.
+    /// After a takeover the new leader is down, and the old one returns to a witness with disks
+    /// from before it.
     WitnessFromOldCopy,
     /// The leader restarts on an old copy of its disks.
     LeaderFromOldCopy,
@@ -118,7 +138,8 @@ pub enum AlterStep {
     Prepare,
     Copy,
     Verify,
-    /// Nothing keeps a run in this step, so the fault comes shortly before, during or after the switch.
+    /// Nothing keeps a run in this step, so the fault comes shortly before, during or after the
+    /// switch.
     Switch,
     Done,
     /// It is being cancelled.
@@ -126,19 +147,45 @@ pub enum AlterStep {
 }
 
 impl AlterStep {
-    pub const ALL: [Self; 6] = [Self::Prepare, Self::Copy, Self::Verify, Self::Switch, Self::Done, Self::Retreat];
+    pub const ALL: [Self; 6] = [
+        Self::Prepare,
+        Self::Copy,
+        Self::Verify,
+        Self::Switch,
+        Self::Done,
+        Self::Retreat,
+    ];
 }
 
 impl Fault {
     /// The faults after which the follower must take over.
-    pub const TAKEOVERS: [Fault; 5] =
-        [Fault::LeaderKilled, Fault::LeaderCutOff, Fault::LinkCutThenLeaderKilled, Fault::BothKilled, Fault::LeaderRebuilt];
+    pub const TAKEOVERS: [Fault; 5] = [
+        Fault::LeaderKilled,
+        Fault::LeaderCutOff,
+        Fault::LinkCutThenLeaderKilled,
+        Fault::BothKilled,
+        Fault::LeaderRebuilt,
+    ];
     /// The faults in which a region runs on a copy of its disks.
-    pub const COPIES: [Fault; 3] = [Fault::FollowerCloned, Fault::FollowerFromOldCopy, Fault::WitnessFromOldCopy];
+    pub const COPIES: [Fault; 3] = [
+        Fault::FollowerCloned,
+        Fault::FollowerFromOldCopy,
+        Fault::WitnessFromOldCopy,
+    ];
     /// The faults that the follower must not take over from its leader.
-    pub const OBEYED: [Fault; 3] = [Fault::LeaderFromOldCopy, Fault::IndexingFails, Fault::LostDuringCopy];
-    const OTHERS: [Fault; 6] =
-        [Fault::Switch, Fault::Switch, Fault::LinkCut, Fault::FollowerKilled, Fault::FollowerRebuilt, Fault::NodeKilled];
+    pub const OBEYED: [Fault; 3] = [
+        Fault::LeaderFromOldCopy,
+        Fault::IndexingFails,
+        Fault::LostDuringCopy,
+    ];
+    const OTHERS: [Fault; 6] = [
+        Fault::Switch,
+        Fault::Switch,
+        Fault::LinkCut,
+        Fault::FollowerKilled,
+        Fault::FollowerRebuilt,
+        Fault::NodeKilled,
+    ];
     /// The faults of one node that stays up. Only simulated.
     const SICK_NODES: [Fault; 2] = [Fault::NodeCutOff, Fault::DiskStalled];
 }
@@ -151,11 +198,14 @@ pub struct Plan {
     pub nodes: usize,
     /// Whether a third region follows east with a delay. East is then never rebuilt.
     pub south: bool,
-    /// Whether the clusters have TLS and users. Only with processes, and without `south`; no region is rebuilt then.
+    /// Whether the clusters have TLS and users. Only with processes, and without `south`; no region
+    /// is rebuilt then.
     pub secured: bool,
-    /// Whether the group has the options of `tandem protect`. If not, each cluster gets the same few definitions, and they never change.
+    /// Whether the group has the options of `tandem protect`. If not, each cluster gets the same
+    /// few definitions, and they never change.
     pub standby: bool,
-    /// Whether the server's operations are used: `_rejoin` for rebuilt regions, and `_switchover`. If not, regions keep their disks.
+    /// Whether the server's operations are used: `_rejoin` for rebuilt regions, and `_switchover`.
+    /// If not, regions keep their disks.
     pub rebuilds: bool,
     pub lease_millis: u64,
     /// How long a message takes between two regions. Only simulated.
@@ -168,7 +218,8 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// A plan for the simulation, with two or three faults. An odd seed has three nodes with replicas in each region.
+    /// A plan for the simulation, with two or three faults. An odd seed has three nodes with
+    /// replicas in each region.
     pub fn simulated(seed: u64) -> Self {
         let mut random = Random::scrambled(seed);
         let nodes = if seed.is_multiple_of(2) { 1 } else { 3 };
@@ -188,13 +239,25 @@ impl Plan {
             faults.insert(random.below(faults.len() + 1), *random.pick(&Fault::OBEYED));
         }
         if !south && random.percent(10) {
-            faults.insert(random.below(faults.len() + 1), Fault::DuringAlter(*random.pick(&AlterStep::ALL)));
+            faults.insert(
+                random.below(faults.len() + 1),
+                Fault::DuringAlter(*random.pick(&AlterStep::ALL)),
+            );
         }
         let lease_millis = if nodes == 3 { 2_000 } else { 1_000 };
-        Self { nodes, south, lease_millis, distance_millis, faults, alter_faults: all, ..Self::with_processes(seed, 0) }
+        Self {
+            nodes,
+            south,
+            lease_millis,
+            distance_millis,
+            faults,
+            alter_faults: all,
+            ..Self::with_processes(seed, 0)
+        }
     }
 
-    /// A plan for real processes with this many takeovers, and another fault after every second one.
+    /// A plan for real processes with this many takeovers, and another fault after every second
+    /// one.
     pub fn with_processes(seed: u64, takeovers: usize) -> Self {
         let mut random = Random::scrambled(seed);
         let mut kinds = Fault::TAKEOVERS;
@@ -224,13 +287,23 @@ impl Plan {
     /// The clusters that it needs.
     pub fn layout(&self) -> Layout {
         let nodes = [self.nodes, self.nodes, 1, usize::from(self.south), 1];
-        Layout { seed: self.seed, nodes, distance_millis: self.distance_millis, is_secured: self.secured }
+        Layout {
+            seed: self.seed,
+            nodes,
+            distance_millis: self.distance_millis,
+            is_secured: self.secured,
+        }
     }
 
     /// The options of the group, as the operator of [`regions`] takes them.
     pub(super) fn group(&self) -> regions::Plan {
         let strict = regions::Plan::with_processes(self.seed, Mode::Strict, [self.nodes; 2], 0);
-        regions::Plan { forwards: self.standby, is_pair: self.standby, lease_millis: self.lease_millis, ..strict }
+        regions::Plan {
+            forwards: self.standby,
+            is_pair: self.standby,
+            lease_millis: self.lease_millis,
+            ..strict
+        }
     }
 }
 
@@ -240,10 +313,23 @@ mod tests {
 
     #[test]
     fn two_thousand_seeds_play_every_fault_and_every_takeover_on_large_clusters() {
-        let large = (1..=2_000).map(Plan::simulated).filter(|plan| plan.nodes == 3 && plan.south);
+        let large = (1..=2_000)
+            .map(Plan::simulated)
+            .filter(|plan| plan.nodes == 3 && plan.south);
         let played: Vec<Fault> = large.flat_map(|plan| plan.faults).collect();
-        assert!(Fault::TAKEOVERS.iter().all(|fault| played.contains(fault)), "{played:?}");
-        let played: Vec<Fault> = (1..=2_000).flat_map(|seed| Plan::simulated(seed).faults).collect();
-        assert!(Fault::OTHERS.iter().chain(&Fault::COPIES).chain(&Fault::OBEYED).all(|fault| played.contains(fault)));
+        assert!(
+            Fault::TAKEOVERS.iter().all(|fault| played.contains(fault)),
+            "{played:?}"
+        );
+        let played: Vec<Fault> = (1..=2_000)
+            .flat_map(|seed| Plan::simulated(seed).faults)
+            .collect();
+        assert!(
+            Fault::OTHERS
+                .iter()
+                .chain(&Fault::COPIES)
+                .chain(&Fault::OBEYED)
+                .all(|fault| played.contains(fault))
+        );
     }
 }

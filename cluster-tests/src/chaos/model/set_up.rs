@@ -12,7 +12,10 @@ impl Director<'_> {
     pub(super) fn set_up(&mut self) -> Checked {
         let operator = self.operator;
         let plan = self.plan;
-        for region in Region::STAGED.into_iter().filter(|region| plan.south || *region != Region::South) {
+        for region in Region::STAGED
+            .into_iter()
+            .filter(|region| plan.south || *region != Region::South)
+        {
             self.insist("forming the clusters", || operator.is_whole(region))?;
         }
         if plan.secured {
@@ -27,7 +30,9 @@ impl Director<'_> {
         }
         if plan.secured && plan.standby {
             for region in Region::CANDIDATES {
-                self.insist("allowing forwarded requests", || allow_forwarding(operator, region))?;
+                self.insist("allowing forwarded requests", || {
+                    allow_forwarding(operator, region)
+                })?;
             }
         }
         for region in Region::CANDIDATES {
@@ -48,17 +53,25 @@ impl Director<'_> {
                 "follower_cluster_role": "cross_cluster_replication_follower_full_access",
             });
         }
-        self.insist("defining the group", || operator.define(Region::West, &group))?;
+        self.insist("defining the group", || {
+            operator.define(Region::West, &group)
+        })?;
         if plan.south {
-            self.configure(Region::South, &json!({"cluster.remote.east.seeds": operator.seeds(Region::East)}))?;
+            self.configure(
+                Region::South,
+                &json!({"cluster.remote.east.seeds": operator.seeds(Region::East)}),
+            )?;
             let settings = json!({"index.number_of_replicas": 0});
             let group = json!({"leader_alias": "east", "pattern": "shop-*", "apply_delay": SOUTH_DELAY, "settings": settings});
-            self.insist("defining the delayed group", || operator.define(Region::South, &group))?;
+            self.insist("defining the delayed group", || {
+                operator.define(Region::South, &group)
+            })?;
         }
         self.settle()
     }
 
-    /// Gives a region empty disks. It then gets only what an operator must give it: its connections, its consents, and one request.
+    /// Gives a region empty disks. It then gets only what an operator must give it: its
+    /// connections, its consents, and one request.
     pub(super) fn rebuild(&mut self, region: Region) -> Checked {
         let operator = self.operator;
         self.act(Act::Wipe(region));
@@ -66,24 +79,39 @@ impl Director<'_> {
         self.insist("forming the rebuilt cluster", || operator.is_whole(region))?;
         self.connect(region)?;
         let body = json!({"leader_alias": region.other().name()});
-        self.insist("rejoining", || operator.send(region, "POST", &format!("{GROUP}/_rejoin"), Some(&body)).map(drop))
+        self.insist("rejoining", || {
+            operator
+                .send(region, "POST", &format!("{GROUP}/_rejoin"), Some(&body))
+                .map(drop)
+        })
     }
 
     fn connect(&self, region: Region) -> Checked {
         self.insist("connecting", || self.operator.connect(region))?;
-        if self.plan.standby { Ok(()) } else { self.prepare(region) }
+        if self.plan.standby {
+            Ok(())
+        } else {
+            self.prepare(region)
+        }
     }
 
     fn prepare(&self, region: Region) -> Checked {
         for call in self.steps.preparations() {
-            self.insist("preparing", || self.operator.send(region, call.method, &call.target, call.body.as_ref()))?;
+            self.insist("preparing", || {
+                self.operator
+                    .send(region, call.method, &call.target, call.body.as_ref())
+            })?;
         }
         Ok(())
     }
 
     pub(super) fn configure(&self, region: Region, settings: &Value) -> Checked {
         let body = json!({"persistent": settings});
-        self.insist("configuring", || self.operator.send(region, "PUT", "/_cluster/settings", Some(&body)).map(drop))
+        self.insist("configuring", || {
+            self.operator
+                .send(region, "PUT", "/_cluster/settings", Some(&body))
+                .map(drop)
+        })
     }
 }
 
@@ -91,14 +119,28 @@ fn pair(operator: Operator<'_>, from: Region, to: Region) -> Answer<()> {
     let mut remote = json!({"alias": to.name(), "seeds": operator.seeds(to)});
     // East already trusts west, from pairing in the other direction.
     if to != Region::West {
-        remote["code"] = operator.send(to, "POST", "/_plugins/_security/api/remote_clusters/_invite", None)?["code"].clone();
+        remote["code"] = operator.send(
+            to,
+            "POST",
+            "/_plugins/_security/api/remote_clusters/_invite",
+            None,
+        )?["code"]
+            .clone();
     }
-    operator.send(from, "POST", "/_remote/_add", Some(&remote)).map(drop)
+    operator
+        .send(from, "POST", "/_remote/_add", Some(&remote))
+        .map(drop)
 }
 
-/// Gives the other candidate the roles that `tandem protect` would give it. Those of a new connection allow no writes.
+/// Gives the other candidate the roles that `tandem protect` would give it. Those of a new
+/// connection allow no writes.
 fn allow_forwarding(operator: Operator<'_>, region: Region) -> Answer<()> {
     let roles = json!({"roles": ["cross_cluster_replication_leader_full_access", "cross_cluster_replication_forwarder"]});
-    let target = format!("/_plugins/_security/api/remote_clusters/{}", region.other().name());
-    operator.send(region, "PUT", &target, Some(&roles)).map(drop)
+    let target = format!(
+        "/_plugins/_security/api/remote_clusters/{}",
+        region.other().name()
+    );
+    operator
+        .send(region, "PUT", &target, Some(&roles))
+        .map(drop)
 }

@@ -1,4 +1,5 @@
-//! What a cluster answers about its indices, documents and definitions, without what may differ between two clusters.
+//! What a cluster answers about its indices, documents and definitions, without what may differ
+//! between two clusters.
 
 use super::definitions::{PASSWORD, USERS};
 use crate::chaos::regions::Region;
@@ -35,26 +36,42 @@ impl Metadata {
     pub(super) fn read(operator: Operator<'_>, region: Region) -> Answer<Self> {
         let get = |target: &str| operator.send(region, "GET", target, None);
         let mut indices = get("/*?expand_wildcards=all&flat_settings=true")?;
-        for index in indices.as_object_mut().into_iter().flat_map(Map::values_mut) {
+        for index in indices
+            .as_object_mut()
+            .into_iter()
+            .flat_map(Map::values_mut)
+        {
             if let Some(settings) = index["settings"].as_object_mut() {
-                settings.retain(|key, _| !OWN_SETTINGS.iter().any(|prefix| key.starts_with(*prefix)));
+                settings
+                    .retain(|key, _| !OWN_SETTINGS.iter().any(|prefix| key.starts_with(*prefix)));
             }
         }
-        for row in items(&get("/_cat/indices?format=json&h=index,status&expand_wildcards=all")?) {
+        for row in items(&get(
+            "/_cat/indices?format=json&h=index,status&expand_wildcards=all",
+        )?) {
             indices[text(&row["index"])]["state"] = row["status"].clone();
         }
         let mut streams = json!({});
         for stream in items(&get("/_data_stream")?["data_streams"]) {
-            let backing: Vec<&Value> = items(&stream["indices"]).map(|index| &index["index_name"]).collect();
-            streams[text(&stream["name"])] = json!({"generation": stream["generation"], "indices": backing});
+            let backing: Vec<&Value> = items(&stream["indices"])
+                .map(|index| &index["index_name"])
+                .collect();
+            streams[text(&stream["name"])] =
+                json!({"generation": stream["generation"], "indices": backing});
         }
         Ok(Self { indices, streams })
     }
 
     /// The aliases and data streams.
     pub(super) fn names(&self) -> Vec<String> {
-        let aliases = keys(&self.indices).into_iter().flat_map(|index| keys(&self.indices[&index]["aliases"]));
-        aliases.chain(keys(&self.streams)).collect::<BTreeSet<String>>().into_iter().collect()
+        let aliases = keys(&self.indices)
+            .into_iter()
+            .flat_map(|index| keys(&self.indices[&index]["aliases"]));
+        aliases
+            .chain(keys(&self.streams))
+            .collect::<BTreeSet<String>>()
+            .into_iter()
+            .collect()
     }
 }
 
@@ -65,20 +82,33 @@ pub(super) fn read(operator: Operator<'_>, region: Region, definitions: &[String
         let answer = operator.send(region, method, target, None)?;
         let shards = &answer["_shards"];
         // A refresh counts unassigned replicas in its total.
-        let is_whole = shards["failed"] == 0 && (method == "POST" || shards["successful"] == shards["total"]);
-        if is_whole { Ok(answer) } else { Err(format!("{} {target}: {shards}", region.name())) }
+        let is_whole =
+            shards["failed"] == 0 && (method == "POST" || shards["successful"] == shards["total"]);
+        if is_whole {
+            Ok(answer)
+        } else {
+            Err(format!("{} {target}: {shards}", region.name()))
+        }
     };
     let place = |hit: &Value| format!("{}/{}", text(&hit["_index"]), text(&hit["_id"]));
-    let mut view =
-        json!({"indices": metadata.indices, "streams": metadata.streams, "documents": {}, "found_through": {}, "definitions": {}});
+    let mut view = json!({"indices": metadata.indices, "streams": metadata.streams, "documents": {}, "found_through": {}, "definitions": {}});
     whole("POST", "/*/_refresh?expand_wildcards=open,hidden")?;
-    for hit in items(&whole("GET", &format!("/*/{SEARCH}&expand_wildcards=open,hidden"))?["hits"]["hits"]) {
+    for hit in
+        items(&whole("GET", &format!("/*/{SEARCH}&expand_wildcards=open,hidden"))?["hits"]["hits"])
+    {
         view["documents"][place(hit)] = hit["_source"].clone();
     }
     for name in metadata.names() {
         // Every document has this word, if the custom analyzer is at work.
-        let found = whole("GET", &format!("/{name}/{SEARCH}&_source=false&q=v_text:quick"))?;
-        view["found_through"][name] = json!(items(&found["hits"]["hits"]).map(place).collect::<BTreeSet<String>>());
+        let found = whole(
+            "GET",
+            &format!("/{name}/{SEARCH}&_source=false&q=v_text:quick"),
+        )?;
+        view["found_through"][name] = json!(
+            items(&found["hits"]["hits"])
+                .map(place)
+                .collect::<BTreeSet<String>>()
+        );
     }
     for target in definitions {
         view["definitions"][target] = definition(operator, region, target)?;
@@ -88,15 +118,26 @@ pub(super) fn read(operator: Operator<'_>, region: Region, definitions: &[String
 
 /// Returns a definition, or null if there is none. A user must be able to sign in.
 fn definition(operator: Operator<'_>, region: Region, target: &str) -> Answer {
-    let client = operator.client(region).clone().with_silence_limit(REQUEST_LIMIT);
+    let client = operator
+        .client(region)
+        .clone()
+        .with_silence_limit(REQUEST_LIMIT);
     let failed = |error: std::io::Error| format!("{} GET {target}: {error}", region.name());
     let mut answer = match client.json("GET", target, None).map_err(failed)? {
         (200, answer) => answer,
         (404, _) => return Ok(Value::Null),
-        (status, answer) => return Err(format!("{} GET {target}: {status} {answer}", region.name())),
+        (status, answer) => {
+            return Err(format!("{} GET {target}: {status} {answer}", region.name()));
+        }
     };
-    if let Some(user) = target.strip_prefix(USERS).and_then(|rest| rest.split('?').next()) {
-        let (status, _) = client.as_user(user, PASSWORD).json("GET", "/_plugins/_security/authinfo", None).map_err(failed)?;
+    if let Some(user) = target
+        .strip_prefix(USERS)
+        .and_then(|rest| rest.split('?').next())
+    {
+        let (status, _) = client
+            .as_user(user, PASSWORD)
+            .json("GET", "/_plugins/_security/authinfo", None)
+            .map_err(failed)?;
         answer["sign_in"] = json!(status);
     }
     Ok(answer)
@@ -104,8 +145,17 @@ fn definition(operator: Operator<'_>, region: Region, target: &str) -> Answer {
 
 /// Removes what only a leader shows: a follower has no write index.
 pub(super) fn as_follower(mut view: Value) -> Value {
-    for index in view["indices"].as_object_mut().into_iter().flat_map(Map::values_mut) {
-        for alias in index["aliases"].as_object_mut().into_iter().flat_map(Map::values_mut).filter_map(Value::as_object_mut) {
+    for index in view["indices"]
+        .as_object_mut()
+        .into_iter()
+        .flat_map(Map::values_mut)
+    {
+        for alias in index["aliases"]
+            .as_object_mut()
+            .into_iter()
+            .flat_map(Map::values_mut)
+            .filter_map(Value::as_object_mut)
+        {
             alias.retain(|key, _| key != "is_write_index");
         }
     }
@@ -119,16 +169,35 @@ pub(super) fn difference(found: &Value, plain: &Value) -> Option<String> {
     }
     if found.is_object() && plain.is_object() {
         // In the order of the view, which has the metadata first.
-        let mut names = [plain, found].into_iter().filter_map(Value::as_object).flat_map(Map::keys);
-        return names.find_map(|name| Some(format!("[{name}]{}", difference(&found[name], &plain[name])?)));
+        let mut names = [plain, found]
+            .into_iter()
+            .filter_map(Value::as_object)
+            .flat_map(Map::keys);
+        return names.find_map(|name| {
+            Some(format!(
+                "[{name}]{}",
+                difference(&found[name], &plain[name])?
+            ))
+        });
     }
-    let [found, plain] = [found, plain].map(|value| value.to_string().chars().take(SHOWN_CHARACTERS).collect::<String>());
+    let [found, plain] = [found, plain].map(|value| {
+        value
+            .to_string()
+            .chars()
+            .take(SHOWN_CHARACTERS)
+            .collect::<String>()
+    });
     Some(format!(" is {found}, but in the plain cluster {plain}"))
 }
 
 /// Returns the keys of an object, sorted.
 pub(super) fn keys(object: &Value) -> Vec<String> {
-    let mut keys: Vec<String> = object.as_object().into_iter().flat_map(Map::keys).cloned().collect();
+    let mut keys: Vec<String> = object
+        .as_object()
+        .into_iter()
+        .flat_map(Map::keys)
+        .cloned()
+        .collect();
     keys.sort();
     keys
 }
@@ -150,8 +219,17 @@ mod tests {
         let plain = json!({"indices": {"a": {"state": "open"}}});
         assert_eq!(difference(&plain, &plain), None);
         let closed = difference(&json!({"indices": {"a": {"state": "close"}}}), &plain);
-        assert_eq!(closed.unwrap(), r#"[indices][a][state] is "close", but in the plain cluster "open""#);
-        let stray = difference(&json!({"indices": {"a": {"state": "open"}, "b": {}}}), &plain);
-        assert_eq!(stray.unwrap(), "[indices][b] is {}, but in the plain cluster null");
+        assert_eq!(
+            closed.unwrap(),
+            r#"[indices][a][state] is "close", but in the plain cluster "open""#
+        );
+        let stray = difference(
+            &json!({"indices": {"a": {"state": "open"}, "b": {}}}),
+            &plain,
+        );
+        assert_eq!(
+            stray.unwrap(),
+            "[indices][b] is {}, but in the plain cluster null"
+        );
     }
 }

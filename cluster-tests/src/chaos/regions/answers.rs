@@ -22,13 +22,23 @@ impl Director<'_> {
 
         let began = self.shared.clock.now();
         for _ in 0..BLOCKS {
-            self.await_acknowledgement(if self.plan.forwards { leader.other() } else { leader })?;
+            self.await_acknowledgement(if self.plan.forwards {
+                leader.other()
+            } else {
+                leader
+            })?;
             self.pass_up_to(Duration::from_millis(300));
             operator.send(leader, "PUT", &format!("/{INDEX}/_block/write"), None)?;
-            operator.send(leader, "PUT", &format!("/{INDEX}/_settings"), Some(&json!({"index.blocks.write": null})))?;
+            operator.send(
+                leader,
+                "PUT",
+                &format!("/{INDEX}/_settings"),
+                Some(&json!({"index.blocks.write": null})),
+            )?;
         }
         self.await_acknowledgement(leader)?;
-        self.calm_periods.push(Span::new(began, self.shared.clock.now()));
+        self.calm_periods
+            .push(Span::new(began, self.shared.clock.now()));
         Ok(())
     }
 
@@ -41,11 +51,19 @@ impl Director<'_> {
         let began = self.shared.clock.now();
         self.act(Act::ShutDown(leader));
         self.await_takeover(takeover)?;
-        // Only an in-sync standby gets a handover, and only the simulation of single nodes knows how long a response may travel.
-        if self.leader != leader && self.has_failover && !self.plan.mode.may_lose_writes() && self.plan.travel_max_millis.is_some() {
+        // Only an in-sync standby gets a handover, and only the simulation of single nodes knows
+        // how long a response may travel.
+        if self.leader != leader
+            && self.has_failover
+            && !self.plan.mode.may_lose_writes()
+            && self.plan.travel_max_millis.is_some()
+        {
             self.handovers.push((leader, self.shared.clock.now()));
         }
-        self.calm_periods.push(Span::new(began.saturating_sub(DISTANCE.as_micros() as u64 * 4), self.shared.clock.now()));
+        self.calm_periods.push(Span::new(
+            began.saturating_sub(DISTANCE.as_micros() as u64 * 4),
+            self.shared.clock.now(),
+        ));
         Ok(())
     }
 }

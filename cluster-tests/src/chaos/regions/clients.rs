@@ -1,5 +1,6 @@
-//! The workload: writers that stay with one region whether or not it leads, and one thread per region that polls whether it leads.
-//! With a gray failure there is also an application, which knows both regions.
+//! The workload: writers that stay with one region whether or not it leads, and one thread per
+//! region that polls whether it leads. With a gray failure there is also an application, which
+//! knows both regions.
 
 use super::operator::{self, INDEX};
 use super::plan::Plan;
@@ -27,7 +28,8 @@ const GRACE: Duration = Duration::from_millis(500);
 const PROBE_PAUSE: Duration = Duration::from_millis(80);
 /// The same with a gray failure, whose lease and run are much longer.
 const GRAY_PROBE_PAUSE: Duration = Duration::from_millis(500);
-/// The application's `timeout`. It is short, so that a measured pause is that of the clusters and not that of the client.
+/// The application's `timeout`. It is short, so that a measured pause is that of the clusters and
+/// not that of the client.
 const APPLICATION_TIMEOUT: Duration = Duration::from_millis(2_500);
 const APPLICATION_PAUSE: Duration = Duration::from_millis(250);
 /// The pause of a thread that has nothing to do.
@@ -69,19 +71,27 @@ pub(super) struct History {
 
 impl Shared {
     pub(super) fn new(clock: RunClock) -> Self {
-        Self { clock, history: Mutex::default() }
+        Self {
+            clock,
+            history: Mutex::default(),
+        }
     }
 
     pub(super) fn history(&self) -> MutexGuard<'_, History> {
         self.history.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Asks a node whether its cluster leads, and records it if so. Returns the epoch, which is 0 without failover.
+    /// Asks a node whether its cluster leads, and records it if so. Returns the epoch, which is 0
+    /// without failover.
     pub(super) fn probe(&self, region: Region, client: &Client) -> Option<u64> {
         let sent = self.clock.now();
         let epoch = operator::led_epoch(client)?;
         if epoch > 0 {
-            self.history().claims.push(Claim { cluster: region.name(), epoch, span: Span::new(sent, self.clock.now()) });
+            self.history().claims.push(Claim {
+                cluster: region.name(),
+                epoch,
+                span: Span::new(sent, self.clock.now()),
+            });
         }
         Some(epoch)
     }
@@ -101,12 +111,30 @@ pub(super) fn run(shared: &Shared, plan: &Plan, number: usize, addresses: &Addre
             Pace::Finished => break,
             Pace::Full if number >= WRITERS && plan.mode.has_witness() => {
                 shared.probe(region, client);
-                if plan.gray.is_some() { GRAY_PROBE_PAUSE } else { PROBE_PAUSE }
+                if plan.gray.is_some() {
+                    GRAY_PROBE_PAUSE
+                } else {
+                    PROBE_PAUSE
+                }
             }
             Pace::Light | Pace::Full if number < WRITERS => {
-                let writer = Writer { shared, region, client, id: format!("{number}-{count}") };
-                let outcome = if number < PATIENT_WRITERS { writer.index(plan.lease() * PATIENCE_LEASES) } else { writer.create() };
-                spread(plan, &mut random) * if pace == Pace::Light || outcome == Outcome::Refused { SLOWER } else { 1 }
+                let writer = Writer {
+                    shared,
+                    region,
+                    client,
+                    id: format!("{number}-{count}"),
+                };
+                let outcome = if number < PATIENT_WRITERS {
+                    writer.index(plan.lease() * PATIENCE_LEASES)
+                } else {
+                    writer.create()
+                };
+                spread(plan, &mut random)
+                    * if pace == Pace::Light || outcome == Outcome::Refused {
+                        SLOWER
+                    } else {
+                        1
+                    }
             }
             _ => IDLE_PAUSE,
         };
@@ -128,13 +156,19 @@ pub(super) fn run_application(shared: &Shared, addresses: &Addresses) {
             Pace::Idle => continue,
             Pace::Light | Pace::Full => {}
         }
-        let writer = Writer { shared, region, client, id: format!("application-{count}") };
+        let writer = Writer {
+            shared,
+            region,
+            client,
+            id: format!("application-{count}"),
+        };
         let (outcome, response) = writer.attempt("_doc", APPLICATION_TIMEOUT);
         let mut history = shared.history();
         if outcome.written().is_some() {
             history.application_acknowledged.push(shared.clock.now());
         } else {
-            history.last_errors[region as usize] = response.map_or_else(|| "no response".to_owned(), |response| response.to_string());
+            history.last_errors[region as usize] =
+                response.map_or_else(|| "no response".to_owned(), |response| response.to_string());
             failures += 1;
         }
     }
@@ -143,7 +177,9 @@ pub(super) fn run_application(shared: &Shared, addresses: &Addresses) {
 
 /// Whether a document is from a writer with the long timeout.
 pub(super) fn is_patient(id: &str) -> bool {
-    id.split_once('-').and_then(|(writer, _)| writer.parse::<usize>().ok()).is_some_and(|writer| writer < PATIENT_WRITERS)
+    id.split_once('-')
+        .and_then(|(writer, _)| writer.parse::<usize>().ok())
+        .is_some_and(|writer| writer < PATIENT_WRITERS)
 }
 
 fn spread(plan: &Plan, random: &mut Random) -> Duration {
@@ -164,34 +200,65 @@ impl Writer<'_> {
         self.attempt("_doc", timeout).0
     }
 
-    /// Creates the document, retrying while the outcome is unknown. A conflict on a retry acknowledges an earlier attempt.
+    /// Creates the document, retrying while the outcome is unknown. A conflict on a retry
+    /// acknowledges an earlier attempt.
     fn create(&self) -> Outcome {
         let mut outcomes = (0..CREATE_ATTEMPTS_MAX).map(|_| self.attempt("_create", IMPATIENCE).0);
-        outcomes.find(|outcome| *outcome != Outcome::Unknown).unwrap_or(Outcome::Unknown)
+        outcomes
+            .find(|outcome| *outcome != Outcome::Unknown)
+            .unwrap_or(Outcome::Unknown)
     }
 
     fn attempt(&self, endpoint: &str, timeout: Duration) -> (Outcome, Option<Response>) {
         let request = Request {
             method: "PUT".into(),
-            target: format!("/{INDEX}/{endpoint}/{}?timeout={}ms", self.id, timeout.as_millis()),
+            target: format!(
+                "/{INDEX}/{endpoint}/{}?timeout={}ms",
+                self.id,
+                timeout.as_millis()
+            ),
             headers: vec![("Content-Type".into(), "application/json".into())],
             body: Some(br#"{"n":1}"#.to_vec()),
             chunked: false,
         };
         let sent = self.shared.clock.now();
-        let response = self.client.clone().with_silence_limit(timeout + GRACE).send(&request).ok();
+        let response = self
+            .client
+            .clone()
+            .with_silence_limit(timeout + GRACE)
+            .send(&request)
+            .ok();
         let span = Span::new(sent, self.shared.clock.now());
         let outcome = response.as_ref().map_or(Outcome::Unknown, |response| {
             let answer: Value = serde_json::from_slice(&response.body).unwrap_or_default();
             // The documented outcome of a 503 is unknown, unless its reason has this text.
-            let is_refused = answer["error"]["reason"].as_str().is_some_and(|reason| reason.contains("nothing was written"));
-            if is_refused && response.status == 503 { Outcome::Refused } else { Outcome::of(response.status.into(), Written::of(&answer)) }
+            let is_refused = answer["error"]["reason"]
+                .as_str()
+                .is_some_and(|reason| reason.contains("nothing was written"));
+            if is_refused && response.status == 503 {
+                Outcome::Refused
+            } else {
+                Outcome::of(response.status.into(), Written::of(&answer))
+            }
         });
-        let is_alone =
-            response.as_ref().is_some_and(|response| response.header("warning").is_some_and(|text| text.contains("acknowledged without")));
+        let is_alone = response.as_ref().is_some_and(|response| {
+            response
+                .header("warning")
+                .is_some_and(|text| text.contains("acknowledged without"))
+        });
         let mut history = self.shared.history();
-        let attempt = Attempt { cluster: self.region.name(), span, outcome, is_alone, has_response: response.is_some() };
-        history.documents.entry(self.id.clone()).or_default().push(attempt);
+        let attempt = Attempt {
+            cluster: self.region.name(),
+            span,
+            outcome,
+            is_alone,
+            has_response: response.is_some(),
+        };
+        history
+            .documents
+            .entry(self.id.clone())
+            .or_default()
+            .push(attempt);
         if outcome.written().is_some() {
             let newest = &mut history.acknowledged_at[self.region as usize];
             *newest = sent.max(*newest);

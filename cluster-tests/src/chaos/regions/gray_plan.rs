@@ -44,8 +44,21 @@ pub enum GrayKind {
 
 impl GrayKind {
     /// The kinds that can also affect a single node.
-    const LOCAL: [Self; 5] = [Self::SlowDisk, Self::FloodStage, Self::FullDisk, Self::StalledDisk, Self::Silent];
-    const REGIONAL: [Self; 6] = [Self::Deaf, Self::Mute, Self::SilentLink, Self::OneWayLink, Self::SilentWitnessLink, Self::ThinLink];
+    const LOCAL: [Self; 5] = [
+        Self::SlowDisk,
+        Self::FloodStage,
+        Self::FullDisk,
+        Self::StalledDisk,
+        Self::Silent,
+    ];
+    const REGIONAL: [Self; 6] = [
+        Self::Deaf,
+        Self::Mute,
+        Self::SilentLink,
+        Self::OneWayLink,
+        Self::SilentWitnessLink,
+        Self::ThinLink,
+    ];
 }
 
 /// A gray failure and its place.
@@ -59,50 +72,95 @@ pub struct GrayFault {
 }
 
 impl GrayFault {
-    /// Every fault, in the order of the seeds from 1: those of whole regions first, each at the leader and then at the standby.
+    /// Every fault, in the order of the seeds from 1: those of whole regions first, each at the
+    /// leader and then at the standby.
     pub fn all() -> Vec<Self> {
-        let regions = GrayKind::LOCAL.into_iter().chain(GrayKind::REGIONAL).map(|kind| (kind, false));
+        let regions = GrayKind::LOCAL
+            .into_iter()
+            .chain(GrayKind::REGIONAL)
+            .map(|kind| (kind, false));
         let nodes = GrayKind::LOCAL.map(|kind| (kind, true));
-        let kinds = regions.chain(nodes).chain([(GrayKind::CutFromCluster, true), (GrayKind::Firewalled, false)]);
-        kinds.flat_map(|(kind, one_node)| [true, false].map(|at_leader| Self { kind, at_leader, one_node })).collect()
+        let kinds = regions.chain(nodes).chain([
+            (GrayKind::CutFromCluster, true),
+            (GrayKind::Firewalled, false),
+        ]);
+        kinds
+            .flat_map(|(kind, one_node)| {
+                [true, false].map(|at_leader| Self {
+                    kind,
+                    at_leader,
+                    one_node,
+                })
+            })
+            .collect()
     }
 
     pub(super) fn region(self, leader: Region) -> Region {
-        if self.at_leader { leader } else { leader.other() }
+        if self.at_leader {
+            leader
+        } else {
+            leader.other()
+        }
     }
 
     /// Whether the leader cannot serve. No other fault may cause a failover.
     pub(super) fn needs_failover(self) -> bool {
         let is_disabling = match self.kind {
-            GrayKind::FloodStage | GrayKind::FullDisk | GrayKind::StalledDisk | GrayKind::Silent | GrayKind::Deaf | GrayKind::Mute => true,
+            GrayKind::FloodStage
+            | GrayKind::FullDisk
+            | GrayKind::StalledDisk
+            | GrayKind::Silent
+            | GrayKind::Deaf
+            | GrayKind::Mute => true,
             GrayKind::Firewalled => true,
             GrayKind::CutFromCluster => false,
-            GrayKind::SlowDisk | GrayKind::SilentLink | GrayKind::OneWayLink | GrayKind::SilentWitnessLink | GrayKind::ThinLink => false,
+            GrayKind::SlowDisk
+            | GrayKind::SilentLink
+            | GrayKind::OneWayLink
+            | GrayKind::SilentWitnessLink
+            | GrayKind::ThinLink => false,
         };
         is_disabling && self.at_leader && !self.one_node
     }
 
-    /// Whether each node that falls behind hears from the witness or from the other cluster that others serve.
+    /// Whether each node that falls behind hears from the witness or from the other cluster that
+    /// others serve.
     pub(super) fn is_noticed(self) -> bool {
-        matches!(self.kind, GrayKind::CutFromCluster | GrayKind::Firewalled | GrayKind::SilentLink | GrayKind::OneWayLink)
+        matches!(
+            self.kind,
+            GrayKind::CutFromCluster
+                | GrayKind::Firewalled
+                | GrayKind::SilentLink
+                | GrayKind::OneWayLink
+        )
     }
 
     pub(super) fn duration(self) -> Duration {
-        if self.kind == GrayKind::FloodStage { DISK_CHECK_INTERVAL + FAULT_DURATION } else { FAULT_DURATION }
+        if self.kind == GrayKind::FloodStage {
+            DISK_CHECK_INTERVAL + FAULT_DURATION
+        } else {
+            FAULT_DURATION
+        }
     }
 }
 
 impl Plan {
-    /// A pair with the options and timeouts of `tandem protect --witness --without-standby continue`, and one gray failure.
+    /// A pair with the options and timeouts of
+    /// `tandem protect --witness --without-standby continue`, and one gray failure.
     ///
-    /// The seeds cycle through [`GrayFault::all`]. The first cycle has the smallest clusters that fit the fault.
+    /// The seeds cycle through [`GrayFault::all`]. The first cycle has the smallest clusters that
+    /// fit the fault.
     pub fn with_gray_fault(seed: u64) -> Self {
         let faults = GrayFault::all();
         let position = seed.saturating_sub(1) as usize;
         let fault = faults[position % faults.len()];
         let is_varied = position >= faults.len();
         let mut random = Random::scrambled(seed);
-        let mut nodes = if is_varied && random.percent(65) { [3, 3] } else { [1, 1] };
+        let mut nodes = if is_varied && random.percent(65) {
+            [3, 3]
+        } else {
+            [1, 1]
+        };
         if fault.one_node {
             nodes[fault.region(Region::East) as usize] = 3;
         }

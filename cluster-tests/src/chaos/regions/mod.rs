@@ -1,10 +1,14 @@
-//! Chaos on two clusters and a witness: a replication group under load goes through faults and promotions.
+//! Chaos on two clusters and a witness: a replication group under load goes through faults and
+//! promotions.
 //!
-//! - *What it is*: one fault script and one workload, run on a [`Stage`]: real [`processes`], or the simulation in `tests/sim`.
+//! - *What it is*: one fault script and one workload, run on a [`Stage`]: real [`processes`], or
+//!   the simulation in `tests/sim`.
 //! - *Types to know*: [`Plan`], [`Fault`], [`Stage`], [`Report`].
-//! - **Invariants**: every choice derives from the seed. [`crate::checkers::regions`] checks only the recorded responses and the final
-//!   documents. Time passes only through [`Client::pause`], so that a simulation can run the threads one at a time.
-//! - *How it fails*: violations go into the report. An expected state that is not reached in time is also a violation.
+//! - **Invariants**: every choice derives from the seed. [`crate::checkers::regions`] checks only
+//!   the recorded responses and the final documents. Time passes only through [`Client::pause`], so
+//!   that a simulation can run the threads one at a time.
+//! - *How it fails*: violations go into the report. An expected state that is not reached in time
+//!   is also a violation.
 //! - *How it is tested*: planted bugs, each of which a run must find.
 
 mod answers;
@@ -53,7 +57,13 @@ pub enum Region {
 
 impl Region {
     /// Every region that a stage can have.
-    pub const STAGED: [Region; 5] = [Region::East, Region::West, Region::Witness, Region::South, Region::Plain];
+    pub const STAGED: [Region; 5] = [
+        Region::East,
+        Region::West,
+        Region::Witness,
+        Region::South,
+        Region::Plain,
+    ];
     /// The regions that vote.
     pub const ALL: [Region; 3] = [Region::East, Region::West, Region::Witness];
     /// The regions that can lead.
@@ -72,12 +82,20 @@ impl Region {
 
     /// The name of its folder for snapshot repositories. The regions that replicate share one.
     pub const fn repositories(self) -> &'static str {
-        if matches!(self, Region::Plain) { "plain-repositories" } else { "repositories" }
+        if matches!(self, Region::Plain) {
+            "plain-repositories"
+        } else {
+            "repositories"
+        }
     }
 
     /// The other candidate.
     pub(super) const fn other(self) -> Self {
-        if matches!(self, Region::East) { Region::West } else { Region::East }
+        if matches!(self, Region::East) {
+            Region::West
+        } else {
+            Region::East
+        }
     }
 }
 
@@ -98,7 +116,8 @@ pub enum Act {
     KeepCopy(Region),
     /// All nodes of a region lose power, and get the copy as their disks.
     PutBack(Region),
-    /// A second cluster starts on the copy of a region, at other addresses. It reaches all regions but that one.
+    /// A second cluster starts on the copy of a region, at other addresses. It reaches all regions
+    /// but that one.
     StartClone(Region),
     /// That cluster is gone.
     DropClone,
@@ -111,18 +130,29 @@ pub enum Act {
     /// One node receives no messages from any other node, in any region.
     Isolate(Region, usize),
     /// One node is partitioned from the nodes of one region, which may be its own.
-    CutNode { region: Region, node: usize, from: Region },
-    /// The connections that one region opens to another carry no requests. Those in the other direction work.
+    CutNode {
+        region: Region,
+        node: usize,
+        from: Region,
+    },
+    /// The connections that one region opens to another carry no requests. Those in the other
+    /// direction work.
     Firewall { from: Region, to: Region },
     /// Sets the latency between two regions. Only simulated.
     Delay(Region, Region, Duration),
-    /// The links between a region and all others get this one-way latency and bandwidth. Only one region at a time.
-    Throttle { region: Region, delay: Duration, megabits_per_second: u64 },
+    /// The links between a region and all others get this one-way latency and bandwidth. Only one
+    /// region at a time.
+    Throttle {
+        region: Region,
+        delay: Duration,
+        megabits_per_second: u64,
+    },
     /// The disk of one node has a fault until it is healed.
     SetDisk(Region, usize, DiskCondition),
     /// Sets the delay of each disk operation in a region. Only simulated.
     SlowDisks(Region, Duration),
-    /// Sets the offset of a region's wall clock, in milliseconds. Only simulated; processes get their offsets when they start.
+    /// Sets the offset of a region's wall clock, in milliseconds. Only simulated; processes get
+    /// their offsets when they start.
     SetWallClock(Region, i64),
     /// The monotonic clock of a region jumps ahead by this duration. Only simulated.
     GainTime(Region, Duration),
@@ -189,11 +219,17 @@ pub struct Report {
     pub events: Vec<String>,
 }
 
-/// Runs a plan. `addresses` has one entry for each of [`Plan::threads`], the first for the calling thread.
+/// Runs a plan. `addresses` has one entry for each of [`Plan::threads`], the first for the calling
+/// thread.
 ///
 /// # Panics
 /// When `addresses` has too few entries.
-pub fn play(plan: &Plan, stage: &mut dyn Stage, addresses: Vec<Addresses>, clock: RunClock) -> Report {
+pub fn play(
+    plan: &Plan,
+    stage: &mut dyn Stage,
+    addresses: Vec<Addresses>,
+    clock: RunClock,
+) -> Report {
     assert_eq!(addresses.len(), plan.threads());
     let shared = Shared::new(clock);
     let mut addresses = addresses.into_iter();
@@ -236,9 +272,24 @@ impl AddAssign for Counts {
 
 impl fmt::Display for Counts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { runs, faults, promotions, synchronous_promotions, acknowledged, synchronous_acknowledged, alone, unknown } = self;
-        write!(f, "{runs} runs, {faults} faults, {promotions} promotions ({synchronous_promotions} of synchronous groups), ")?;
-        write!(f, "{acknowledged} requests acknowledged ({synchronous_acknowledged} in synchronous groups, {alone} of them alone), ")?;
+        let Self {
+            runs,
+            faults,
+            promotions,
+            synchronous_promotions,
+            acknowledged,
+            synchronous_acknowledged,
+            alone,
+            unknown,
+        } = self;
+        write!(
+            f,
+            "{runs} runs, {faults} faults, {promotions} promotions ({synchronous_promotions} of synchronous groups), "
+        )?;
+        write!(
+            f,
+            "{acknowledged} requests acknowledged ({synchronous_acknowledged} in synchronous groups, {alone} of them alone), "
+        )?;
         write!(f, "{unknown} with an unknown outcome")
     }
 }
@@ -246,8 +297,13 @@ impl fmt::Display for Counts {
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         const SHOWN: usize = 5;
-        self.events.iter().try_for_each(|event| writeln!(f, "{event}"))?;
-        self.violations.iter().take(SHOWN).try_for_each(|violation| writeln!(f, "{violation}"))?;
+        self.events
+            .iter()
+            .try_for_each(|event| writeln!(f, "{event}"))?;
+        self.violations
+            .iter()
+            .take(SHOWN)
+            .try_for_each(|violation| writeln!(f, "{violation}"))?;
         write!(f, "{} violations in {}", self.violations.len(), self.counts)
     }
 }

@@ -17,7 +17,8 @@ pub enum Mode {
     Alone,
     /// Asynchronous, with automatic failover and a large `max_loss`.
     Lossy,
-    /// Synchronous, without failover. The director promotes the follower, whether or not the leader is alive.
+    /// Synchronous, without failover. The director promotes the follower, whether or not the leader
+    /// is alive.
     ByHand,
     /// Like `ByHand`, but the leader falls back as in `Alone`. A promotion may then lose writes.
     AloneByHand,
@@ -50,7 +51,8 @@ pub enum Fault {
     LeaderLost,
     /// The leader is cut off from the follower and the witness.
     LeaderCutOff,
-    /// The leader is cut off while its disks are so slow that writes wait for longer than the lease.
+    /// The leader is cut off while its disks are so slow that writes wait for longer than the
+    /// lease.
     LeaderCutOffWhileWritesWait,
     /// The leader is cut off after its links have become slow.
     LeaderSlowThenCutOff,
@@ -62,7 +64,8 @@ pub enum Fault {
     LeaderFrozen,
     /// Leader and follower are cut off from each other, one way or both. Both reach the witness.
     LinkCut,
-    /// The link is cut, then the leader is lost. In [`Mode::Alone`] it is lost at about the time that it stops waiting for the follower.
+    /// The link is cut, then the leader is lost. In [`Mode::Alone`] it is lost at about the time
+    /// that it stops waiting for the follower.
     LinkCutThenLeaderLost,
     /// The link is cut, the follower is asked what it would do, and then the leader is lost.
     LinkCutThenStatusThenLeaderLost,
@@ -76,15 +79,18 @@ pub enum Fault {
     FollowerLost,
     /// Both lose power, the follower with slow disks, and only the follower comes back.
     BothLost,
-    /// The follower's translog stalls, waiting writes fail in the leader and are retried, and then both are lost as above.
+    /// The follower's translog stalls, waiting writes fail in the leader and are retried, and then
+    /// both are lost as above.
     RetriesThenBothLost,
     /// The wall clocks are skewed and the monotonic clocks drift by 1%; then the leader is cut off.
     ClocksApart,
-    /// The monotonic clocks of the follower and the witness jump ahead by several leases while the leader is alive.
+    /// The monotonic clocks of the follower and the witness jump ahead by several leases while the
+    /// leader is alive.
     ClocksWild,
     /// The follower is promoted by request while the leader is alive.
     Switch,
-    /// Failover is enabled while the node of the leader's primary is cut off; then the whole leader is cut off. Only in the first round.
+    /// Failover is enabled while the node of the leader's primary is cut off; then the whole leader
+    /// is cut off. Only in the first round.
     SwitchedOnWhileCutOff,
     /// The index gets a write block, and loses it again, while writes are on their way.
     WritesBlocked,
@@ -94,11 +100,13 @@ pub enum Fault {
     FollowerLostInSwitchover,
     /// The leader is lost at some step of a switchover.
     LeaderLostInSwitchover,
-    /// One random fault, or two that overlap, hit a node, a region or a link at some step of this activity.
+    /// One random fault, or two that overlap, hit a node, a region or a link at some step of this
+    /// activity.
     During(Activity),
 }
 
-/// What the clusters are doing when a random fault hits them. The model test does the same for an online reindex.
+/// What the clusters are doing when a random fault hits them. The model test does the same for an
+/// online reindex.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Activity {
     /// Nothing but replication.
@@ -111,7 +119,8 @@ pub enum Activity {
 }
 
 impl Fault {
-    /// The faults that apply to any group with failover, both with real processes and in the simulation.
+    /// The faults that apply to any group with failover, both with real processes and in the
+    /// simulation.
     pub const COMMON: [Fault; 11] = [
         Fault::LeaderLost,
         Fault::LeaderCutOff,
@@ -143,7 +152,13 @@ impl Fault {
         Fault::During(Activity::Rejoin),
         Fault::During(Activity::Bootstrap),
     ];
-    const BY_HAND: [Fault; 5] = [Fault::LeaderLost, Fault::LeaderCutOff, Fault::LinkCutThenLeaderLost, Fault::BothLost, Fault::Switch];
+    const BY_HAND: [Fault; 5] = [
+        Fault::LeaderLost,
+        Fault::LeaderCutOff,
+        Fault::LinkCutThenLeaderLost,
+        Fault::BothLost,
+        Fault::Switch,
+    ];
 }
 
 /// One run.
@@ -155,8 +170,8 @@ pub struct Plan {
     pub shards: u32,
     pub mode: Mode,
     pub forwards: bool,
-    /// Whether the group has the options of `tandem protect`: a standby for `*`, its own `alone_after`, and replicated deletions. With
-    /// `forwards` it forwards all requests.
+    /// Whether the group has the options of `tandem protect`: a standby for `*`, its own
+    /// `alone_after`, and replicated deletions. With `forwards` it forwards all requests.
     pub is_pair: bool,
     pub lease_millis: u64,
     /// The average pause of a writer during a fault.
@@ -173,7 +188,8 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// A plan for the simulation, with one or two rounds and a light load. An odd seed has three nodes with replicas in each region.
+    /// A plan for the simulation, with one or two rounds and a light load. An odd seed has three
+    /// nodes with replicas in each region.
     pub fn simulated(seed: u64) -> Self {
         let mut random = Random::scrambled(seed);
         let nodes = match random.below(20) {
@@ -186,7 +202,13 @@ impl Plan {
 
         let mut choices = Fault::BY_HAND.to_vec();
         if mode.has_witness() {
-            choices = [&Fault::COMMON[..], &Fault::SIMULATED, &Fault::TIMED, &Fault::TIMED].concat();
+            choices = [
+                &Fault::COMMON[..],
+                &Fault::SIMULATED,
+                &Fault::TIMED,
+                &Fault::TIMED,
+            ]
+            .concat();
         }
         if mode == Mode::Strict {
             choices.push(Fault::ClocksWild);
@@ -198,7 +220,8 @@ impl Plan {
         let rounds = *random.pick(&[1, 1, 1, 1, 1, 1, 2, 2, 2, 4]);
         let mut faults: Vec<Fault> = (0..rounds).map(|_| *random.pick(&choices)).collect();
         if nodes[0] > 1 && mode.has_witness() && random.percent(10) {
-            faults[0] = *random.pick(&[Fault::SwitchedOnWhileCutOff, Fault::LinkCutThenPrimaryLost]);
+            faults[0] =
+                *random.pick(&[Fault::SwitchedOnWhileCutOff, Fault::LinkCutThenPrimaryLost]);
         }
 
         Self {
@@ -218,10 +241,15 @@ impl Plan {
         }
     }
 
-    /// A plan for real processes, which mostly wait. The faults come in random order, each once before any repeats.
+    /// A plan for real processes, which mostly wait. The faults come in random order, each once
+    /// before any repeats.
     pub fn with_processes(seed: u64, mode: Mode, nodes: [usize; 2], rounds: usize) -> Self {
         let mut random = Random::scrambled(seed);
-        let mut choices = if !mode.has_witness() { Fault::BY_HAND.to_vec() } else { [&Fault::COMMON[..], &[Fault::LeaderFrozen]].concat() };
+        let mut choices = if !mode.has_witness() {
+            Fault::BY_HAND.to_vec()
+        } else {
+            [&Fault::COMMON[..], &[Fault::LeaderFrozen]].concat()
+        };
         random.shuffle(&mut choices);
         Self {
             seed,
@@ -242,7 +270,12 @@ impl Plan {
 
     /// The clusters that it needs.
     pub fn layout(&self) -> Layout {
-        Layout { seed: self.seed, nodes: [self.nodes[0], self.nodes[1], 1, 0, 0], distance_millis: self.distance_millis, is_secured: false }
+        Layout {
+            seed: self.seed,
+            nodes: [self.nodes[0], self.nodes[1], 1, 0, 0],
+            distance_millis: self.distance_millis,
+            is_secured: false,
+        }
     }
 
     /// The lease of the group.
@@ -257,12 +290,21 @@ impl Plan {
 
     /// How long the writes of a pair wait for the standby, if the leader may fall back.
     pub(super) fn alone_after_millis(&self) -> u64 {
-        if self.gray.is_some() { ALONE_AFTER_MILLIS } else { self.lease_millis / 3 }
+        if self.gray.is_some() {
+            ALONE_AFTER_MILLIS
+        } else {
+            self.lease_millis / 3
+        }
     }
 
-    /// Whether a disk may be full or stalled, after which checks and retries with long intervals have to run.
+    /// Whether a disk may be full or stalled, after which checks and retries with long intervals
+    /// have to run.
     pub(super) fn recovers_slowly(&self) -> bool {
-        self.gray.is_some() || self.faults.iter().any(|fault| matches!(fault, Fault::During(_)))
+        self.gray.is_some()
+            || self
+                .faults
+                .iter()
+                .any(|fault| matches!(fault, Fault::During(_)))
     }
 
     /// Whether failover is switched on only in the first round.
@@ -277,7 +319,9 @@ impl Plan {
 /// When the variable does not fit the plan.
 pub fn changed_by<P: Serialize + DeserializeOwned>(variable: &str, plan: &P) -> P {
     let mut plan = json!(plan);
-    let changes: Value = std::env::var(variable).map_or(Value::Null, |text| serde_json::from_str(&text).expect("JSON"));
+    let changes: Value = std::env::var(variable).map_or(Value::Null, |text| {
+        serde_json::from_str(&text).expect("JSON")
+    });
     for (field, value) in changes.as_object().into_iter().flatten() {
         plan[field] = value.clone();
     }
@@ -302,13 +346,29 @@ mod tests {
 
     #[test]
     fn two_thousand_seeds_play_every_simulated_fault() {
-        let played: BTreeSet<Fault> = (1..=2_000).flat_map(|seed| Plan::simulated(seed).faults).collect();
-        let rare = [Fault::ClocksWild, Fault::LinkCutThenPrimaryLost, Fault::SwitchedOnWhileCutOff];
-        assert_eq!(played, BTreeSet::from_iter([&Fault::COMMON[..], &Fault::SIMULATED, &Fault::TIMED, &rare].concat()));
+        let played: BTreeSet<Fault> = (1..=2_000)
+            .flat_map(|seed| Plan::simulated(seed).faults)
+            .collect();
+        let rare = [
+            Fault::ClocksWild,
+            Fault::LinkCutThenPrimaryLost,
+            Fault::SwitchedOnWhileCutOff,
+        ];
+        assert_eq!(
+            played,
+            BTreeSet::from_iter(
+                [&Fault::COMMON[..], &Fault::SIMULATED, &Fault::TIMED, &rare].concat()
+            )
+        );
     }
 
     #[test]
     fn half_of_the_seeds_have_three_nodes_in_each_region() {
-        assert!((1..=500).filter(|seed| Plan::simulated(*seed).nodes == [3, 3]).count() >= 250);
+        assert!(
+            (1..=500)
+                .filter(|seed| Plan::simulated(*seed).nodes == [3, 3])
+                .count()
+                >= 250
+        );
     }
 }

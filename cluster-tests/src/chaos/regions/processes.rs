@@ -44,7 +44,12 @@ struct Processes {
 /// When the clusters do not come up, or this machine cannot have network namespaces.
 pub fn run(program: &str, plan: &Plan, variables: &[(&str, &str)]) -> Report {
     run_on(program, &plan.layout(), variables, |stage, addresses| {
-        super::play(plan, stage, vec![addresses; plan.threads()], RunClock::start())
+        super::play(
+            plan,
+            stage,
+            vec![addresses; plan.threads()],
+            RunClock::start(),
+        )
     })
 }
 
@@ -62,8 +67,11 @@ pub fn run_on(
     let shared = tempfile::tempdir().expect("a temporary folder");
     let staged: usize = sizes.iter().sum();
     let spare = staged..staged + sizes.into_iter().max().unwrap_or(0);
-    let network = Network::create(spare.end)
-        .unwrap_or_else(|error| panic!("regions need network namespaces, so root, and the programs ip and iptables: {error}"));
+    let network = Network::create(spare.end).unwrap_or_else(|error| {
+        panic!(
+            "regions need network namespaces, so root, and the programs ip and iptables: {error}"
+        )
+    });
     let mut stage = Processes {
         clusters: Vec::new(),
         numbers: Vec::new(),
@@ -77,28 +85,66 @@ pub fn run_on(
     };
     let mut offsets = WALL_OFFSETS;
     Random::scrambled(layout.seed).shuffle(&mut offsets);
-    for ((region, size), offset) in Region::STAGED.into_iter().zip(sizes).zip(offsets.into_iter().cycle()) {
+    for ((region, size), offset) in Region::STAGED
+        .into_iter()
+        .zip(sizes)
+        .zip(offsets.into_iter().cycle())
+    {
         let first = stage.numbers.last().map_or(0, |numbers| numbers.end);
-        let places: Vec<_> = (first..first + size).map(|number| stage.network.place(number)).collect();
+        let places: Vec<_> = (first..first + size)
+            .map(|number| stage.network.place(number))
+            .collect();
         let offset = offset.to_string();
         let variables = [variables, &[(WALL_OFFSET_VARIABLE, offset.as_str())]].concat();
         let repositories = shared.path().join(region.repositories());
         std::fs::create_dir_all(&repositories).expect("a folder can be made");
         let setting = format!("path.repo={}", repositories.display());
         let settings = [setting.as_str()];
-        let options = cluster::Plan { settings: &settings, variables: &variables, ..cluster::Plan::default() };
-        let authority = layout.is_secured.then(|| Authority::generate().expect("a certificate authority"));
-        stage.clusters.push(TestCluster::start_under(program, region.name(), size, &options, &places, authority.as_ref()));
+        let options = cluster::Plan {
+            settings: &settings,
+            variables: &variables,
+            ..cluster::Plan::default()
+        };
+        let authority = layout
+            .is_secured
+            .then(|| Authority::generate().expect("a certificate authority"));
+        stage.clusters.push(TestCluster::start_under(
+            program,
+            region.name(),
+            size,
+            &options,
+            &places,
+            authority.as_ref(),
+        ));
         stage.numbers.push(first..first + size);
     }
-    let address = |node: &TestNode| Address { name: node.name().to_owned(), client: node.client(), seed: node.seed() };
-    let addresses: Addresses = Region::STAGED.map(|region| stage.clusters[region as usize].nodes.iter().map(address).collect());
+    let address = |node: &TestNode| Address {
+        name: node.name().to_owned(),
+        client: node.client(),
+        seed: node.seed(),
+    };
+    let addresses: Addresses = Region::STAGED.map(|region| {
+        stage.clusters[region as usize]
+            .nodes
+            .iter()
+            .map(address)
+            .collect()
+    });
     let mut report = play(&mut stage, addresses);
     if !report.violations.is_empty() {
-        for node in stage.clusters.iter().flat_map(|cluster| &cluster.nodes).chain(&stage.clone) {
+        for node in stage
+            .clusters
+            .iter()
+            .flat_map(|cluster| &cluster.nodes)
+            .chain(&stage.clone)
+        {
             let log = node.log();
             let skipped = log.lines().count().saturating_sub(LOG_LINES);
-            report.events.extend(log.lines().skip(skipped).map(|line| format!("{}: {line}", node.name())));
+            report.events.extend(
+                log.lines()
+                    .skip(skipped)
+                    .map(|line| format!("{}: {line}", node.name())),
+            );
         }
     }
     report
@@ -110,24 +156,37 @@ impl Processes {
     }
 
     fn start(&mut self, region: Region) {
-        self.nodes(region).iter_mut().filter(|node| node.process_id().is_none()).for_each(TestNode::spawn);
+        self.nodes(region)
+            .iter_mut()
+            .filter(|node| node.process_id().is_none())
+            .for_each(TestNode::spawn);
     }
 
     fn keep_copy(&mut self, region: Region) {
-        self.copies.insert(region, tempfile::tempdir().expect("a temporary folder"));
+        self.copies
+            .insert(region, tempfile::tempdir().expect("a temporary folder"));
         let nodes = &self.clusters[region as usize].nodes;
         nodes.iter().for_each(TestNode::pause);
-        nodes.iter().for_each(|node| copy_folder(&node.data(), &self.copy_of(region, node)));
+        nodes
+            .iter()
+            .for_each(|node| copy_folder(&node.data(), &self.copy_of(region, node)));
         nodes.iter().for_each(TestNode::resume);
     }
 
     fn copy_of(&self, region: Region, node: &TestNode) -> PathBuf {
-        self.copies.get(&region).expect("a copy was kept").path().join(node.name())
+        self.copies
+            .get(&region)
+            .expect("a copy was kept")
+            .path()
+            .join(node.name())
     }
 
     fn put_back(&mut self, region: Region) {
         self.act(Act::Wipe(region));
-        self.clusters[region as usize].nodes.iter().for_each(|node| copy_folder(&self.copy_of(region, node), &node.data()));
+        self.clusters[region as usize]
+            .nodes
+            .iter()
+            .for_each(|node| copy_folder(&self.copy_of(region, node), &node.data()));
     }
 
     fn start_clone(&mut self, region: Region) {
@@ -138,7 +197,12 @@ impl Processes {
             copy_folder(&self.copy_of(region, node), &twin.data());
             twin
         };
-        self.clone = self.clusters[region as usize].nodes.iter().zip(self.spare.clone()).map(twin).collect();
+        self.clone = self.clusters[region as usize]
+            .nodes
+            .iter()
+            .zip(self.spare.clone())
+            .map(twin)
+            .collect();
         let seeds: Vec<String> = self.clone.iter().map(TestNode::seed).collect();
         for node in &mut self.clone {
             node.take_settings("discovery.seed_hosts");
@@ -152,22 +216,41 @@ impl Processes {
     }
 
     fn mute(&self, from: &[usize], to: &[usize]) {
-        to.iter().for_each(|to| self.network.cut_from(from, *to, Cut::Silent, None).expect("a rule can be made"));
+        to.iter().for_each(|to| {
+            self.network
+                .cut_from(from, *to, Cut::Silent, None)
+                .expect("a rule can be made")
+        });
     }
 
     fn firewall(&self, from: Region, to: Region) {
-        for (node, number) in self.clusters[to as usize].nodes.iter().zip(self.numbers(to)) {
-            self.network.close_port(&self.numbers(from), number, node.transport_port()).expect("a rule can be made");
+        for (node, number) in self.clusters[to as usize]
+            .nodes
+            .iter()
+            .zip(self.numbers(to))
+        {
+            self.network
+                .close_port(&self.numbers(from), number, node.transport_port())
+                .expect("a rule can be made");
         }
     }
 
     fn throttle(&mut self, region: Region, delay: Duration, megabits_per_second: u64) {
         let inside = self.numbers(region);
-        let outside: Vec<usize> = self.numbers.iter().cloned().flatten().filter(|number| !inside.contains(number)).collect();
+        let outside: Vec<usize> = self
+            .numbers
+            .iter()
+            .cloned()
+            .flatten()
+            .filter(|number| !inside.contains(number))
+            .collect();
         for (senders, receivers) in [(&inside, &outside), (&outside, &inside)] {
             for receiver in receivers {
-                self.throttles
-                    .push(self.network.throttle(senders, *receiver, delay, Some(megabits_per_second)).expect("packets can be queued"));
+                self.throttles.push(
+                    self.network
+                        .throttle(senders, *receiver, delay, Some(megabits_per_second))
+                        .expect("packets can be queued"),
+                );
             }
         }
     }
@@ -184,7 +267,11 @@ impl Stage for Processes {
             Act::Kill(region) => self.nodes(region).iter_mut().for_each(TestNode::kill),
             Act::KillNode(region, node) => self.nodes(region)[node].kill(),
             Act::ShutDown(region) => std::thread::scope(|scope| {
-                for node in self.nodes(region).iter_mut().filter(|node| node.process_id().is_some()) {
+                for node in self
+                    .nodes(region)
+                    .iter_mut()
+                    .filter(|node| node.process_id().is_some())
+                {
                     scope.spawn(move || node.terminate());
                 }
             }),
@@ -208,15 +295,29 @@ impl Stage for Processes {
             Act::Firewall { from, to } => self.firewall(from, to),
             Act::Isolate(region, node) => {
                 let isolated = self.numbers(region)[node];
-                let others: Vec<usize> = self.numbers.iter().cloned().flatten().filter(|number| *number != isolated).collect();
+                let others: Vec<usize> = self
+                    .numbers
+                    .iter()
+                    .cloned()
+                    .flatten()
+                    .filter(|number| *number != isolated)
+                    .collect();
                 self.cut(&[isolated], &others);
             }
             Act::CutNode { region, node, from } => {
                 let cut_off = self.numbers(region)[node];
-                let others: Vec<usize> = self.numbers(from).into_iter().filter(|number| *number != cut_off).collect();
+                let others: Vec<usize> = self
+                    .numbers(from)
+                    .into_iter()
+                    .filter(|number| *number != cut_off)
+                    .collect();
                 self.cut(&[cut_off], &others);
             }
-            Act::Throttle { region, delay, megabits_per_second } => self.throttle(region, delay, megabits_per_second),
+            Act::Throttle {
+                region,
+                delay,
+                megabits_per_second,
+            } => self.throttle(region, delay, megabits_per_second),
             Act::SetDisk(region, node, condition) => {
                 self.nodes(region)[node].set_disk(condition);
                 self.faulty_disks.push((region, node));
@@ -234,7 +335,9 @@ impl Stage for Processes {
                 if let Some(region) = self.frozen.take() {
                     self.nodes(region).iter().for_each(TestNode::resume);
                 }
-                Region::STAGED.into_iter().for_each(|region| self.start(region));
+                Region::STAGED
+                    .into_iter()
+                    .for_each(|region| self.start(region));
             }
             Act::Delay(..) | Act::SlowDisks(..) | Act::SetWallClock(..) | Act::GainTime(..) => {}
         }

@@ -6,7 +6,8 @@ use super::plan::{Fault, Mode};
 use super::{Act, Region};
 use std::time::Duration;
 
-/// The follower's disk delay in some rounds, so that the fault hits writes that it has received but not confirmed.
+/// The follower's disk delay in some rounds, so that the fault hits writes that it has received but
+/// not confirmed.
 const SLOW_DISKS: Duration = Duration::from_millis(120);
 /// How long a translog stalls.
 const STALL: Duration = Duration::from_secs(5);
@@ -23,14 +24,20 @@ pub(super) enum Takeover {
 }
 
 impl Director<'_> {
-    /// Injects a fault and waits for the takeover, if the fault can cause one. The fault is still in place afterwards.
+    /// Injects a fault and waits for the takeover, if the fault can cause one. The fault is still
+    /// in place afterwards.
     pub(super) fn inject(&mut self, fault: Fault) -> Answer<()> {
         let leader = self.leader;
         let follower = self.leader.other();
         let witness = Region::Witness;
         let lease = self.plan.lease();
-        // A leader that continues alone removes the follower from the heirs, so no cluster takes over.
-        let usually = if self.plan.mode == Mode::Alone { Takeover::Possible } else { Takeover::Required };
+        // A leader that continues alone removes the follower from the heirs, so no cluster takes
+        // over.
+        let usually = if self.plan.mode == Mode::Alone {
+            Takeover::Possible
+        } else {
+            Takeover::Required
+        };
         let takeover = match fault {
             Fault::LeaderLost => {
                 if self.random.percent(50) {
@@ -63,7 +70,11 @@ impl Director<'_> {
             }
             Fault::LeaderDeaf | Fault::LeaderMute => {
                 for other in [follower, witness] {
-                    let (from, to) = if fault == Fault::LeaderDeaf { (other, leader) } else { (leader, other) };
+                    let (from, to) = if fault == Fault::LeaderDeaf {
+                        (other, leader)
+                    } else {
+                        (leader, other)
+                    };
                     self.act(Act::Mute { from, to });
                 }
                 usually
@@ -73,8 +84,16 @@ impl Director<'_> {
                 usually
             }
             Fault::LinkCut => {
-                let (from, to) = if self.random.percent(50) { (leader, follower) } else { (follower, leader) };
-                let act = if self.random.percent(50) { Act::Cut(from, to) } else { Act::Mute { from, to } };
+                let (from, to) = if self.random.percent(50) {
+                    (leader, follower)
+                } else {
+                    (follower, leader)
+                };
+                let act = if self.random.percent(50) {
+                    Act::Cut(from, to)
+                } else {
+                    Act::Mute { from, to }
+                };
                 self.act(act);
                 self.pass(lease * 3 / 2);
                 return Ok(());
@@ -93,7 +112,11 @@ impl Director<'_> {
                 }
                 let takes_over = self.record_forecasts(follower);
                 self.lose(leader);
-                if takes_over { Takeover::Required } else { usually }
+                if takes_over {
+                    Takeover::Required
+                } else {
+                    usually
+                }
             }
             Fault::LinkCutThenPrimaryLost => {
                 let primary = self.operator.primary(leader)?;
@@ -123,7 +146,11 @@ impl Director<'_> {
             }
             Fault::FollowerLost => {
                 let node = self.random.below(self.plan.nodes[follower as usize]);
-                let act = if self.random.percent(50) { Act::Kill(follower) } else { Act::KillNode(follower, node) };
+                let act = if self.random.percent(50) {
+                    Act::Kill(follower)
+                } else {
+                    Act::KillNode(follower, node)
+                };
                 self.act(act);
                 self.pass_up_to(lease * 2);
                 return Ok(());
@@ -134,7 +161,8 @@ impl Director<'_> {
             }
             Fault::RetriesThenBothLost => {
                 let primary = self.operator.primary(leader)?;
-                // Only disk work that starts during this window is slow. It blocks later writes to the same translog.
+                // Only disk work that starts during this window is slow. It blocks later writes to
+                // the same translog.
                 self.act(Act::SlowDisks(follower, STALL));
                 self.pass(Duration::from_millis(200));
                 self.act(Act::SlowDisks(follower, Duration::ZERO));
@@ -192,7 +220,11 @@ impl Director<'_> {
         self.act(Act::SlowDisks(follower, Duration::ZERO));
         self.act(Act::Start(follower));
         // After its restart an asynchronous follower may not know how far behind it is.
-        if self.plan.mode == Mode::Lossy { Takeover::Possible } else { takeover }
+        if self.plan.mode == Mode::Lossy {
+            Takeover::Possible
+        } else {
+            takeover
+        }
     }
 
     /// A region loses power. Its connections are either closed or left to drop packets.
@@ -217,7 +249,8 @@ impl Director<'_> {
         self.pass_up_to(self.plan.lease() / 2);
     }
 
-    /// The isolated node does not learn that failover is enabled, and still holds an earlier node lease.
+    /// The isolated node does not learn that failover is enabled, and still holds an earlier node
+    /// lease.
     fn switch_on_while_cut_off(&mut self) -> Answer<Takeover> {
         let operator = self.operator;
         let leader = self.leader;
@@ -225,7 +258,9 @@ impl Director<'_> {
         let primary = operator.primary(leader)?;
         self.act(Act::Isolate(leader, primary));
         let definition = operator.definition_with_failover(follower);
-        self.retry_until_ok("switching failover on", || operator.define(follower, &definition))?;
+        self.retry_until_ok("switching failover on", || {
+            operator.define(follower, &definition)
+        })?;
         self.has_failover = true;
         // The leader is cut off before, while or after the voters are told.
         self.pass_up_to(Duration::from_secs(15));
@@ -242,11 +277,31 @@ impl Director<'_> {
         let shared = self.shared;
         let follower = self.leader.other();
         // The follower's probe thread has recorded the claim.
-        let newest = || shared.history().claims.iter().max_by_key(|claim| claim.epoch).map(|claim| claim.cluster);
-        let leads = || if newest() == Some(follower.name()) { Ok(()) } else { Err(format!("{} does not lead", follower.name())) };
+        let newest = || {
+            shared
+                .history()
+                .claims
+                .iter()
+                .max_by_key(|claim| claim.epoch)
+                .map(|claim| claim.cluster)
+        };
+        let leads = || {
+            if newest() == Some(follower.name()) {
+                Ok(())
+            } else {
+                Err(format!("{} does not lead", follower.name()))
+            }
+        };
         match takeover {
             Takeover::Required => self.retry_until_ok("the takeover", leads)?,
-            Takeover::Possible if self.operator.insist_for(self.plan.lease() * WAIT_LEASES, leads).is_err() => return Ok(()),
+            Takeover::Possible
+                if self
+                    .operator
+                    .insist_for(self.plan.lease() * WAIT_LEASES, leads)
+                    .is_err() =>
+            {
+                return Ok(());
+            }
             Takeover::Possible => {}
         }
         self.go_on_in(follower)
@@ -258,11 +313,16 @@ impl Director<'_> {
         let follower = self.leader.other();
         // A failed request may still have promoted the follower.
         let leads = || shared.probe(follower, operator.client(follower)).is_some();
-        self.retry_until_ok("the promotion", || operator.promote(follower).or_else(|error| if leads() { Ok(()) } else { Err(error) }))?;
+        self.retry_until_ok("the promotion", || {
+            operator
+                .promote(follower)
+                .or_else(|error| if leads() { Ok(()) } else { Err(error) })
+        })?;
         self.go_on_in(follower)
     }
 
-    /// The new leader's clients continue at the same address, and the old leader's clients keep trying for a while.
+    /// The new leader's clients continue at the same address, and the old leader's clients keep
+    /// trying for a while.
     fn go_on_in(&mut self, leader: Region) -> Answer<()> {
         self.saw_lead(leader);
         self.await_acknowledgement(leader)?;

@@ -52,7 +52,8 @@ pub struct Shared {
     pub at_rest: AtomicBool,
     /// Searches that were not answered.
     pub unanswered: AtomicU64,
-    /// Incremented whenever the follower's copies may be replaced or resynced. Snapshots are ordered only within one value.
+    /// Incremented whenever the follower's copies may be replaced or resynced. Snapshots are
+    /// ordered only within one value.
     pub life: AtomicU64,
 }
 
@@ -109,10 +110,19 @@ impl Shared {
                 0..=1 => (format!("{}\n", json!({"delete": {"_id": id}})), false),
                 2..=3 => {
                     let change = json!({"doc": document, "doc_as_upsert": true});
-                    (format!("{}\n{change}\n", json!({"update": {"_id": id}})), true)
+                    (
+                        format!("{}\n{change}\n", json!({"update": {"_id": id}})),
+                        true,
+                    )
                 }
-                4 => (format!("{}\n{document}\n", json!({"create": {"_id": id}})), true),
-                _ => (format!("{}\n{document}\n", json!({"index": {"_id": id}})), true),
+                4 => (
+                    format!("{}\n{document}\n", json!({"create": {"_id": id}})),
+                    true,
+                ),
+                _ => (
+                    format!("{}\n{document}\n", json!({"index": {"_id": id}})),
+                    true,
+                ),
             };
             lines.push_str(&line);
             wanted.push((id, stays.then_some(value)));
@@ -130,7 +140,13 @@ pub struct Clients {
 
 impl Clients {
     /// Starts the threads.
-    pub fn start(seed: u64, places: Places, writers: usize, pause: Duration, look_pause: Duration) -> Self {
+    pub fn start(
+        seed: u64,
+        places: Places,
+        writers: usize,
+        pause: Duration,
+        look_pause: Duration,
+    ) -> Self {
         let shared = Arc::new(Shared {
             gate: RwLock::default(),
             places: Mutex::new(places),
@@ -190,7 +206,10 @@ fn write(shared: &Shared, places: &Places, random: &mut Random) {
         return;
     }
     let (lines, wanted) = shared.operations(random);
-    let client = random.pick(&places.leader).clone().with_silence_limit(PATIENCE);
+    let client = random
+        .pick(&places.leader)
+        .clone()
+        .with_silence_limit(PATIENCE);
     match bulk(&client, &places.index, lines, wanted) {
         Ok(acknowledged) => shared.note(acknowledged),
         Err(_) => std::thread::sleep(REFUSED_PAUSE),
@@ -201,7 +220,12 @@ fn write(shared: &Shared, places: &Places, random: &mut Random) {
 ///
 /// # Errors
 /// The whole request failed.
-pub fn bulk(client: &Client, index: &str, lines: String, wanted: Vec<(String, Option<u64>)>) -> io::Result<Vec<Acknowledged>> {
+pub fn bulk(
+    client: &Client,
+    index: &str,
+    lines: String,
+    wanted: Vec<(String, Option<u64>)>,
+) -> io::Result<Vec<Acknowledged>> {
     let request = Request {
         method: "POST".into(),
         target: format!("/{index}/_bulk?timeout={WRITE_TIMEOUT}"),
@@ -214,30 +238,52 @@ pub fn bulk(client: &Client, index: &str, lines: String, wanted: Vec<(String, Op
         return Err(io::Error::other(response.to_string()));
     }
     let answer: Value = serde_json::from_slice(&response.body)?;
-    let items = answer["items"].as_array().map(Vec::as_slice).unwrap_or_default();
-    let items = items.iter().filter_map(|item| item.as_object()?.values().next());
-    let acknowledged = items.zip(wanted).filter(|(item, _)| item["error"].is_null());
-    Ok(acknowledged.filter_map(|(item, (id, value))| Some(Acknowledged { id, written: Written::of(item)?, value })).collect())
+    let items = answer["items"]
+        .as_array()
+        .map(Vec::as_slice)
+        .unwrap_or_default();
+    let items = items
+        .iter()
+        .filter_map(|item| item.as_object()?.values().next());
+    let acknowledged = items
+        .zip(wanted)
+        .filter(|(item, _)| item["error"].is_null());
+    Ok(acknowledged
+        .filter_map(|(item, (id, value))| {
+            Some(Acknowledged {
+                id,
+                written: Written::of(item)?,
+                value,
+            })
+        })
+        .collect())
 }
 
 /// Searches one of a node's copies. The list of its copies is refreshed periodically.
 fn watch(shared: &Shared, number: usize, turn: usize, held: &mut Vec<u32>) {
     let life = shared.life.load(Ordering::Relaxed);
     let places = locked(&shared.places).clone();
-    let Some((name, client)) = places.follower.get(number) else { return };
+    let Some((name, client)) = places.follower.get(number) else {
+        return;
+    };
     let client = client.clone().with_silence_limit(PATIENCE);
     if held.is_empty() || turn.is_multiple_of(LOOKS_OF_A_PLACE) {
         *held = shards_of(&client, name, &places.index).unwrap_or_default();
     }
-    let Some(shard) = held.get(turn % held.len().max(1)).copied() else { return };
+    let Some(shard) = held.get(turn % held.len().max(1)).copied() else {
+        return;
+    };
     match look(&client, name, &places.index, shard) {
         Ok(Some(mut snapshot)) => {
             snapshot.copy = format!("{name}/{life}");
-            // A search that overlaps a change of the target belongs to neither the old nor the new one.
+            // A search that overlaps a change of the target belongs to neither the old nor the new
+            // one.
             if shared.life.load(Ordering::Relaxed) != life {
-                snapshot.copy = format!("{name}/{life}+/{}", shared.counter.load(Ordering::Relaxed));
+                snapshot.copy =
+                    format!("{name}/{life}+/{}", shared.counter.load(Ordering::Relaxed));
             }
-            // Hold the lock, so that no snapshot of the old target is recorded after the target has changed.
+            // Hold the lock, so that no snapshot of the old target is recorded after the target has
+            // changed.
             let now = locked(&shared.places);
             if now.index == places.index {
                 locked(&shared.snapshots).push(snapshot);
@@ -258,8 +304,14 @@ fn watch(shared: &Shared, number: usize, turn: usize, held: &mut Vec<u32>) {
 /// The request fails.
 pub fn shards_of(client: &Client, name: &str, index: &str) -> io::Result<Vec<u32>> {
     let (_, rows) = client.json("GET", &format!("/_cat/shards/{index}?format=json"), None)?;
-    let here = rows.as_array().into_iter().flatten().filter(|row| row["node"] == name && row["state"] == "STARTED");
-    Ok(here.filter_map(|row| row["shard"].as_str()?.parse().ok()).collect())
+    let here = rows
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter(|row| row["node"] == name && row["state"] == "STARTED");
+    Ok(here
+        .filter_map(|row| row["shard"].as_str()?.parse().ok())
+        .collect())
 }
 
 /// Returns all documents of a node's own copy of a shard; `None` if it has no copy.
@@ -267,7 +319,9 @@ pub fn shards_of(client: &Client, name: &str, index: &str) -> io::Result<Vec<u32
 /// # Errors
 /// The request fails, or the response is partial.
 pub fn look(client: &Client, name: &str, index: &str, shard: u32) -> io::Result<Option<Snapshot>> {
-    let target = format!("/{index}/_search?tandem=checkpoints&allow_partial_search_results=false&preference=_shards:{shard}%7C_only_local");
+    let target = format!(
+        "/{index}/_search?tandem=checkpoints&allow_partial_search_results=false&preference=_shards:{shard}%7C_only_local"
+    );
     let body = json!({"size": SHOWN_MAX, "version": true, "seq_no_primary_term": true, "sort": ["_doc"], "track_total_hits": true});
     let (status, answer) = client.json("POST", &target, Some(&body))?;
     if status != 200 {
@@ -276,22 +330,41 @@ pub fn look(client: &Client, name: &str, index: &str, shard: u32) -> io::Result<
             _ => Err(io::Error::other(format!("{status} {answer}"))),
         };
     }
-    let hits = answer["hits"]["hits"].as_array().map(Vec::as_slice).unwrap_or_default();
+    let hits = answer["hits"]["hits"]
+        .as_array()
+        .map(Vec::as_slice)
+        .unwrap_or_default();
     if answer["hits"]["total"]["value"].as_u64() != Some(hits.len() as u64) {
-        return Err(io::Error::other(format!("[{}] of {} documents", hits.len(), answer["hits"]["total"])));
+        return Err(io::Error::other(format!(
+            "[{}] of {} documents",
+            hits.len(),
+            answer["hits"]["total"]
+        )));
     }
     let state = &answer["tandem"]["checkpoints"][0];
-    let (Some(history), Some(checkpoint)) = (state["history_id"].as_str(), state["checkpoint"].as_i64()) else {
-        return Err(io::Error::other(format!("no checkpoint: {}", answer["tandem"])));
+    let (Some(history), Some(checkpoint)) =
+        (state["history_id"].as_str(), state["checkpoint"].as_i64())
+    else {
+        return Err(io::Error::other(format!(
+            "no checkpoint: {}",
+            answer["tandem"]
+        )));
     };
     let mut documents = Documents::new();
     for hit in hits {
-        let written = Written::of(hit).ok_or_else(|| io::Error::other(format!("a hit without its operation: {hit}")))?;
+        let written = Written::of(hit)
+            .ok_or_else(|| io::Error::other(format!("a hit without its operation: {hit}")))?;
         let mut id = hit["_id"].as_str().unwrap_or_default().to_owned();
         while documents.contains_key(&id) {
             id.push_str(" again");
         }
         documents.insert(id, (written, value_of(&hit["_source"])));
     }
-    Ok(Some(Snapshot { copy: name.to_owned(), shard, history: history.to_owned(), checkpoint, documents }))
+    Ok(Some(Snapshot {
+        copy: name.to_owned(),
+        shard,
+        history: history.to_owned(),
+        checkpoint,
+        documents,
+    }))
 }

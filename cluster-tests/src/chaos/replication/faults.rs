@@ -52,7 +52,14 @@ impl Fault {
 ///
 /// # Panics
 /// When a node cannot be started, or a firewall rule cannot be added.
-pub fn inject(pair: &mut Pair, fault: Fault, index: &str, limit: Duration, random: &mut Random, during: &mut dyn FnMut(&Pair)) -> String {
+pub fn inject(
+    pair: &mut Pair,
+    fault: Fault,
+    index: &str,
+    limit: Duration,
+    random: &mut Random,
+    during: &mut dyn FnMut(&Pair),
+) -> String {
     let began = Instant::now();
     let shard = u32::from(random.percent(50));
     let cut = *random.pick(&[Cut::Silent, Cut::Refused]);
@@ -60,13 +67,21 @@ pub fn inject(pair: &mut Pair, fault: Fault, index: &str, limit: Duration, rando
     let wait = |limit: Duration| std::thread::sleep(limit.saturating_sub(began.elapsed()));
     let victims: Vec<(Side, usize)> = match fault {
         Fault::LinkCut | Fault::LinkOneWay | Fault::LinkSlow => {
-            let cut = if fault == Fault::LinkSlow { Cut::Slow } else { cut };
+            let cut = if fault == Fault::LinkSlow {
+                Cut::Slow
+            } else {
+                cut
+            };
             let deaf = (fault == Fault::LinkOneWay).then_some(deaf);
             pair.cut(cut, deaf);
             during(pair);
             wait(limit);
             pair.heal();
-            return format!("{cut:?}{} for {:.1?}", deaf.map_or(String::new(), |deaf| format!(", the {deaf:?} deaf")), began.elapsed());
+            return format!(
+                "{cut:?}{} for {:.1?}",
+                deaf.map_or(String::new(), |deaf| format!(", the {deaf:?} deaf")),
+                began.elapsed()
+            );
         }
         Fault::LinkFlapping => {
             for flap in 0..FLAPS {
@@ -80,10 +95,16 @@ pub fn inject(pair: &mut Pair, fault: Fault, index: &str, limit: Duration, rando
             }
             return format!("{FLAPS} times {cut:?} in {:.1?}", began.elapsed());
         }
-        Fault::KillFollowerPrimary => vec![(Side::Follower, pair.primary(Side::Follower, index, shard))],
+        Fault::KillFollowerPrimary => {
+            vec![(Side::Follower, pair.primary(Side::Follower, index, shard))]
+        }
         Fault::KillLeaderPrimary => vec![(Side::Leader, pair.primary(Side::Leader, index, shard))],
-        Fault::KillManagers => [Side::Leader, Side::Follower].map(|side| (side, pair.cluster(side).manager())).to_vec(),
-        Fault::KillLeader => (0..super::pair::NODES).map(|node| (Side::Leader, node)).collect(),
+        Fault::KillManagers => [Side::Leader, Side::Follower]
+            .map(|side| (side, pair.cluster(side).manager()))
+            .to_vec(),
+        Fault::KillLeader => (0..super::pair::NODES)
+            .map(|node| (Side::Leader, node))
+            .collect(),
     };
     for (side, node) in &victims {
         pair.cluster_mut(*side).nodes[*node].kill();

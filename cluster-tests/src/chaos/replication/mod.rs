@@ -1,9 +1,10 @@
-//! Chaos test of cross-cluster replication under load. At any moment either cluster may lose nodes, or its connection to the other.
+//! Chaos test of cross-cluster replication under load. At any moment either cluster may lose nodes,
+//! or its connection to the other.
 //!
 //! - *What it is*: a series of rounds, each injecting one fault during one replication phase.
 //! - *Types to know*: [`Options`], [`Phase`], [`Fault`], [`Report`].
-//! - **Invariants**: acknowledged writes and all follower reads are checked against the history of the leader's shards. Writers are paused
-//!   during checks. The first violation ends the run.
+//! - **Invariants**: acknowledged writes and all follower reads are checked against the history of
+//!   the leader's shards. Writers are paused during checks. The first violation ends the run.
 //! - *How it fails*: violations go into the report. The run panics if a node cannot be started.
 //! - *How it is tested*: planted bugs, each of which a run must find.
 
@@ -35,7 +36,8 @@ use std::time::{Duration, Instant};
 const SHARDS: u32 = 2;
 /// Timeout for the clusters to turn green after a fault has ended.
 const GREEN_LIMIT: Duration = Duration::from_secs(40);
-/// Timeout for the follower to catch up once the clusters are green. It exceeds the longest retry backoff.
+/// Timeout for the follower to catch up once the clusters are green. It exceeds the longest retry
+/// backoff.
 const LEVEL_LIMIT: Duration = Duration::from_secs(75);
 /// Timeout for retention leases, tasks and mappings to reach their expected state.
 const UPKEEP_LIMIT: Duration = Duration::from_secs(15);
@@ -61,7 +63,13 @@ pub enum Phase {
 
 impl Phase {
     /// All phases.
-    pub const ALL: [Phase; 5] = [Phase::Bootstrap, Phase::Sync, Phase::Pause, Phase::Stop, Phase::Failback];
+    pub const ALL: [Phase; 5] = [
+        Phase::Bootstrap,
+        Phase::Sync,
+        Phase::Pause,
+        Phase::Stop,
+        Phase::Failback,
+    ];
 }
 
 /// The configuration of a run.
@@ -73,8 +81,8 @@ pub struct Options {
     pub seed: u64,
     /// When the run ends.
     pub until: Until,
-    /// The minimum numbers of snapshots and writes for a meaningful run. A run that falls short, as on a busy machine, continues for up to
-    /// three times the requested rounds.
+    /// The minimum numbers of snapshots and writes for a meaningful run. A run that falls short, as
+    /// on a busy machine, continues for up to three times the requested rounds.
     pub enough: Option<(usize, usize)>,
     /// The phases to test. Every pair of phase and fault runs once before any pair repeats.
     pub phases: Vec<Phase>,
@@ -88,7 +96,8 @@ pub struct Options {
     pub writers: usize,
     /// The pause after each write request, and the pause after each read of a shard copy.
     pub pauses: (Duration, Duration),
-    /// Environment variables for the nodes of the initial leader cluster and of the initial follower cluster.
+    /// Environment variables for the nodes of the initial leader cluster and of the initial
+    /// follower cluster.
     pub variables: [Vec<(String, String)>; 2],
 }
 
@@ -114,11 +123,23 @@ impl Options {
 /// Runs the chaos test and returns its report.
 ///
 /// # Panics
-/// If the clusters do not form, a node cannot be started, or this machine cannot partition the network.
+/// If the clusters do not form, a node cannot be started, or this machine cannot partition the
+/// network.
 pub fn run(program: &str, options: &Options) -> Report {
-    let variables = options.variables.each_ref().map(|of_side| of_side.iter().map(|(name, value)| (&**name, &**value)).collect::<Vec<_>>());
+    let variables = options.variables.each_ref().map(|of_side| {
+        of_side
+            .iter()
+            .map(|(name, value)| (&**name, &**value))
+            .collect::<Vec<_>>()
+    });
     let pair = Pair::start(program, &options.name, [&variables[0], &variables[1]]);
-    let clients = Clients::start(options.seed, Places::default(), options.writers, options.pauses.0, options.pauses.1);
+    let clients = Clients::start(
+        options.seed,
+        Places::default(),
+        options.writers,
+        options.pauses.0,
+        options.pauses.1,
+    );
     let mut run = Run {
         pair,
         clients,
@@ -130,13 +151,21 @@ pub fn run(program: &str, options: &Options) -> Report {
     };
     let began = Instant::now();
     let mut bag = Vec::new();
-    let begun = run.begin_index().and_then(|()| run.pair.follow(&run.index, CHANGE_LIMIT)).and_then(|()| run.settle(Instant::now()));
-    run.report.object(None, begun.unwrap_or_else(|error| vec![Violation::new(Kind::Stuck, error.to_string())]));
+    let begun = run
+        .begin_index()
+        .and_then(|()| run.pair.follow(&run.index, CHANGE_LIMIT))
+        .and_then(|()| run.settle(Instant::now()));
+    run.report.object(
+        None,
+        begun.unwrap_or_else(|error| vec![Violation::new(Kind::Stuck, error.to_string())]),
+    );
     while run.report.violations.is_empty() {
         let over = match options.until {
             Until::Rounds(rounds) => {
-                let proves = |(snapshots, writes)| run.report.shortcomings(snapshots, writes).is_empty();
-                run.report.rounds >= rounds && (run.report.rounds >= 3 * rounds || options.enough.is_none_or(proves))
+                let proves =
+                    |(snapshots, writes)| run.report.shortcomings(snapshots, writes).is_empty();
+                run.report.rounds >= rounds
+                    && (run.report.rounds >= 3 * rounds || options.enough.is_none_or(proves))
             }
             Until::Elapsed(limit) => began.elapsed() >= limit,
         };
@@ -144,17 +173,27 @@ pub fn run(program: &str, options: &Options) -> Report {
             break;
         }
         if bag.is_empty() {
-            bag = options.phases.iter().flat_map(|phase| options.faults.iter().map(|fault| (*phase, *fault))).collect();
+            bag = options
+                .phases
+                .iter()
+                .flat_map(|phase| options.faults.iter().map(|fault| (*phase, *fault)))
+                .collect();
             run.random.shuffle(&mut bag);
         }
-        let Some((phase, fault)) = bag.pop() else { break };
+        let Some((phase, fault)) = bag.pop() else {
+            break;
+        };
         run.round(options, phase, fault);
     }
     run.report.elapsed = began.elapsed();
     run.report.unanswered = run.clients.shared.unanswered.load(Ordering::Relaxed);
     if !run.report.violations.is_empty() {
-        let nodes = [Side::Leader, Side::Follower].into_iter().flat_map(|side| &run.pair.cluster(side).nodes);
-        run.report.logs = nodes.map(|node| (node.name().to_owned(), node.log())).collect();
+        let nodes = [Side::Leader, Side::Follower]
+            .into_iter()
+            .flat_map(|side| &run.pair.cluster(side).nodes);
+        run.report.logs = nodes
+            .map(|node| (node.name().to_owned(), node.log()))
+            .collect();
     }
     run.clients.stop();
     run.report
@@ -183,20 +222,37 @@ impl Run {
         let spread = usize::try_from(to.saturating_sub(from).as_millis()).unwrap_or(0) + 1;
         let limit = from + Duration::from_millis(self.random.below(spread) as u64);
         let mut told = String::new();
-        let judged = self.disturb(phase, fault, limit, &mut told).and_then(|mut violations| {
-            let healed = Instant::now();
-            violations.extend(self.settle(healed)?);
-            Ok(violations)
-        });
-        let violations = judged.unwrap_or_else(|error| vec![Violation::new(Kind::Stuck, error.to_string())]);
-        self.report.note_round(phase, fault, &told, began.elapsed(), violations);
+        let judged = self
+            .disturb(phase, fault, limit, &mut told)
+            .and_then(|mut violations| {
+                let healed = Instant::now();
+                violations.extend(self.settle(healed)?);
+                Ok(violations)
+            });
+        let violations =
+            judged.unwrap_or_else(|error| vec![Violation::new(Kind::Stuck, error.to_string())]);
+        self.report
+            .note_round(phase, fault, &told, began.elapsed(), violations);
     }
 
     /// Enters the phase, injects the fault, and completes the phase.
-    fn disturb(&mut self, phase: Phase, fault: Fault, limit: Duration, told: &mut String) -> Judged {
+    fn disturb(
+        &mut self,
+        phase: Phase,
+        fault: Fault,
+        limit: Duration,
+        told: &mut String,
+    ) -> Judged {
         // A mapping update must reach the follower even if no document uses the field.
-        let field = json!({"properties": {format!("f{}", self.report.rounds): {"type": "keyword"}}});
-        self.pair.retry_until_ok(Side::Leader, "PUT", &format!("/{}/_mapping", self.index), Some(&field), CHANGE_LIMIT)?;
+        let field =
+            json!({"properties": {format!("f{}", self.report.rounds): {"type": "keyword"}}});
+        self.pair.retry_until_ok(
+            Side::Leader,
+            "PUT",
+            &format!("/{}/_mapping", self.index),
+            Some(&field),
+            CHANGE_LIMIT,
+        )?;
         match phase {
             Phase::Sync => *told = self.inject(fault, limit, &mut |_| {}),
             Phase::Pause => {
@@ -218,7 +274,14 @@ impl Run {
     }
 
     fn inject(&mut self, fault: Fault, limit: Duration, during: &mut dyn FnMut(&Pair)) -> String {
-        faults::inject(&mut self.pair, fault, &self.index, limit, &mut self.random, during)
+        faults::inject(
+            &mut self.pair,
+            fault,
+            &self.index,
+            limit,
+            &mut self.random,
+            during,
+        )
     }
 
     fn delay(&mut self) {
@@ -227,7 +290,9 @@ impl Run {
 
     fn verb(&self, verb: &str, body: &Value) -> io::Result<()> {
         let target = format!("/_plugins/_replication/{}/{verb}", self.index);
-        self.pair.retry_until_ok(Side::Follower, "POST", &target, Some(body), CHANGE_LIMIT).map(drop)
+        self.pair
+            .retry_until_ok(Side::Follower, "POST", &target, Some(body), CHANGE_LIMIT)
+            .map(drop)
     }
 
     /// Replaces the current index with a new leader index that has no follower yet.
@@ -237,7 +302,13 @@ impl Run {
         if self.generation > 0 {
             self.verb("_stop", &json!({}))?;
             for side in [Side::Follower, Side::Leader] {
-                self.pair.retry_until_ok(side, "DELETE", &format!("/{}", self.index), None, CHANGE_LIMIT)?;
+                self.pair.retry_until_ok(
+                    side,
+                    "DELETE",
+                    &format!("/{}", self.index),
+                    None,
+                    CHANGE_LIMIT,
+                )?;
             }
         }
         self.generation += 1;
@@ -249,7 +320,13 @@ impl Run {
             "mappings": {"properties": {"id": {"type": "keyword"}, "v": {"type": "long"}}},
         });
         let body = varied(&self.index, body);
-        self.pair.retry_until_ok(Side::Leader, "PUT", &format!("/{}", self.index), Some(&body), CHANGE_LIMIT)?;
+        self.pair.retry_until_ok(
+            Side::Leader,
+            "PUT",
+            &format!("/{}", self.index),
+            Some(&body),
+            CHANGE_LIMIT,
+        )?;
         self.go();
         // Discard the snapshots and writes since the last check: they belong to the deleted index.
         shared.take_snapshots();
@@ -264,16 +341,25 @@ impl Run {
         self.clients.shared.life.fetch_add(1, Ordering::Relaxed);
         self.clients.shared.go(Places {
             index: self.index.clone(),
-            leader: self.pair.nodes(Side::Leader).into_iter().map(|(_, client)| client).collect(),
+            leader: self
+                .pair
+                .nodes(Side::Leader)
+                .into_iter()
+                .map(|(_, client)| client)
+                .collect(),
             follower: self.pair.nodes(Side::Follower),
         });
     }
 
     fn promotion(&self) -> (String, Value) {
-        ("/_plugins/_replication/_promote?drain_timeout=0s".to_owned(), json!({"indices": [self.index]}))
+        (
+            "/_plugins/_replication/_promote?drain_timeout=0s".to_owned(),
+            json!({"indices": [self.index]}),
+        )
     }
 
-    /// Promotes the follower during a fault, checks the reported data loss, and restarts replication.
+    /// Promotes the follower during a fault, checks the reported data loss, and restarts
+    /// replication.
     fn promote_meanwhile(&mut self, fault: Fault, limit: Duration, told: &mut String) -> Judged {
         let (target, body) = self.promotion();
         let mut answer = Value::Null;
@@ -281,10 +367,13 @@ impl Run {
         let shared = std::sync::Arc::clone(&self.clients.shared);
         *told = self.inject(fault, limit, &mut |pair| {
             earlier_writes = shared.acknowledged_count();
-            answer = pair.retry_until_ok(Side::Follower, "POST", &target, Some(&body), Duration::ZERO).unwrap_or_default();
+            answer = pair
+                .retry_until_ok(Side::Follower, "POST", &target, Some(&body), Duration::ZERO)
+                .unwrap_or_default();
         });
         let _closed = shared.gate.write().unwrap_or_else(PoisonError::into_inner);
-        let violations = self.judge_promotion(&answer, earlier_writes, fault.keeps_leader_reachable())?;
+        let violations =
+            self.judge_promotion(&answer, earlier_writes, fault.keeps_leader_reachable())?;
         shared.life.fetch_add(1, Ordering::Relaxed);
         self.pair.follow(&self.index, CHANGE_LIMIT)?;
         Ok(violations)
@@ -294,7 +383,9 @@ impl Run {
     fn fail_back(&mut self, fault: Fault, limit: Duration, told: &mut String) -> Judged {
         let (target, body) = self.promotion();
         let earlier_writes = self.clients.shared.acknowledged_count();
-        let answer = self.pair.retry_until_ok(Side::Follower, "POST", &target, Some(&body), CHANGE_LIMIT)?;
+        let answer =
+            self.pair
+                .retry_until_ok(Side::Follower, "POST", &target, Some(&body), CHANGE_LIMIT)?;
         let shared = std::sync::Arc::clone(&self.clients.shared);
         let violations = {
             let _closed = shared.gate.write().unwrap_or_else(PoisonError::into_inner);
@@ -309,42 +400,68 @@ impl Run {
         Ok(violations)
     }
 
-    /// Checks the result of a promotion, then writes to the promoted index. The caller must have paused the writers.
-    /// `earlier_writes` counts the writes that were acknowledged before the promotion was requested.
-    fn judge_promotion(&mut self, answer: &Value, earlier_writes: usize, leases_are_gone: bool) -> Judged {
+    /// Checks the result of a promotion, then writes to the promoted index. The caller must have
+    /// paused the writers. `earlier_writes` counts the writes that were acknowledged before the
+    /// promotion was requested.
+    fn judge_promotion(
+        &mut self,
+        answer: &Value,
+        earlier_writes: usize,
+        leases_are_gone: bool,
+    ) -> Judged {
         let promoted = answer["acknowledged"] == true;
         if !promoted {
             self.end_following()?;
         }
         self.green()?;
         let leader = self.known_shards(Side::Leader)?;
-        // Check the acknowledged writes now, before the old leader drops its operations above the fork.
+        // Check the acknowledged writes now, before the old leader drops its operations above the
+        // fork.
         let acknowledged = self.clients.shared.take_acknowledged();
         let mut violations = self.judge_acknowledged(&leader, &acknowledged);
         self.report.acknowledged += acknowledged.len();
         let here = survey::shards(&self.pair, Side::Follower, &self.index)?;
         for (there, here) in leader.iter().zip(&here) {
             if there.history == here.history {
-                let detail = format!("[{}] is promoted and still in its leader's history", self.index);
+                let detail = format!(
+                    "[{}] is promoted and still in its leader's history",
+                    self.index
+                );
                 violations.push(Violation::new(Kind::Diverged, detail));
                 return Ok(violations);
             }
             if promoted {
-                let history = self.scribe.histories.get(&(there.history.clone(), there.number)).map(Vec::as_slice);
-                let earlier = acknowledged
-                    .iter()
-                    .take(earlier_writes)
-                    .filter(|write| prefix::has(history.as_slice(), &write.id, write.written, write.value));
-                let acknowledged_before = earlier.map(|write| write.written.seq_no).max().unwrap_or(-1);
-                let found = Found { fork: here.end, leader_end: there.end, acknowledged_before };
-                violations
-                    .extend(reported(answer, &self.index, here.number).iter().flat_map(|report| loss::check(here.number, report, &found)));
+                let history = self
+                    .scribe
+                    .histories
+                    .get(&(there.history.clone(), there.number))
+                    .map(Vec::as_slice);
+                let earlier = acknowledged.iter().take(earlier_writes).filter(|write| {
+                    prefix::has(history.as_slice(), &write.id, write.written, write.value)
+                });
+                let acknowledged_before = earlier
+                    .map(|write| write.written.seq_no)
+                    .max()
+                    .unwrap_or(-1);
+                let found = Found {
+                    fork: here.end,
+                    leader_end: there.end,
+                    acknowledged_before,
+                };
+                violations.extend(
+                    reported(answer, &self.index, here.number)
+                        .iter()
+                        .flat_map(|report| loss::check(here.number, report, &found)),
+                );
                 self.report.note_loss(there.end - here.end);
             }
-            self.scribe.fork(&there.history, &here.history, here.number, here.end);
+            self.scribe
+                .fork(&there.history, &here.history, here.number, here.end);
         }
         if promoted && leases_are_gone {
-            violations.extend(survey::settled(UPKEEP_LIMIT, || survey::upkeep(&self.pair, &self.index, false)));
+            violations.extend(survey::settled(UPKEEP_LIMIT, || {
+                survey::upkeep(&self.pair, &self.index, false)
+            }));
         }
         let (lines, wanted) = self.clients.shared.operations(&mut self.random);
         let client = self.pair.cluster(Side::Follower).any().client();
@@ -358,18 +475,27 @@ impl Run {
     fn end_following(&self) -> io::Result<()> {
         let stopped = self.verb("_stop", &json!({}));
         let status = format!("/_plugins/_replication/{}/_status", self.index);
-        let status = self.pair.retry_until_ok(Side::Follower, "GET", &status, None, CHANGE_LIMIT)?;
-        if status["status"] == "REPLICATION NOT IN PROGRESS" { Ok(()) } else { stopped }
+        let status =
+            self.pair
+                .retry_until_ok(Side::Follower, "GET", &status, None, CHANGE_LIMIT)?;
+        if status["status"] == "REPLICATION NOT IN PROGRESS" {
+            Ok(())
+        } else {
+            stopped
+        }
     }
 
     fn green(&self) -> io::Result<()> {
         for side in [Side::Leader, Side::Follower] {
             if !super::survey::green(&self.pair.nodes(side), GREEN_LIMIT) {
-                return Err(io::Error::other(format!("the {side:?} does not become whole")));
+                return Err(io::Error::other(format!(
+                    "the {side:?} does not become whole"
+                )));
             }
             // Shards may still be rebalancing after the fault.
             let still = "/_cluster/health?wait_for_status=green&wait_for_no_relocating_shards=true&timeout=1s";
-            self.pair.retry_until_ok(side, "GET", still, None, GREEN_LIMIT)?;
+            self.pair
+                .retry_until_ok(side, "GET", still, None, GREEN_LIMIT)?;
         }
         Ok(())
     }
@@ -381,14 +507,28 @@ impl Run {
         Ok(shards)
     }
 
-    fn judge_acknowledged(&self, shards: &[Shard], acknowledged: &[clients::Acknowledged]) -> Vec<Violation> {
-        let histories = shards.iter().filter_map(|shard| self.scribe.histories.get(&(shard.history.clone(), shard.number)));
+    fn judge_acknowledged(
+        &self,
+        shards: &[Shard],
+        acknowledged: &[clients::Acknowledged],
+    ) -> Vec<Violation> {
+        let histories = shards.iter().filter_map(|shard| {
+            self.scribe
+                .histories
+                .get(&(shard.history.clone(), shard.number))
+        });
         let histories: Vec<&[prefix::Operation]> = histories.map(Vec::as_slice).collect();
-        let lost = acknowledged.iter().filter(|write| !prefix::has(&histories, &write.id, write.written, write.value));
-        lost.map(|write| Violation::new(Kind::Lost, format!("the leader's history lacks {write:?}"))).collect()
+        let lost = acknowledged
+            .iter()
+            .filter(|write| !prefix::has(&histories, &write.id, write.written, write.value));
+        lost.map(|write| {
+            Violation::new(Kind::Lost, format!("the leader's history lacks {write:?}"))
+        })
+        .collect()
     }
 
-    /// Pauses the writers, waits until the follower has caught up, and checks all observations against the leader's history.
+    /// Pauses the writers, waits until the follower has caught up, and checks all observations
+    /// against the leader's history.
     fn settle(&mut self, healed: Instant) -> Judged {
         let shared = std::sync::Arc::clone(&self.clients.shared);
         let _closed = shared.gate.write().unwrap_or_else(PoisonError::into_inner);
@@ -396,7 +536,9 @@ impl Run {
         let shards = self.known_shards(Side::Leader)?;
         let acknowledged = shared.take_acknowledged();
         let mut violations = self.judge_acknowledged(&shards, &acknowledged);
-        violations.extend(survey::settled(LEVEL_LIMIT, || survey::level(&self.pair, &self.index, &shards)));
+        violations.extend(survey::settled(LEVEL_LIMIT, || {
+            survey::level(&self.pair, &self.index, &shards)
+        }));
         let level = healed.elapsed();
         shared.at_rest.store(true, Ordering::Relaxed);
         if violations.is_empty() {
@@ -404,22 +546,37 @@ impl Run {
             let index = &self.index;
             let histories = &self.scribe.histories;
             for side in [Side::Leader, Side::Follower] {
-                violations.extend(survey::settled(UPKEEP_LIMIT, || survey::copies(pair, side, &shards, histories)));
+                violations.extend(survey::settled(UPKEEP_LIMIT, || {
+                    survey::copies(pair, side, &shards, histories)
+                }));
             }
-            violations.extend(survey::settled(UPKEEP_LIMIT, || survey::upkeep(pair, index, true)));
-            violations.extend(survey::settled(UPKEEP_LIMIT, || survey::mappings(pair, index)));
+            violations.extend(survey::settled(UPKEEP_LIMIT, || {
+                survey::upkeep(pair, index, true)
+            }));
+            violations.extend(survey::settled(UPKEEP_LIMIT, || {
+                survey::mappings(pair, index)
+            }));
             violations.extend(survey::read_only(pair, index));
-            let digests =
-                pair.retry_until_ok(Side::Follower, "GET", &format!("/_plugins/_replication/{index}/_verify"), None, CHANGE_LIMIT)?;
+            let digests = pair.retry_until_ok(
+                Side::Follower,
+                "GET",
+                &format!("/_plugins/_replication/{index}/_verify"),
+                None,
+                CHANGE_LIMIT,
+            )?;
             if digests["equal"] != true {
-                violations.push(Violation::new(Kind::Diverged, format!("the digests differ: {digests}")));
+                violations.push(Violation::new(
+                    Kind::Diverged,
+                    format!("the digests differ: {digests}"),
+                ));
             }
         }
         let snapshots = shared.take_snapshots();
         violations.extend(prefix::check(&self.scribe.histories, &snapshots));
         violations.extend(prefix::goes_on(&snapshots));
         let operations = self.scribe.histories.values().map(Vec::len).sum();
-        self.report.note_settled(level, acknowledged.len(), &snapshots, operations);
+        self.report
+            .note_settled(level, acknowledged.len(), &snapshots, operations);
         Ok(violations)
     }
 }
@@ -428,7 +585,10 @@ impl Run {
 fn reported(answer: &Value, index: &str, shard: u32) -> Option<Reported> {
     let answer = &answer["indices"][index];
     let name = format!("[{index}][{shard}]");
-    let row = answer["shards"].as_array()?.iter().find(|row| row["shard_id"] == name.as_str())?;
+    let row = answer["shards"]
+        .as_array()?
+        .iter()
+        .find(|row| row["shard_id"] == name.as_str())?;
     Some(Reported {
         leader_answered: answer["leader"] == "reachable" && answer["warning"].is_null(),
         leader_checkpoint: row["leader_checkpoint"].as_i64()?,

@@ -45,7 +45,8 @@ impl Side {
 }
 
 impl Pair {
-    /// Starts both clusters. The environment variables are those of the leader's nodes and of the follower's.
+    /// Starts both clusters. The environment variables are those of the leader's nodes and of the
+    /// follower's.
     ///
     /// # Panics
     /// When they do not come up, or this machine cannot have network namespaces.
@@ -53,21 +54,41 @@ impl Pair {
         let network = Network::create(2 * NODES)
             .unwrap_or_else(|error| panic!("two clusters need network namespaces, so root, and the programs ip and iptables: {error}"));
         let start = |number: usize, part: &str| {
-            let places: Vec<_> = (0..NODES).map(|node| network.place(number * NODES + node)).collect();
-            let plan = Plan { variables: variables[number], ..Plan::default() };
+            let places: Vec<_> = (0..NODES)
+                .map(|node| network.place(number * NODES + node))
+                .collect();
+            let plan = Plan {
+                variables: variables[number],
+                ..Plan::default()
+            };
             TestCluster::start_at(program, &format!("{name}-{part}"), NODES, &plan, &places)
         };
-        let pair = Self { clusters: [start(0, "east"), start(1, "west")], leads: 0, network };
+        let pair = Self {
+            clusters: [start(0, "east"), start(1, "west")],
+            leads: 0,
+            network,
+        };
         for side in [Side::Leader, Side::Follower] {
-            let seeds: Vec<String> = pair.cluster(side.other()).nodes.iter().map(TestNode::seed).collect();
+            let seeds: Vec<String> = pair
+                .cluster(side.other())
+                .nodes
+                .iter()
+                .map(TestNode::seed)
+                .collect();
             let settings = json!({"persistent": {format!("cluster.remote.{OTHER}.seeds"): seeds}});
-            pair.cluster(side).any().must(200, "PUT", "/_cluster/settings", Some(&settings));
+            pair.cluster(side)
+                .any()
+                .must(200, "PUT", "/_cluster/settings", Some(&settings));
         }
         pair
     }
 
     fn number(&self, side: Side) -> usize {
-        if side == Side::Leader { self.leads } else { 1 - self.leads }
+        if side == Side::Leader {
+            self.leads
+        } else {
+            1 - self.leads
+        }
     }
 
     /// Returns the cluster on one side.
@@ -81,15 +102,26 @@ impl Pair {
         &mut self.clusters[number]
     }
 
-    /// Returns the position of a node with a primary. Waits for one, and falls back to the first node.
+    /// Returns the position of a node with a primary. Waits for one, and falls back to the first
+    /// node.
     pub fn primary(&self, side: Side, index: &str, shard: u32) -> usize {
         let end = Instant::now() + LOOK_LIMIT;
         while Instant::now() < end {
-            let rows = self.cluster(side).any().client().json("GET", &format!("/_cat/shards/{index}?format=json"), None);
+            let rows = self.cluster(side).any().client().json(
+                "GET",
+                &format!("/_cat/shards/{index}?format=json"),
+                None,
+            );
             let rows = rows.map(|(_, rows)| rows).unwrap_or_default();
-            let is_it = |row: &&Value| row["shard"] == shard.to_string().as_str() && row["prirep"] == "p";
+            let is_it =
+                |row: &&Value| row["shard"] == shard.to_string().as_str() && row["prirep"] == "p";
             let row = rows.as_array().into_iter().flatten().find(is_it);
-            let place = row.and_then(|row| self.cluster(side).nodes.iter().position(|node| row["node"] == node.name()));
+            let place = row.and_then(|row| {
+                self.cluster(side)
+                    .nodes
+                    .iter()
+                    .position(|node| row["node"] == node.name())
+            });
             if let Some(place) = place {
                 return place;
             }
@@ -105,7 +137,11 @@ impl Pair {
 
     /// The nodes of a cluster, by name.
     pub fn nodes(&self, side: Side) -> Vec<(String, Client)> {
-        self.cluster(side).nodes.iter().map(|node| (node.name().to_owned(), node.client())).collect()
+        self.cluster(side)
+            .nodes
+            .iter()
+            .map(|node| (node.name().to_owned(), node.client()))
+            .collect()
     }
 
     /// Cuts the traffic from one cluster to the other; with `None`, all of it.
@@ -113,10 +149,19 @@ impl Pair {
     /// # Panics
     /// When a firewall rule cannot be added.
     pub fn cut(&self, cut: Cut, deaf: Option<Side>) {
-        for side in [Side::Leader, Side::Follower].into_iter().filter(|side| deaf.is_none_or(|deaf| deaf == *side)) {
-            let [to, from] = [side, side.other()].map(|side| self.number(side) * NODES).map(|first| first..first + NODES);
+        for side in [Side::Leader, Side::Follower]
+            .into_iter()
+            .filter(|side| deaf.is_none_or(|deaf| deaf == *side))
+        {
+            let [to, from] = [side, side.other()]
+                .map(|side| self.number(side) * NODES)
+                .map(|first| first..first + NODES);
             let from: Vec<usize> = from.collect();
-            to.for_each(|to| self.network.cut_from(&from, to, cut, None).expect("a rule can be made"));
+            to.for_each(|to| {
+                self.network
+                    .cut_from(&from, to, cut, None)
+                    .expect("a rule can be made")
+            });
         }
     }
 
@@ -128,16 +173,28 @@ impl Pair {
         self.network.heal().expect("rules can be removed");
     }
 
-    /// Sends a request to any node of a cluster, and retries until the status is 200 or the time is up.
+    /// Sends a request to any node of a cluster, and retries until the status is 200 or the time is
+    /// up.
     ///
     /// # Errors
     /// The last response, if it is not 200.
-    pub fn retry_until_ok(&self, side: Side, method: &str, target: &str, body: Option<&Value>, limit: Duration) -> io::Result<Value> {
+    pub fn retry_until_ok(
+        &self,
+        side: Side,
+        method: &str,
+        target: &str,
+        body: Option<&Value>,
+        limit: Duration,
+    ) -> io::Result<Value> {
         let end = Instant::now() + limit;
         for attempt in 0.. {
             let running: Vec<&TestNode> = self.cluster(side).running().collect();
             let node = running[attempt % running.len()];
-            let last = match node.client().with_silence_limit(Duration::from_secs(35)).json(method, target, body) {
+            let last = match node
+                .client()
+                .with_silence_limit(Duration::from_secs(35))
+                .json(method, target, body)
+            {
                 Ok((200, answer)) => return Ok(answer),
                 Ok((status, answer)) => format!("{method} {target}: {status} {answer}"),
                 Err(error) => format!("{method} {target}: {error}"),
@@ -156,6 +213,13 @@ impl Pair {
     /// The request still fails at the timeout.
     pub fn follow(&self, index: &str, limit: Duration) -> io::Result<()> {
         let start = json!({"leader_alias": OTHER, "leader_index": index});
-        self.retry_until_ok(Side::Follower, "PUT", &format!("/_plugins/_replication/{index}/_start"), Some(&start), limit).map(drop)
+        self.retry_until_ok(
+            Side::Follower,
+            "PUT",
+            &format!("/_plugins/_replication/{index}/_start"),
+            Some(&start),
+            limit,
+        )
+        .map(drop)
     }
 }

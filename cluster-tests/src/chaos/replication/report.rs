@@ -48,11 +48,26 @@ pub struct Report {
 
 impl Report {
     pub(super) fn new(options: &Options) -> Self {
-        let planned = options.phases.iter().flat_map(|phase| options.faults.iter().map(|fault| (*phase, *fault))).collect();
-        Self { seed: options.seed, planned, ..Self::default() }
+        let planned = options
+            .phases
+            .iter()
+            .flat_map(|phase| options.faults.iter().map(|fault| (*phase, *fault)))
+            .collect();
+        Self {
+            seed: options.seed,
+            planned,
+            ..Self::default()
+        }
     }
 
-    pub(super) fn note_round(&mut self, phase: Phase, fault: Fault, told: &str, took: Duration, violations: Vec<Violation>) {
+    pub(super) fn note_round(
+        &mut self,
+        phase: Phase,
+        fault: Fault,
+        told: &str,
+        took: Duration,
+        violations: Vec<Violation>,
+    ) {
         eprintln!(
             "round {}: {phase:?}, {fault:?} {told}; took {took:.1?}; {} acknowledged, {} snapshots of {} states, {} violations",
             self.rounds,
@@ -70,7 +85,11 @@ impl Report {
         for violation in violations.iter().take(SHOWN) {
             eprintln!("  {violation}");
         }
-        self.violations.extend(violations.into_iter().map(|violation| (self.rounds, during, violation)));
+        self.violations.extend(
+            violations
+                .into_iter()
+                .map(|violation| (self.rounds, during, violation)),
+        );
     }
 
     pub(super) fn note_loss(&mut self, operations: i64) {
@@ -78,10 +97,22 @@ impl Report {
         self.losses.1 += operations;
     }
 
-    pub(super) fn note_settled(&mut self, level: Duration, acknowledged: usize, snapshots: &[Snapshot], operations: usize) {
-        let states: BTreeSet<(&str, u32, i64)> =
-            snapshots.iter().map(|snapshot| (&*snapshot.history, snapshot.shard, snapshot.checkpoint)).collect();
-        eprintln!("  level after {level:.1?}; {} snapshots of {} states, {operations} operations known", snapshots.len(), states.len());
+    pub(super) fn note_settled(
+        &mut self,
+        level: Duration,
+        acknowledged: usize,
+        snapshots: &[Snapshot],
+        operations: usize,
+    ) {
+        let states: BTreeSet<(&str, u32, i64)> = snapshots
+            .iter()
+            .map(|snapshot| (&*snapshot.history, snapshot.shard, snapshot.checkpoint))
+            .collect();
+        eprintln!(
+            "  level after {level:.1?}; {} snapshots of {} states, {operations} operations known",
+            snapshots.len(),
+            states.len()
+        );
         self.level = self.level.max(level);
         self.acknowledged += acknowledged;
         self.snapshots += snapshots.len();
@@ -92,18 +123,28 @@ impl Report {
     pub fn shortcomings(&self, snapshots_min: usize, acknowledged_min: usize) -> Vec<String> {
         let mut shortcomings = Vec::new();
         if self.snapshots < snapshots_min {
-            shortcomings.push(format!("only {} snapshots were looked at, of {snapshots_min}", self.snapshots));
+            shortcomings.push(format!(
+                "only {} snapshots were looked at, of {snapshots_min}",
+                self.snapshots
+            ));
         }
         if self.states * LOOKS_OF_A_STATE_MAX < snapshots_min {
             shortcomings.push(format!("the snapshots showed only {} states", self.states));
         }
         if self.acknowledged < acknowledged_min {
-            shortcomings.push(format!("only {} writes were acknowledged, of {acknowledged_min}", self.acknowledged));
+            shortcomings.push(format!(
+                "only {} writes were acknowledged, of {acknowledged_min}",
+                self.acknowledged
+            ));
         }
         if self.planned.iter().any(|(phase, _)| *phase == Phase::Stop) && self.losses.1 == 0 {
             shortcomings.push("no promotion lost anything".to_owned());
         }
-        for (phase, fault) in self.planned.iter().filter(|planned| !self.happened.contains_key(planned)) {
+        for (phase, fault) in self
+            .planned
+            .iter()
+            .filter(|planned| !self.happened.contains_key(planned))
+        {
             shortcomings.push(format!("{fault:?} never happened during {phase:?}"));
         }
         shortcomings
@@ -115,11 +156,25 @@ impl fmt::Display for Report {
         writeln!(
             f,
             "seed {}: {} rounds in {:.0?}, {} writes acknowledged, {} snapshots of {} states, {} looks unanswered",
-            self.seed, self.rounds, self.elapsed, self.acknowledged, self.snapshots, self.states, self.unanswered
+            self.seed,
+            self.rounds,
+            self.elapsed,
+            self.acknowledged,
+            self.snapshots,
+            self.states,
+            self.unanswered
         )?;
-        writeln!(f, "{} reports of losses, {} operations lost, longest way to level {:.1?}", self.losses.0, self.losses.1, self.level)?;
+        writeln!(
+            f,
+            "{} reports of losses, {} operations lost, longest way to level {:.1?}",
+            self.losses.0, self.losses.1, self.level
+        )?;
         for phase in Phase::ALL {
-            let of_phase = self.happened.iter().filter(|((of, _), _)| *of == phase).map(|((_, fault), count)| format!("{fault:?} {count}"));
+            let of_phase = self
+                .happened
+                .iter()
+                .filter(|((of, _), _)| *of == phase)
+                .map(|((_, fault), count)| format!("{fault:?} {count}"));
             let of_phase: Vec<String> = of_phase.collect();
             if !of_phase.is_empty() {
                 writeln!(f, "  {phase:?}: {}", of_phase.join(", "))?;
@@ -130,7 +185,11 @@ impl fmt::Display for Report {
         }
         for (node, log) in &self.logs {
             let lines: Vec<&str> = log.lines().collect();
-            writeln!(f, "--- the end of the log of {node} ---\n{}", lines[lines.len().saturating_sub(LOG_LINES)..].join("\n"))?;
+            writeln!(
+                f,
+                "--- the end of the log of {node} ---\n{}",
+                lines[lines.len().saturating_sub(LOG_LINES)..].join("\n")
+            )?;
         }
         Ok(())
     }

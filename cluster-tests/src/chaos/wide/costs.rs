@@ -1,7 +1,8 @@
 //! What a small change of the cluster state costs, in a cluster without clients.
 //!
-//! Heartbeats grow with the shards whether or not anything changes, so the cost of an idle time of the same length is subtracted. Each
-//! figure is a median, which leaves out the snapshot that Raft takes once in a thousand entries.
+//! Heartbeats grow with the shards whether or not anything changes, so the cost of an idle time of
+//! the same length is subtracted. Each figure is a median, which leaves out the snapshot that Raft
+//! takes once in a thousand entries.
 
 use super::{Stage, usage};
 use crate::chaos::survey::{self, Nodes};
@@ -13,13 +14,16 @@ use std::time::Duration;
 const PROBE: &str = "probe";
 /// How often each change is made.
 const TURNS: usize = 9;
-/// The time after the response that belongs to a change, because the other nodes may apply it later.
+/// The time after the response that belongs to a change, because the other nodes may apply it
+/// later.
 const AFTERMATH: Duration = Duration::from_millis(150);
-/// In the large cluster a change may take this many times the bytes, and for each node some more, which is the noise of a heartbeat.
+/// In the large cluster a change may take this many times the bytes, and for each node some more,
+/// which is the noise of a heartbeat.
 const FACTOR_MAX: u64 = 2;
 const NOISE_BYTES: u64 = 256;
 
-/// The figures of a cost. Only those of bytes are judged: CPU time depends on the build and on the machine.
+/// The figures of a cost. Only those of bytes are judged: CPU time depends on the build and on the
+/// machine.
 const FIGURES: [&str; 3] = ["bytes sent", "bytes written", "ms of CPU"];
 const JUDGED: usize = 2;
 
@@ -44,8 +48,14 @@ impl Change {
         let name = format!("{PROBE}-{turn}");
         let (part, body) = match self {
             Change::Alias => (format!("_alias/alias-{turn}"), None),
-            Change::Field => ("_mapping".to_owned(), Some(json!({"properties": {name: {"type": "long"}}}))),
-            Change::Setting => ("_settings".to_owned(), Some(json!({"index.max_result_window": 100 + turn}))),
+            Change::Field => (
+                "_mapping".to_owned(),
+                Some(json!({"properties": {name: {"type": "long"}}})),
+            ),
+            Change::Setting => (
+                "_settings".to_owned(),
+                Some(json!({"index.max_result_window": 100 + turn})),
+            ),
             Change::Index => return create(nodes, &name).and_then(|()| delete(nodes, &name)),
         };
         survey::ask(nodes, "PUT", &format!("/{PROBE}/{part}"), body.as_ref()).map(drop)
@@ -54,7 +64,13 @@ impl Change {
 
 fn create(nodes: &Nodes, index: &str) -> io::Result<()> {
     let body = json!({"settings": {"number_of_shards": 1, "number_of_replicas": 1}});
-    survey::ask(nodes, "PUT", &format!("/{index}?wait_for_active_shards=all"), Some(&body)).map(drop)
+    survey::ask(
+        nodes,
+        "PUT",
+        &format!("/{index}?wait_for_active_shards=all"),
+        Some(&body),
+    )
+    .map(drop)
 }
 
 fn delete(nodes: &Nodes, index: &str) -> io::Result<()> {
@@ -66,19 +82,29 @@ pub(super) fn measure(stage: &mut impl Stage, members: &[usize]) -> io::Result<C
     stage.ask(members, |nodes| create(nodes, PROBE))?;
     let idle = samples(stage, members, None)?;
     let per_second = median(&idle, |figure, millis, used| used[figure] * 1_000 / millis);
-    let shown: Vec<String> = per_second.iter().zip(FIGURES).map(|(value, name)| format!("{value} {name}")).collect();
+    let shown: Vec<String> = per_second
+        .iter()
+        .zip(FIGURES)
+        .map(|(value, name)| format!("{value} {name}"))
+        .collect();
     eprintln!("          An idle second: {}", shown.join(", "));
     let mut costs = Costs::new();
     for change in Change::ALL {
         let busy = samples(stage, members, Some(change))?;
-        costs.push(median(&busy, |figure, millis, used| used[figure].saturating_sub(per_second[figure] * millis / 1_000)));
+        costs.push(median(&busy, |figure, millis, used| {
+            used[figure].saturating_sub(per_second[figure] * millis / 1_000)
+        }));
     }
     stage.ask(members, |nodes| delete(nodes, PROBE))?;
     Ok(costs)
 }
 
 /// Returns for each turn its length in milliseconds, and what the nodes have used meanwhile.
-fn samples(stage: &mut impl Stage, members: &[usize], change: Option<Change>) -> io::Result<Vec<(u64, Cost)>> {
+fn samples(
+    stage: &mut impl Stage,
+    members: &[usize],
+    change: Option<Change>,
+) -> io::Result<Vec<(u64, Cost)>> {
     let mut samples = Vec::new();
     for turn in 0..TURNS {
         let before = counters(stage);
@@ -97,7 +123,11 @@ fn samples(stage: &mut impl Stage, members: &[usize], change: Option<Change>) ->
 
 fn counters(stage: &impl Stage) -> Cost {
     let processes = stage.processes();
-    [stage.bytes_sent(), usage::bytes_written(&processes), whole_millis(usage::cpu_time(&processes))]
+    [
+        stage.bytes_sent(),
+        usage::bytes_written(&processes),
+        whole_millis(usage::cpu_time(&processes)),
+    ]
 }
 
 fn whole_millis(time: Duration) -> u64 {
@@ -107,13 +137,17 @@ fn whole_millis(time: Duration) -> u64 {
 /// Returns for each figure the median of a value of the samples.
 fn median(samples: &[(u64, Cost)], value: impl Fn(usize, u64, Cost) -> u64) -> Cost {
     std::array::from_fn(|figure| {
-        let mut values: Vec<u64> = samples.iter().map(|(millis, used)| value(figure, *millis, *used)).collect();
+        let mut values: Vec<u64> = samples
+            .iter()
+            .map(|(millis, used)| value(figure, *millis, *used))
+            .collect();
         values.sort_unstable();
         values[values.len() / 2]
     })
 }
 
-/// Prints the costs at two sizes of a cluster of `nodes`, and returns those that grow with the size.
+/// Prints the costs at two sizes of a cluster of `nodes`, and returns those that grow with the
+/// size.
 pub(super) fn compare(small: &[Cost], large: &[Cost], nodes: usize) -> Vec<String> {
     let mut problems = Vec::new();
     for ((change, small), large) in Change::ALL.into_iter().zip(small).zip(large) {
@@ -146,7 +180,11 @@ mod tests {
             ([9_000, 0, 0], [9_000, 0, 0], 1),
         ];
         for (small, large, problems) in table {
-            assert_eq!(compare(&[small], &[large], 9).len(), problems, "{small:?}, {large:?}");
+            assert_eq!(
+                compare(&[small], &[large], 9).len(),
+                problems,
+                "{small:?}, {large:?}"
+            );
         }
     }
 }

@@ -16,9 +16,11 @@ use std::time::Duration;
 
 /// The costs of changes are first measured with one in this many of the shards.
 const GROWTH: usize = 10;
-/// The concurrent recoveries of a node, and relocations of the cluster. The default of two would stretch each step to many minutes.
+/// The concurrent recoveries of a node, and relocations of the cluster. The default of two would
+/// stretch each step to many minutes.
 const RECOVERIES: usize = 16;
-/// How long a zone stays away after the others have taken their writes, so that the workloads meet its nodes.
+/// How long a zone stays away after the others have taken their writes, so that the workloads meet
+/// its nodes.
 const OUTAGE: Duration = Duration::from_secs(3);
 /// The workloads are light, because their history is checked only once, at the end.
 const LOAD: Load = Load {
@@ -54,7 +56,14 @@ pub(super) struct Director<'a, S> {
 
 impl<'a, S: Stage> Director<'a, S> {
     pub(super) fn new(size: Size, stage: &'a mut S) -> Self {
-        Self { stage, size, members: (0..size.nodes).collect(), acknowledged: Acknowledged::new(), rounds: 0, problems: Vec::new() }
+        Self {
+            stage,
+            size,
+            members: (0..size.nodes).collect(),
+            acknowledged: Acknowledged::new(),
+            rounds: 0,
+            problems: Vec::new(),
+        }
     }
 
     pub(super) fn play(mut self, seed: u64) -> Vec<String> {
@@ -89,7 +98,10 @@ impl<'a, S: Stage> Director<'a, S> {
             "cluster.routing.allocation.node_concurrent_recoveries": RECOVERIES,
             "cluster.routing.allocation.cluster_concurrent_rebalance": RECOVERIES,
         }});
-        self.ask(move |nodes| size.configure(nodes).and_then(|()| survey::ask(nodes, "PUT", "/_cluster/settings", Some(&settings))))?;
+        self.ask(move |nodes| {
+            size.configure(nodes)
+                .and_then(|()| survey::ask(nodes, "PUT", "/_cluster/settings", Some(&settings)))
+        })?;
         self.note("the cluster has formed");
         Ok(())
     }
@@ -104,10 +116,16 @@ impl<'a, S: Stage> Director<'a, S> {
     }
 
     fn prepare_for_faults(&mut self) -> io::Result<()> {
-        // The fillers wait for a lost zone, so that it returns to its own data. The indices of the workloads are rebuilt in the others.
+        // The fillers wait for a lost zone, so that it returns to its own data. The indices of the
+        // workloads are rebuilt in the others.
         let settings = json!({"index.unassigned.node_left.delayed_timeout": "1h", "index.refresh_interval": null});
         self.ask(move |nodes| {
-            survey::ask(nodes, "PUT", &format!("/{FILLER_PREFIX}*/_settings"), Some(&settings))?;
+            survey::ask(
+                nodes,
+                "PUT",
+                &format!("/{FILLER_PREFIX}*/_settings"),
+                Some(&settings),
+            )?;
             chaos::create_indices(&nodes[0].1, 1)
         })?;
         self.settle()?;
@@ -128,19 +146,24 @@ impl<'a, S: Stage> Director<'a, S> {
         let zones = self.size.zones;
         let limit = step_limit(self.size);
         let mut zone = self.ask(topology::manager)? % zones;
-        if let Some(crowded) = self.ask(move |nodes| topology::zone_that_holds_the_quorum(nodes, zones))? {
+        if let Some(crowded) =
+            self.ask(move |nodes| topology::zone_that_holds_the_quorum(nodes, zones))?
+        {
             self.problem(format!("the cluster would not survive the loss of zone {crowded}, which has most of the voters"));
             // Lose another, so that the rest of the trial is still run.
             zone = (crowded + 1) % zones;
         }
-        let (lost, left): (Vec<usize>, Vec<usize>) = self.members.iter().partition(|node| **node % zones == zone);
+        let (lost, left): (Vec<usize>, Vec<usize>) =
+            self.members.iter().partition(|node| **node % zones == zone);
         self.stage.carry_out(match loss {
             Loss::PowerCut => Act::Kill(&lost),
             Loss::Partition => Act::CutOff(&lost),
         });
         let all = std::mem::replace(&mut self.members, left);
         self.ask(move |nodes| topology::wait_for_health(nodes, "wait_for_status=yellow", limit))?;
-        self.note(&format!("{loss:?} of zone {zone}: every shard has a primary"));
+        self.note(&format!(
+            "{loss:?} of zone {zone}: every shard has a primary"
+        ));
         self.write()?;
         self.ask(|nodes| {
             nodes[0].1.pause(OUTAGE);
@@ -165,12 +188,22 @@ impl<'a, S: Stage> Director<'a, S> {
         Ok(())
     }
 
-    /// Removes the cluster manager and a node of each other zone, as the manual says, and writes while their shards move.
+    /// Removes the cluster manager and a node of each other zone, as the manual says, and writes
+    /// while their shards move.
     fn drain_nodes(&mut self) -> io::Result<()> {
         let zones = self.size.zones;
         let manager = self.ask(topology::manager)?;
-        let (leaving, staying): (Vec<usize>, Vec<usize>) = self.members.iter().partition(|node| **node / zones == manager / zones);
-        let names = self.stage.ask(&leaving, |nodes| Ok(nodes.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>().join(",")))?;
+        let (leaving, staying): (Vec<usize>, Vec<usize>) = self
+            .members
+            .iter()
+            .partition(|node| **node / zones == manager / zones);
+        let names = self.stage.ask(&leaving, |nodes| {
+            Ok(nodes
+                .iter()
+                .map(|(name, _)| name.as_str())
+                .collect::<Vec<_>>()
+                .join(","))
+        })?;
         let settings = json!({"persistent": {"cluster.routing.allocation.exclude._name": names}});
         self.ask(move |nodes| survey::ask(nodes, "PUT", "/_cluster/settings", Some(&settings)))?;
         self.write()?;
@@ -193,10 +226,19 @@ impl<'a, S: Stage> Director<'a, S> {
         }
         let acknowledged = std::mem::take(&mut self.acknowledged);
         let of_fillers: usize = acknowledged.values().map(|documents| documents.len()).sum();
-        let violations =
-            self.ask(move |nodes| Ok([chaos::check(nodes, &shared, STALENESS_MAX), documents::check(nodes, &acknowledged)].concat()))?;
-        self.problems.extend(violations.iter().map(ToString::to_string));
-        self.note(&format!("{of_fillers} documents and {of_workloads} writes of the workloads have {} violations", violations.len()));
+        let violations = self.ask(move |nodes| {
+            Ok([
+                chaos::check(nodes, &shared, STALENESS_MAX),
+                documents::check(nodes, &acknowledged),
+            ]
+            .concat())
+        })?;
+        self.problems
+            .extend(violations.iter().map(ToString::to_string));
+        self.note(&format!(
+            "{of_fillers} documents and {of_workloads} writes of the workloads have {} violations",
+            violations.len()
+        ));
         Ok(())
     }
 
@@ -206,7 +248,10 @@ impl<'a, S: Stage> Director<'a, S> {
         let fillers = self.size.fillers();
         let round = self.rounds;
         for (index, documents) in self.ask(move |nodes| documents::write(nodes, fillers, round))? {
-            self.acknowledged.entry(index).or_default().extend(documents);
+            self.acknowledged
+                .entry(index)
+                .or_default()
+                .extend(documents);
         }
         Ok(())
     }
@@ -220,15 +265,28 @@ impl<'a, S: Stage> Director<'a, S> {
     /// Requires that exactly these nodes hold shards. No node may have been removed yet.
     fn expect_shards_on(&mut self, expected: &[usize]) -> io::Result<()> {
         let holders = self.ask(topology::holders)?;
-        if holders == expected { Ok(()) } else { Err(io::Error::other(format!("the nodes {holders:?} hold shards, not {expected:?}"))) }
+        if holders == expected {
+            Ok(())
+        } else {
+            Err(io::Error::other(format!(
+                "the nodes {holders:?} hold shards, not {expected:?}"
+            )))
+        }
     }
 
-    fn ask<T: Send + 'static>(&mut self, work: impl FnOnce(&Nodes) -> io::Result<T> + Send + 'static) -> io::Result<T> {
+    fn ask<T: Send + 'static>(
+        &mut self,
+        work: impl FnOnce(&Nodes) -> io::Result<T> + Send + 'static,
+    ) -> io::Result<T> {
         self.stage.ask(&self.members, work)
     }
 
     fn note(&self, what: &str) {
-        eprintln!("{:>6.1} s  {what} ({})", self.stage.elapsed().as_secs_f64(), usage::summary(&self.stage.processes()));
+        eprintln!(
+            "{:>6.1} s  {what} ({})",
+            self.stage.elapsed().as_secs_f64(),
+            usage::summary(&self.stage.processes())
+        );
     }
 
     /// Records a problem, and prints it at once, because a large run goes on for long.

@@ -1,12 +1,15 @@
-//! The trial of a wide cluster: many nodes in zones, with many shards. A zone is lost and returns, and nodes are added and drained.
+//! The trial of a wide cluster: many nodes in zones, with many shards. A zone is lost and returns,
+//! and nodes are added and drained.
 //!
-//! - *What it is*: one script with the workloads and checkers of the chaos tests, run on a [`Stage`]: real [`processes`], or the
-//!   simulation in `tests/sim`.
+//! - *What it is*: one script with the workloads and checkers of the chaos tests, run on a
+//!   [`Stage`]: real [`processes`], or the simulation in `tests/sim`.
 //! - *Types to know*: [`Size`], [`Stage`].
-//! - **Invariants**: nodes are numbered in the order of their first start, and go to the zones in turn. Every wait has a bound that grows
-//!   with the shards.
-//! - *How it fails*: [`play`] returns the problems. It goes on after those that leave the cluster usable.
-//! - *How it is tested*: its verdicts by tables, and its checkers by the planted bugs of the chaos tests.
+//! - **Invariants**: nodes are numbered in the order of their first start, and go to the zones in
+//!   turn. Every wait has a bound that grows with the shards.
+//! - *How it fails*: [`play`] returns the problems. It goes on after those that leave the cluster
+//!   usable.
+//! - *How it is tested*: its verdicts by tables, and its checkers by the planted bugs of the chaos
+//!   tests.
 
 mod costs;
 mod director;
@@ -40,7 +43,8 @@ pub enum Act<'a> {
     Add,
 }
 
-/// The environment of a run: real processes or the simulation. It begins with the nodes of the size running.
+/// The environment of a run: real processes or the simulation. It begins with the nodes of the size
+/// running.
 pub trait Stage {
     /// Performs the action.
     fn carry_out(&mut self, act: Act<'_>);
@@ -49,7 +53,11 @@ pub trait Stage {
     ///
     /// # Errors
     /// `work` fails, or the stage does.
-    fn ask<T: Send + 'static>(&mut self, nodes: &[usize], work: impl FnOnce(&Nodes) -> io::Result<T> + Send + 'static) -> io::Result<T>;
+    fn ask<T: Send + 'static>(
+        &mut self,
+        nodes: &[usize],
+        work: impl FnOnce(&Nodes) -> io::Result<T> + Send + 'static,
+    ) -> io::Result<T>;
 
     /// Starts the workloads on all nodes.
     fn start_workloads(&mut self, load: Load, seed: u64) -> Workloads;
@@ -72,7 +80,9 @@ pub trait Stage {
 
 /// Returns how long a cluster of this size may take for one step.
 pub fn step_limit(size: Size) -> Duration {
-    STEP_LIMIT.saturating_add(STEP_LIMIT_PER_SHARD.saturating_mul(u32::try_from(size.shards).unwrap_or(u32::MAX)))
+    STEP_LIMIT.saturating_add(
+        STEP_LIMIT_PER_SHARD.saturating_mul(u32::try_from(size.shards).unwrap_or(u32::MAX)),
+    )
 }
 
 /// Runs the trial, prints its steps and figures, and returns the problems.
@@ -80,8 +90,17 @@ pub fn step_limit(size: Size) -> Duration {
 /// # Panics
 /// When the size does not fit the trial.
 pub fn play(size: Size, seed: u64, stage: &mut impl Stage) -> Vec<String> {
-    assert!(size.zones >= 3 && size.nodes.is_multiple_of(size.zones), "the trial needs three or more zones of equal size: {size:?}");
-    assert!(size.shards >= size.nodes * SHARDS_PER_NODE_MIN, "the trial needs {SHARDS_PER_NODE_MIN} shards for each node: {size:?}");
-    eprintln!("{} nodes in {} zones, {} shards", size.nodes, size.zones, size.shards);
+    assert!(
+        size.zones >= 3 && size.nodes.is_multiple_of(size.zones),
+        "the trial needs three or more zones of equal size: {size:?}"
+    );
+    assert!(
+        size.shards >= size.nodes * SHARDS_PER_NODE_MIN,
+        "the trial needs {SHARDS_PER_NODE_MIN} shards for each node: {size:?}"
+    );
+    eprintln!(
+        "{} nodes in {} zones, {} shards",
+        size.nodes, size.zones, size.shards
+    );
     director::Director::new(size, stage).play(seed)
 }

@@ -26,13 +26,20 @@ const LIMIT: Duration = Duration::from_secs(60);
 
 /// Creates or replaces an entry of the security document.
 fn put(node: &TestNode, entry: &str, body: &Value) {
-    let (status, answer) = node.client().json("PUT", &format!("{API}/{entry}"), Some(body)).unwrap();
+    let (status, answer) = node
+        .client()
+        .json("PUT", &format!("{API}/{entry}"), Some(body))
+        .unwrap();
     assert!(status == 200 || status == 201, "{entry}: {answer}");
 }
 
 /// Creates a user, and returns a client that signs in as it.
 fn user(node: &TestNode, name: &str, roles: &[&str]) -> Client {
-    put(node, &format!("internalusers/{name}"), &json!({"password": PASSWORD, "opendistro_security_roles": roles}));
+    put(
+        node,
+        &format!("internalusers/{name}"),
+        &json!({"password": PASSWORD, "opendistro_security_roles": roles}),
+    );
     node.client_as(name, PASSWORD)
 }
 
@@ -41,6 +48,9 @@ fn user(node: &TestNode, name: &str, roles: &[&str]) -> Client {
 fn refused(client: &Client, request: &str, body: Option<Value>, part: &str) -> Value {
     let (method, target) = request.split_once(' ').unwrap();
     let (status, answer) = client.json(method, target, body.as_ref()).unwrap();
-    assert!(status == 403 && answer.to_string().contains(part), "{request}: {status} {answer}");
+    assert!(
+        status == 403 && answer.to_string().contains(part),
+        "{request}: {status} {answer}"
+    );
     answer
 }

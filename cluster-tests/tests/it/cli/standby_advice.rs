@@ -10,12 +10,22 @@ use tandem_cluster_tests::process::{TestNode, eventually, eventually_seen};
 
 /// Waits for a finding of `check` with these words.
 fn finding(node: &TestNode, check: &str, words: &str) -> Value {
-    let look = || findings(node, check).into_iter().find(|finding| finding.to_string().contains(words)).unwrap_or_default();
+    let look = || {
+        findings(node, check)
+            .into_iter()
+            .find(|finding| finding.to_string().contains(words))
+            .unwrap_or_default()
+    };
     eventually_seen(LIMIT, check, look, Value::is_object)
 }
 
 fn wait_until_gone(node: &TestNode, check: &str) {
-    eventually_seen(LIMIT, check, || findings(node, check).into(), |found| *found == json!([]));
+    eventually_seen(
+        LIMIT,
+        check,
+        || findings(node, check).into(),
+        |found| *found == json!([]),
+    );
 }
 
 /// Runs the commands of a finding, and sees it gone.
@@ -30,34 +40,65 @@ fn cure(node: &TestNode, check: &str, words: &str) {
 fn cure_at_leader(Clusters { east, west, .. }: &Clusters, check: &str) {
     let found = finding(west, check, "At east");
     assert_eq!(found["commands"], json!([]));
-    let line = found["advice"].as_array().unwrap().iter().find_map(|advice| advice.as_str().unwrap().strip_prefix("At east: ")).unwrap();
+    let line = found["advice"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .find_map(|advice| advice.as_str().unwrap().strip_prefix("At east: "))
+        .unwrap();
     in_shell(east, line.trim_matches('`')).ends_with(0);
     east.must(200, "POST", "/_refresh", None);
     wait_until_gone(west, check);
 }
 
 fn set(node: &TestNode, settings: &Value) {
-    node.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": settings})));
+    node.must(
+        200,
+        "PUT",
+        "/_cluster/settings",
+        Some(&json!({"persistent": settings})),
+    );
 }
 
 #[test]
 fn ci_the_advice_at_a_standby_works_and_names_the_leader_where_it_changes_that() {
     let folder = tempfile::tempdir().unwrap();
-    let clusters = Clusters::start(|node| node.configure([format!("path.repo={}", folder.path().display())]));
+    let clusters =
+        Clusters::start(|node| node.configure([format!("path.repo={}", folder.path().display())]));
     let Clusters { east, west, .. } = &clusters;
-    let mapping = |all| json!({"properties": {"title": {"type": "text", "copy_to": "all"}, "all": all}});
-    east.must(200, "PUT", "/pages", Some(&json!({"mappings": mapping(json!({"type": "text"}))})));
-    east.must(201, "PUT", "/pages/_doc/1?refresh=true", Some(&json!({"title": "fox"})));
+    let mapping =
+        |all| json!({"properties": {"title": {"type": "text", "copy_to": "all"}, "all": all}});
+    east.must(
+        200,
+        "PUT",
+        "/pages",
+        Some(&json!({"mappings": mapping(json!({"type": "text"}))})),
+    );
+    east.must(
+        201,
+        "PUT",
+        "/pages/_doc/1?refresh=true",
+        Some(&json!({"title": "fox"})),
+    );
     at(east, "snapshot repositories add vault vault").ends_with(0);
-    clusters.protect("--without-standby continue --archive vault").ends_with(0);
+    clusters
+        .protect("--without-standby continue --archive vault")
+        .ends_with(0);
     assert!(findings(east, "no_backup").is_empty() && findings(west, "no_backup").is_empty());
 
-    let leader_settings = || ["/pages/_settings", "/_cluster/settings"].map(|path| east.must(200, "GET", path, None));
+    let leader_settings =
+        || ["/pages/_settings", "/_cluster/settings"].map(|path| east.must(200, "GET", path, None));
     set(east, &json!({"cluster.max_shards_per_node": 2}));
     let before = leader_settings();
     cure(west, "shard_limit", "2 of at most 2");
-    assert!(findings(west, "yellow_index").is_empty(), "a standby is not yellow for being small");
-    set(west, &json!({"cluster.routing.allocation.enable": "primaries"}));
+    assert!(
+        findings(west, "yellow_index").is_empty(),
+        "a standby is not yellow for being small"
+    );
+    set(
+        west,
+        &json!({"cluster.routing.allocation.enable": "primaries"}),
+    );
     cure(west, "allocation_disabled", "primaries");
     set(west, &json!({"cluster.blocks.read_only": true}));
     cure(west, "block", "the whole cluster");
@@ -66,18 +107,33 @@ fn ci_the_advice_at_a_standby_works_and_names_the_leader_where_it_changes_that()
 
     east.must(200, "PUT", "/pages/_block/write", None);
     cure_at_leader(&clusters, "block");
-    east.must(200, "PUT", "/pages/_mapping", Some(&mapping(json!({"type": "text", "fields": {"plain": {"type": "text"}}}))));
+    east.must(
+        200,
+        "PUT",
+        "/pages/_mapping",
+        Some(&mapping(
+            json!({"type": "text", "fields": {"plain": {"type": "text"}}}),
+        )),
+    );
     cure_at_leader(&clusters, "copy_to_unfilled");
     at(east, "archive stop --yes").ends_with(0);
-    assert!(east.scrape().contains("tandem_archive_problem{kind=\"archive_stopped\",severity=\"warning\"} 1\n"));
+    assert!(
+        east.scrape()
+            .contains("tandem_archive_problem{kind=\"archive_stopped\",severity=\"warning\"} 1\n")
+    );
     cure_at_leader(&clusters, "archive_stopped");
 
     wait_until_ready(&west.client());
     for node in [east, west] {
-        eventually(LIMIT, "the status is healthy", || at(node, "status").code == Some(0));
+        eventually(LIMIT, "the status is healthy", || {
+            at(node, "status").code == Some(0)
+        });
     }
     west.must(200, "POST", &format!("{GROUP}/_pause"), Some(&json!({})));
-    assert_eq!(at(east, "status --json").ends_with(3).json()["healthy"], false);
+    assert_eq!(
+        at(east, "status --json").ends_with(3).json()["healthy"],
+        false
+    );
     west.must(200, "POST", &format!("{GROUP}/_resume"), Some(&json!({})));
     wait_until_ready(&west.client());
 
@@ -85,12 +141,24 @@ fn ci_the_advice_at_a_standby_works_and_names_the_leader_where_it_changes_that()
 }
 
 fn a_full_disk_is_freed_without_a_deletion_at_the_leader(Clusters { east, west, .. }: &Clusters) {
-    set(west, &json!({"plugins.replication.replicate.delete_index": true}));
+    set(
+        west,
+        &json!({"plugins.replication.replicate.delete_index": true}),
+    );
     east.must(201, "PUT", "/old/_doc/1?refresh=true", Some(&json!({})));
     east.must(200, "DELETE", "/old", None);
-    let is_kept = || west.must(200, "GET", "/_plugins/_replication/_deleted", None).to_string().contains("\"old\"");
+    let is_kept = || {
+        west.must(200, "GET", "/_plugins/_replication/_deleted", None)
+            .to_string()
+            .contains("\"old\"")
+    };
     eventually(LIMIT, "the standby keeps the index", is_kept);
-    let watermarks = ["low", "high", "flood_stage"].map(|level| (format!("cluster.routing.allocation.disk.watermark.{level}"), "1pb"));
+    let watermarks = ["low", "high", "flood_stage"].map(|level| {
+        (
+            format!("cluster.routing.allocation.disk.watermark.{level}"),
+            "1pb",
+        )
+    });
     set(west, &Value::from_iter(watermarks));
     let disk = finding(west, "disk", "flood stage");
     assert!(!disk.to_string().contains("delete indices"), "{disk}");
@@ -107,12 +175,27 @@ fn a_full_disk_is_freed_without_a_deletion_at_the_leader(Clusters { east, west, 
 #[test]
 fn ci_a_destructive_remedy_states_its_cost_and_asks_only_on_a_terminal() {
     let folder = tempfile::tempdir().unwrap();
-    let [east, west] = ["east", "west"].map(|name| TestNode::start_with(NODE, name, &[&format!("path.repo={}", folder.path().display())]));
+    let [east, west] = ["east", "west"].map(|name| {
+        TestNode::start_with(
+            NODE,
+            name,
+            &[&format!("path.repo={}", folder.path().display())],
+        )
+    });
     at(&east, "snapshot repositories add vault vault").ends_with(0);
-    let protect = format!("protect {} {} --without-standby stop --archive vault", east.url(), west.url());
+    let protect = format!(
+        "protect {} {} --without-standby stop --archive vault",
+        east.url(),
+        west.url()
+    );
     run(command(&protect).current_dir(folder.path())).ends_with(0);
     for (words, cost, path, field) in [
-        ("archive start vault --new-timeline", "stores every shard anew", "/_plugins/_archive", "/timeline"),
+        (
+            "archive start vault --new-timeline",
+            "stores every shard anew",
+            "/_plugins/_archive",
+            "/timeline",
+        ),
         (
             "replication group edit standby --alone-after 1s --accept-data-loss",
             "both clusters take writes",
@@ -122,8 +205,15 @@ fn ci_a_destructive_remedy_states_its_cost_and_asks_only_on_a_terminal() {
     ] {
         let answering = |answer: &str| {
             let mut script = Command::new("script");
-            script.args(["-qec", &format!("\"$NODE\" {words}"), "/dev/null"]).env("NODE", NODE).env("TANDEM_URL", east.url());
-            let mut child = script.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+            script
+                .args(["-qec", &format!("\"$NODE\" {words}"), "/dev/null"])
+                .env("NODE", NODE)
+                .env("TANDEM_URL", east.url());
+            let mut child = script
+                .stdin(Stdio::piped())
+                .stdout(Stdio::piped())
+                .spawn()
+                .unwrap();
             writeln!(child.stdin.as_mut().unwrap(), "{answer}").unwrap();
             Ran::of(child.wait_with_output().unwrap())
         };

@@ -17,19 +17,37 @@ fn ci_documents_metadata_and_a_deletion_are_released_after_the_delay() {
     create(east, "shop-orders", 1);
     east.must(200, "PUT", "/shop-orders/_alias/orders", None);
     write(east, "shop-orders", 0..3, "price");
-    eventually(LIMIT, "the documents are released", || count(west, "shop-users") == Some(5));
-    assert!(began.elapsed() >= Duration::from_secs(1), "released before its time");
+    eventually(LIMIT, "the documents are released", || {
+        count(west, "shop-users") == Some(5)
+    });
+    assert!(
+        began.elapsed() >= Duration::from_secs(1),
+        "released before its time"
+    );
 
-    for (alias, index, field) in [("users", "shop-users", "age"), ("orders", "shop-orders", "price")] {
+    for (alias, index, field) in [
+        ("users", "shop-users", "age"),
+        ("orders", "shop-orders", "price"),
+    ] {
         let query = json!({"query": {"range": {field: {"lt": 3}}}});
-        eventually(LIMIT, "the alias, the field and the name are released", || {
-            let found = ask(west, "POST", &format!("/{alias}/_search"), Some(&query)).unwrap_or_default();
-            found["hits"]["total"]["value"] == 3 && found["hits"]["hits"][0]["_index"] == index
-        });
+        eventually(
+            LIMIT,
+            "the alias, the field and the name are released",
+            || {
+                let found = ask(west, "POST", &format!("/{alias}/_search"), Some(&query))
+                    .unwrap_or_default();
+                found["hits"]["total"]["value"] == 3 && found["hits"]["hits"][0]["_index"] == index
+            },
+        );
     }
     write(east, "shop-orders", 3..6, "price");
-    eventually(LIMIT, "the renamed index goes on following", || count(west, "shop-orders") == Some(6));
-    assert_same(&east.documents("shop-orders"), &west.documents("shop-orders"));
+    eventually(LIMIT, "the renamed index goes on following", || {
+        count(west, "shop-orders") == Some(6)
+    });
+    assert_same(
+        &east.documents("shop-orders"),
+        &west.documents("shop-orders"),
+    );
 }
 
 /// The leader is paused for the whole delay, starting right after a write.
@@ -46,8 +64,13 @@ pub(super) fn outlast_silence(bug: &str) {
     std::thread::sleep(DELAY);
     let resumed = Instant::now();
     regions.east.resume();
-    eventually(LIMIT, "the documents are released", || count(regions.west(), "shop-users") == Some(5));
-    assert!(before + resumed.elapsed() + UNSEEN >= DELAY, "released before its time");
+    eventually(LIMIT, "the documents are released", || {
+        count(regions.west(), "shop-users") == Some(5)
+    });
+    assert!(
+        before + resumed.elapsed() + UNSEEN >= DELAY,
+        "released before its time"
+    );
 }
 
 #[test]

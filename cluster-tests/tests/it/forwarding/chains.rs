@@ -17,13 +17,26 @@ fn a_write_reaches_the_leader_by_way_of_every_follower_that_forwards() {
     assert!(reason(&refused).contains("of cluster [east]"), "{refused}");
 
     allow_forwarder(&east, "west");
-    south.must(201, "PUT", "/shop-orders/_doc/1?refresh=true", Some(&document));
+    south.must(
+        201,
+        "PUT",
+        "/shop-orders/_doc/1?refresh=true",
+        Some(&document),
+    );
     for node in [&east, &west, &south] {
-        assert_eq!(node.must(200, "GET", "/shop-orders/_count", None)["count"], 1, "{}", node.name());
+        assert_eq!(
+            node.must(200, "GET", "/shop-orders/_count", None)["count"],
+            1,
+            "{}",
+            node.name()
+        );
     }
 
     follow_group(&west, &json!({"forward_writes": false}));
     for node in [&west, &south] {
-        assert_eq!(node.must(403, "PUT", "/shop-orders/_doc/2", Some(&document))["error"]["type"], "cluster_block_exception");
+        assert_eq!(
+            node.must(403, "PUT", "/shop-orders/_doc/2", Some(&document))["error"]["type"],
+            "cluster_block_exception"
+        );
     }
 }

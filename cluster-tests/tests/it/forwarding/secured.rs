@@ -1,4 +1,5 @@
-//! Between secured clusters, a forwarded write needs two permissions: the user's in the follower, and the connection's in the leader.
+//! Between secured clusters, a forwarded write needs two permissions: the user's in the follower,
+//! and the connection's in the leader.
 
 use super::{allow_forwarder, create_orders, follow_group, reason};
 use crate::NODE;
@@ -27,18 +28,30 @@ fn ci_both_the_user_and_the_connection_need_the_permission() {
     allow_forwarder(&east, "west");
     let document = json!({"n": 1});
     let refused = west.must(403, "PUT", "/shop-orders/_doc/1", Some(&document));
-    assert!(reason(&refused).contains("indices:data/write/index"), "{refused}");
+    assert!(
+        reason(&refused).contains("indices:data/write/index"),
+        "{refused}"
+    );
 
     create_role(&east, "forwarder", &["indices:data/write/index"]);
     set_remote_roles(&east, &west, &[LEADER_ROLE, "forwarder"]);
     west.must(201, "PUT", "/shop-orders/_doc/1", Some(&document));
     west.must(403, "DELETE", "/shop-orders/_doc/1", None);
-    west.must(403, "PUT", "/shop-orders/_doc/2", Some(&json!({"new_field": 1})));
+    west.must(
+        403,
+        "PUT",
+        "/shop-orders/_doc/2",
+        Some(&json!({"new_field": 1})),
+    );
     west.must(403, "PUT", "/shop-new/_doc/1", Some(&document));
 
     create_role(&east, "everything", &["*"]);
     set_remote_roles(&east, &west, &[LEADER_ROLE, "everything"]);
-    create_role(&west, "clerk", &["indices:data/write/index", "indices:data/write/bulk*"]);
+    create_role(
+        &west,
+        "clerk",
+        &["indices:data/write/index", "indices:data/write/bulk*"],
+    );
     west.must(
         201,
         "PUT",
@@ -48,7 +61,12 @@ fn ci_both_the_user_and_the_connection_need_the_permission() {
     let ann = west.client_as("ann", PASSWORD);
     ann.must(201, "PUT", "/shop-orders/_doc/3", Some(&document));
     ann.must(403, "DELETE", "/shop-orders/_doc/3", None);
-    ann.must(403, "PUT", "/shop-orders/_doc/4", Some(&json!({"new_field": 1})));
+    ann.must(
+        403,
+        "PUT",
+        "/shop-orders/_doc/4",
+        Some(&json!({"new_field": 1})),
+    );
     ann.must(403, "PUT", "/shop-new/_doc/1", Some(&document));
     east.must(200, "GET", "/shop-orders/_doc/3", None);
     east.must(404, "GET", "/shop-new", None);

@@ -17,11 +17,23 @@ const LIMIT: Duration = Duration::from_secs(90);
 
 /// Starts clusters of one node each, side by side.
 pub(crate) fn clusters<const N: usize>(names: [&str; N]) -> [TestNode; N] {
-    std::thread::scope(|scope| names.map(|name| scope.spawn(move || TestNode::start(NODE, name))).map(|node| node.join().unwrap()))
+    std::thread::scope(|scope| {
+        names
+            .map(|name| scope.spawn(move || TestNode::start(NODE, name)))
+            .map(|node| node.join().unwrap())
+    })
 }
 
 pub(crate) fn create(node: &TestNode, index: &str) {
-    node.must(200, "PUT", &format!("/{index}"), Some(&varied(index, json!({"settings": {"number_of_replicas": 0}}))));
+    node.must(
+        200,
+        "PUT",
+        &format!("/{index}"),
+        Some(&varied(
+            index,
+            json!({"settings": {"number_of_replicas": 0}}),
+        )),
+    );
 }
 
 pub(crate) fn write(node: &TestNode, index: &str, id: &str) {
@@ -29,12 +41,19 @@ pub(crate) fn write(node: &TestNode, index: &str, id: &str) {
 }
 
 pub(crate) fn has(node: &TestNode, index: &str, id: &str) -> bool {
-    node.client().json("GET", &format!("/{index}/_doc/{id}"), None).is_ok_and(|(status, _)| status == 200)
+    node.client()
+        .json("GET", &format!("/{index}/_doc/{id}"), None)
+        .is_ok_and(|(status, _)| status == 200)
 }
 
 /// Connects `follower` to `leader`, and returns the request body that defines the group.
 pub(crate) fn definition(leader: &TestNode, follower: &TestNode) -> Value {
-    follower.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote.leader.seeds": [leader.seed()]}})));
+    follower.must(
+        200,
+        "PUT",
+        "/_cluster/settings",
+        Some(&json!({"persistent": {"cluster.remote.leader.seeds": [leader.seed()]}})),
+    );
     json!({"leader_alias": "leader", "pattern": "shop-*"})
 }
 
@@ -57,5 +76,8 @@ pub(crate) fn syncing(node: &TestNode, members: usize) -> Value {
 
 /// Returns the retained moments with their sequence numbers, oldest first.
 fn moments_of(node: &TestNode) -> Vec<Value> {
-    node.must(200, "GET", &format!("{GROUP}/_moments?verbose=true"), None)["moments"].as_array().unwrap().clone()
+    node.must(200, "GET", &format!("{GROUP}/_moments?verbose=true"), None)["moments"]
+        .as_array()
+        .unwrap()
+        .clone()
 }

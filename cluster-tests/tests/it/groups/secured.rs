@@ -36,11 +36,22 @@ fn a_group_runs_under_its_roles_and_managing_it_needs_permission_on_its_whole_pa
         Some(&json!({"password": PASSWORD, "opendistro_security_roles": ["one"]})),
     );
     let narrow = west.client_as("narrow", PASSWORD);
-    assert_eq!(narrow.must(200, "GET", "/_plugins/_replication/_group", None), json!({"groups": []}));
-    for (method, verb) in
-        [("GET", ""), ("DELETE", ""), ("GET", "/_status"), ("GET", "/_moments"), ("POST", "/_pause"), ("POST", "/_promote")]
-    {
+    assert_eq!(
+        narrow.must(200, "GET", "/_plugins/_replication/_group", None),
+        json!({"groups": []})
+    );
+    for (method, verb) in [
+        ("GET", ""),
+        ("DELETE", ""),
+        ("GET", "/_status"),
+        ("GET", "/_moments"),
+        ("POST", "/_pause"),
+        ("POST", "/_promote"),
+    ] {
         narrow.must(403, method, &format!("{GROUP}{verb}"), None);
     }
-    assert_eq!(west.must(200, "POST", &format!("{GROUP}/_promote"), None)["promoted"], 1);
+    assert_eq!(
+        west.must(200, "POST", &format!("{GROUP}/_promote"), None)["promoted"],
+        1
+    );
 }

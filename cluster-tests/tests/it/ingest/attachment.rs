@@ -20,7 +20,12 @@ fn simulated(node: &TestNode, file: &[u8]) -> Value {
 fn ci_each_format_gives_its_text_and_a_damaged_file_fails_its_document() {
     let node = TestNode::start(NODE, "attachment");
     let folder = tempfile::tempdir().unwrap();
-    let unpacked = Command::new("tar").arg("xzf").arg(crate_path("data/attachments.tar.gz")).arg("-C").arg(folder.path()).status();
+    let unpacked = Command::new("tar")
+        .arg("xzf")
+        .arg(crate_path("data/attachments.tar.gz"))
+        .arg("-C")
+        .arg(folder.path())
+        .status();
     assert!(unpacked.unwrap().success());
     for (name, content_type) in [
         ("note.html", "text/html; charset=UTF-8"),
@@ -36,10 +41,28 @@ fn ci_each_format_gives_its_text_and_a_damaged_file_fails_its_document() {
     ] {
         let file = std::fs::read(folder.path().join(name)).unwrap();
         let found = simulated(&node, &file)["doc"]["_source"]["attachment"].take();
-        let words = found["content"].as_str().unwrap_or_default().split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(words.ends_with(TEXT) && !words.contains("color"), "{name}: {found}");
-        assert!(found["content_type"].as_str().unwrap().ends_with(content_type), "{name}: {found}");
-        assert_eq!((&found["title"], &found["language"]), (&json!("Harbour report"), &json!("en")), "{name}");
+        let words = found["content"]
+            .as_str()
+            .unwrap_or_default()
+            .split_whitespace()
+            .collect::<Vec<_>>()
+            .join(" ");
+        assert!(
+            words.ends_with(TEXT) && !words.contains("color"),
+            "{name}: {found}"
+        );
+        assert!(
+            found["content_type"]
+                .as_str()
+                .unwrap()
+                .ends_with(content_type),
+            "{name}: {found}"
+        );
+        assert_eq!(
+            (&found["title"], &found["language"]),
+            (&json!("Harbour report"), &json!("en")),
+            "{name}"
+        );
         let cut = simulated(&node, &file[..file.len() / 2]);
         // The beginning of a text is a text too. The first half of the RTF has none.
         let is_text = name == "note.html";
@@ -60,9 +83,17 @@ fn ci_a_file_that_unpacks_without_end_fails() {
         "4 0 R ".repeat(10_000),
         packed.len()
     );
-    let file = [head.as_bytes(), &packed, b"\nendstream endobj\ntrailer <</Root 1 0 R/Size 5>>\n%%EOF\n"].concat();
+    let file = [
+        head.as_bytes(),
+        &packed,
+        b"\nendstream endobj\ntrailer <</Root 1 0 R/Size 5>>\n%%EOF\n",
+    ]
+    .concat();
     let found = simulated(&node, &file);
-    assert!(found["error"].to_string().contains("unpacks to more than"), "{found}");
+    assert!(
+        found["error"].to_string().contains("unpacks to more than"),
+        "{found}"
+    );
 }
 
 fn without_binary(node: &TestNode, file: &[u8]) -> Value {
@@ -80,26 +111,55 @@ fn pdf(filter: &str, content: &[u8]) -> Vec<u8> {
          5 0 obj <</Subtype/Image/Length 1>> stream\nx\nendstream endobj\n4 0 obj <<{filter}/Length {}>> stream\n",
         content.len()
     );
-    [head.as_bytes(), content, b"\nendstream endobj\ntrailer <</Root 1 0 R/Size 6>>\n%%EOF\n"].concat()
+    [
+        head.as_bytes(),
+        content,
+        b"\nendstream endobj\ntrailer <</Root 1 0 R/Size 6>>\n%%EOF\n",
+    ]
+    .concat()
 }
 
 #[test]
 fn remove_binary_drops_only_the_bytes_of_a_file_that_is_whole() {
     let node = TestNode::start(NODE, "attachment-whole");
-    for file in [pdf("", b"q /I Do Q"), pdf("", b""), br"{\rtf1\ansi }".to_vec(), b"\xff\xd8\xff\xe0\xff\xd9".to_vec()] {
+    for file in [
+        pdf("", b"q /I Do Q"),
+        pdf("", b""),
+        br"{\rtf1\ansi }".to_vec(),
+        b"\xff\xd8\xff\xe0\xff\xd9".to_vec(),
+    ] {
         let found = without_binary(&node, &file);
-        assert!(found["doc"].is_object(), "{}: {found}", String::from_utf8_lossy(&file));
+        assert!(
+            found["doc"].is_object(),
+            "{}: {found}",
+            String::from_utf8_lossy(&file)
+        );
     }
 
     let mut lost = Vec::new();
     for (name, file) in [
-        ("a PDF that does not inflate", pdf("/Filter/FlateDecode", b"x\x9c\xff\xff\xff\xff")),
+        (
+            "a PDF that does not inflate",
+            pdf("/Filter/FlateDecode", b"x\x9c\xff\xff\xff\xff"),
+        ),
         ("a PDF that is zeroed", pdf("", &[0; 40])),
-        ("a PDF that lacks its font", pdf("", b"BT /G 10 Tf (ferry) Tj ET")),
-        ("a PDF with broken operators", pdf("", b"BT /F 10 Tf (the) Tj ) (ferry) Tj ET")),
-        ("an RTF that breaks off", br"{\rtf1\ansi{\fonttbl{\f0 Ari".to_vec()),
+        (
+            "a PDF that lacks its font",
+            pdf("", b"BT /G 10 Tf (ferry) Tj ET"),
+        ),
+        (
+            "a PDF with broken operators",
+            pdf("", b"BT /F 10 Tf (the) Tj ) (ferry) Tj ET"),
+        ),
+        (
+            "an RTF that breaks off",
+            br"{\rtf1\ansi{\fonttbl{\f0 Ari".to_vec(),
+        ),
         ("a JPEG that breaks off", b"\xff\xd8\xff\xe0".to_vec()),
-        ("a page that breaks off", b"<html><head><script>var a".to_vec()),
+        (
+            "a page that breaks off",
+            b"<html><head><script>var a".to_vec(),
+        ),
         ("an archive", b"\x1f\x8b\x08\0".to_vec()),
     ] {
         if !without_binary(&node, &file)["error"].is_object() {
@@ -108,12 +168,20 @@ fn remove_binary_drops_only_the_bytes_of_a_file_that_is_whole() {
     }
 
     let folder = tempfile::tempdir().unwrap();
-    let unpacked = Command::new("tar").arg("xzf").arg(crate_path("data/attachments.tar.gz")).arg("-C").arg(folder.path()).status();
+    let unpacked = Command::new("tar")
+        .arg("xzf")
+        .arg(crate_path("data/attachments.tar.gz"))
+        .arg("-C")
+        .arg(folder.path())
+        .status();
     assert!(unpacked.unwrap().success());
     for name in tandem_common::env::fs::list(folder.path()).unwrap() {
         let file = std::fs::read(folder.path().join(&name)).unwrap();
         let whole = without_binary(&node, &file);
-        assert!(whole["doc"].is_object() && whole["doc"]["_source"]["attachment"]["tandem"].is_null(), "{name}: {whole}");
+        assert!(
+            whole["doc"].is_object() && whole["doc"]["_source"]["attachment"]["tandem"].is_null(),
+            "{name}: {whole}"
+        );
 
         for eighth in 0..8 {
             let start = (eighth * file.len() / 8).max(8);
@@ -121,7 +189,9 @@ fn remove_binary_drops_only_the_bytes_of_a_file_that_is_whole() {
             zeroed[start..(eighth + 1) * file.len() / 8].fill(0);
             for damaged in [&file[..start], &zeroed] {
                 let found = without_binary(&node, damaged);
-                if found["doc"].is_object() && found["doc"]["_source"]["attachment"]["content"].is_null() {
+                if found["doc"].is_object()
+                    && found["doc"]["_source"]["attachment"]["content"].is_null()
+                {
                     lost.push(format!("{name} from byte {start}"));
                 }
             }

@@ -34,7 +34,9 @@ impl Regions {
                 200,
                 "PUT",
                 "/_cluster/settings",
-                Some(&json!({"persistent": {format!("cluster.remote.{alias}.seeds"): [to.seed()]}})),
+                Some(
+                    &json!({"persistent": {format!("cluster.remote.{alias}.seeds"): [to.seed()]}}),
+                ),
             );
         });
         regions
@@ -47,7 +49,13 @@ impl Regions {
             let mut remote = json!({"alias": alias, "seeds": [to.seed()]});
             // East already trusts west, from pairing in the other direction.
             if alias != "west" {
-                remote["code"] = to.must(200, "POST", "/_plugins/_security/api/remote_clusters/_invite", None)["code"].take();
+                remote["code"] = to.must(
+                    200,
+                    "POST",
+                    "/_plugins/_security/api/remote_clusters/_invite",
+                    None,
+                )["code"]
+                    .take();
             }
             from.must(200, "POST", "/_remote/_add", Some(&remote));
         });
@@ -58,7 +66,10 @@ impl Regions {
         std::thread::scope(|scope| {
             let sides = ["east", "west"].map(|name| scope.spawn(move || side(name)));
             let witness = witness("witness");
-            Self { sides: sides.map(|side| side.join().unwrap()), witness }
+            Self {
+                sides: sides.map(|side| side.join().unwrap()),
+                witness,
+            }
         })
     }
 
@@ -71,7 +82,9 @@ impl Regions {
                 200,
                 "PUT",
                 "/_cluster/settings",
-                Some(&json!({"persistent": {"plugins.replication.leader.may_hold_writes": [name]}})),
+                Some(
+                    &json!({"persistent": {"plugins.replication.leader.may_hold_writes": [name]}}),
+                ),
             );
         }
     }
@@ -83,15 +96,17 @@ impl Regions {
             200,
             "PUT",
             "/shop-orders",
-            Some(&varied("shop-orders", json!({"settings": {"number_of_shards": 2, "number_of_replicas": 0}}))),
+            Some(&varied(
+                "shop-orders",
+                json!({"settings": {"number_of_shards": 2, "number_of_replicas": 0}}),
+            )),
         );
         failover["witnesses"] = json!(["w"]);
         let use_roles = json!({
             "leader_cluster_role": "cross_cluster_replication_leader_full_access",
             "follower_cluster_role": "cross_cluster_replication_follower_full_access",
         });
-        let group =
-            json!({"leader_alias": "east", "pattern": "shop-*", "synchronous": synchronous, "failover": failover, "use_roles": use_roles});
+        let group = json!({"leader_alias": "east", "pattern": "shop-*", "synchronous": synchronous, "failover": failover, "use_roles": use_roles});
         west.must(200, "PUT", GROUP, Some(&group));
     }
 
@@ -109,7 +124,9 @@ impl Regions {
             let has_heir = |at: &usize| {
                 let own = &states[*at];
                 let other = &states[1 - *at];
-                own["state"] == "leading" && own["heirs"] == json!(["east", "west"]) && other["takeover"]["eligible"] == true
+                own["state"] == "leading"
+                    && own["heirs"] == json!(["east", "west"])
+                    && other["takeover"]["eligible"] == true
             };
             leader = (0..2).find(has_heir);
             leader.is_some()
@@ -123,8 +140,14 @@ pub(crate) fn failover(node: &TestNode) -> Value {
 }
 
 pub(crate) fn leads(node: &TestNode) -> bool {
-    let (status, body) = node.client().json("GET", &format!("{GROUP}/_leader"), None).unwrap();
-    assert!(matches!(status, 200 | 503) && body["leads"] == (status == 200), "{status}: {body}");
+    let (status, body) = node
+        .client()
+        .json("GET", &format!("{GROUP}/_leader"), None)
+        .unwrap();
+    assert!(
+        matches!(status, 200 | 503) && body["leads"] == (status == 200),
+        "{status}: {body}"
+    );
     status == 200
 }
 
@@ -134,14 +157,25 @@ pub(crate) fn wait_for_lead(node: &TestNode) {
 
 /// Returns whether the write was acknowledged.
 pub(crate) fn write(node: &TestNode, id: usize) -> bool {
-    let answer = node.client().json("PUT", &format!("/shop-orders/_doc/{id}?timeout=5s"), Some(&json!({"n": id})));
+    let answer = node.client().json(
+        "PUT",
+        &format!("/shop-orders/_doc/{id}?timeout=5s"),
+        Some(&json!({"n": id})),
+    );
     answer.is_ok_and(|(status, _)| matches!(status, 200 | 201))
 }
 
 /// Checks that one attempt at a write is acknowledged, within the default timeout.
 #[track_caller]
 pub(crate) fn must_write(node: &TestNode, id: usize) {
-    let (status, answer) = node.client().json("PUT", &format!("/shop-orders/_doc/{id}"), Some(&json!({"n": id}))).unwrap();
+    let (status, answer) = node
+        .client()
+        .json(
+            "PUT",
+            &format!("/shop-orders/_doc/{id}"),
+            Some(&json!({"n": id})),
+        )
+        .unwrap();
     assert!(matches!(status, 200 | 201), "{status}: {answer}");
 }
 

@@ -7,7 +7,12 @@ use tandem_cluster_tests::process::{TestNode, eventually};
 const CONSENT: &str = "plugins.replication.leader.may_hold_writes";
 
 fn set(node: &TestNode, key: &str, value: &Value) {
-    node.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {key: value}})));
+    node.must(
+        200,
+        "PUT",
+        "/_cluster/settings",
+        Some(&json!({"persistent": {key: value}})),
+    );
 }
 
 fn readiness(node: &TestNode) -> Value {
@@ -15,13 +20,17 @@ fn readiness(node: &TestNode) -> Value {
 }
 
 fn await_ready(follower: &TestNode) {
-    eventually(LIMIT, "the follower is ready", || readiness(follower)["ready"] == true);
+    eventually(LIMIT, "the follower is ready", || {
+        readiness(follower)["ready"] == true
+    });
 }
 
 /// Waits until the follower is not ready, because its leader could not rejoin for this reason.
 fn await_problem(follower: &TestNode, reason: &str) {
     eventually(LIMIT, reason, || {
-        let is_named = |problem: &Value| problem["kind"] == "rejoin" && problem["reason"].as_str().unwrap().contains(reason);
+        let is_named = |problem: &Value| {
+            problem["kind"] == "rejoin" && problem["reason"].as_str().unwrap().contains(reason)
+        };
         let answer = readiness(follower);
         answer["ready"] == false && answer["problems"].as_array().unwrap().iter().any(is_named)
     });
@@ -34,8 +43,20 @@ fn ci_a_follower_is_not_ready_while_its_leader_could_not_rejoin() {
     await_ready(west);
     for (node, key, broken, mended, reason) in [
         (west, CONSENT, Value::Null, json!(["east"]), CONSENT),
-        (west, "plugins.replication.leader.allowed_followers", json!(["north"]), Value::Null, "allowed_followers"),
-        (east, "cluster.remote.west.seeds", Value::Null, json!([west.seed()]), "no connection of cluster [east]"),
+        (
+            west,
+            "plugins.replication.leader.allowed_followers",
+            json!(["north"]),
+            Value::Null,
+            "allowed_followers",
+        ),
+        (
+            east,
+            "cluster.remote.west.seeds",
+            Value::Null,
+            json!([west.seed()]),
+            "no connection of cluster [east]",
+        ),
     ] {
         set(node, key, &broken);
         await_problem(west, reason);
@@ -56,15 +77,37 @@ fn ci_a_leader_that_has_restored_a_global_state_rejoins_after_a_takeover() {
         side.must(200, "PUT", "/_snapshot/r", Some(&repository));
     }
     let [east, west] = &regions.sides;
-    east.must(200, "PUT", "/_snapshot/r/east?wait_for_completion=true", None);
-    west.must(200, "PUT", "/_snapshot/r/west?wait_for_completion=true", None);
+    east.must(
+        200,
+        "PUT",
+        "/_snapshot/r/east?wait_for_completion=true",
+        None,
+    );
+    west.must(
+        200,
+        "PUT",
+        "/_snapshot/r/west?wait_for_completion=true",
+        None,
+    );
     regions.put_group(true, json!({"lease": "4s"}));
     regions.leader_with_heir();
     // Each snapshot has the connection and the consent of the other side.
     let global = json!({"include_global_state": true});
-    east.must(200, "POST", "/_snapshot/r/west/_restore?wait_for_completion=true", Some(&global));
-    west.must(200, "POST", "/_snapshot/r/east/_restore?wait_for_completion=true", Some(&global));
-    eventually(LIMIT, "a write is acknowledged", || regions.sides.iter().any(|side| write(side, 1)));
+    east.must(
+        200,
+        "POST",
+        "/_snapshot/r/west/_restore?wait_for_completion=true",
+        Some(&global),
+    );
+    west.must(
+        200,
+        "POST",
+        "/_snapshot/r/east/_restore?wait_for_completion=true",
+        Some(&global),
+    );
+    eventually(LIMIT, "a write is acknowledged", || {
+        regions.sides.iter().any(|side| write(side, 1))
+    });
 
     let lost = regions.leader_with_heir();
     regions.sides[lost].kill();
@@ -73,7 +116,10 @@ fn ci_a_leader_that_has_restored_a_global_state_rejoins_after_a_takeover() {
     let follower = &regions.sides[1 - regions.leader_with_heir()];
     for target in ["/shop-orders/_doc/1", "/shop-orders/_doc/2"] {
         eventually(LIMIT, "the follower has the write", || {
-            follower.client().json("GET", target, None).is_ok_and(|(status, _)| status == 200)
+            follower
+                .client()
+                .json("GET", target, None)
+                .is_ok_and(|(status, _)| status == 200)
         });
     }
     await_ready(follower);
@@ -84,7 +130,14 @@ fn nightly_a_follower_is_not_ready_while_the_connection_of_its_leader_has_no_rol
     let regions = Regions::start_secured().with_long_lease();
     let [_, west] = &regions.sides;
     await_ready(west);
-    let give = |roles: Value| west.must(200, "PUT", "/_plugins/_security/api/remote_clusters/east", Some(&json!({"roles": roles})));
+    let give = |roles: Value| {
+        west.must(
+            200,
+            "PUT",
+            "/_plugins/_security/api/remote_clusters/east",
+            Some(&json!({"roles": roles})),
+        )
+    };
     give(json!([]));
     await_problem(west, "permissions");
     give(json!(["cross_cluster_replication_leader_full_access"]));

@@ -16,10 +16,24 @@ fn an_acknowledged_change_is_on_the_follower() {
     assert_eq!(indices(west), ["shop-new", "shop-orders"]);
     east.must(200, "POST", "/_aliases", Some(&add_alias("orders")));
     west.must(200, "GET", "/_alias/orders", None);
-    put(east, "/shop-orders/_mapping", &json!({"properties": {"fresh": {"type": "ip"}}}));
-    assert_eq!(get(west, "/shop-orders/_mapping")["shop-orders"]["mappings"]["properties"]["fresh"]["type"], "ip");
-    put(east, "/shop-orders/_settings", &json!({"index.gc_deletes": "77s"}));
-    assert_eq!(get(west, "/shop-orders/_settings")["shop-orders"]["settings"]["index"]["gc_deletes"], "77s");
+    put(
+        east,
+        "/shop-orders/_mapping",
+        &json!({"properties": {"fresh": {"type": "ip"}}}),
+    );
+    assert_eq!(
+        get(west, "/shop-orders/_mapping")["shop-orders"]["mappings"]["properties"]["fresh"]["type"],
+        "ip"
+    );
+    put(
+        east,
+        "/shop-orders/_settings",
+        &json!({"index.gc_deletes": "77s"}),
+    );
+    assert_eq!(
+        get(west, "/shop-orders/_settings")["shop-orders"]["settings"]["index"]["gc_deletes"],
+        "77s"
+    );
     east.must(200, "DELETE", "/shop-new", None);
     assert_eq!(indices(west), ["shop-orders"]);
 }
@@ -29,7 +43,12 @@ fn nightly_a_strict_group_acknowledges_no_change_while_its_follower_is_down() {
     let mut regions = protected(|east, _| create(east, "shop-old"));
     regions.sides[WEST].kill();
     let east = &regions.sides[EAST];
-    east.must(504, "POST", &format!("/_aliases?{IMPATIENT}"), Some(&add_alias("orders")));
+    east.must(
+        504,
+        "POST",
+        &format!("/_aliases?{IMPATIENT}"),
+        Some(&add_alias("orders")),
+    );
     east.must(504, "DELETE", &format!("/shop-old?{IMPATIENT}"), None);
     create(east, "other");
     assert_eq!(failover(east)["heirs"], json!(["east", "west"]));
@@ -43,10 +62,17 @@ fn nightly_a_strict_group_acknowledges_no_change_while_its_follower_is_down() {
 #[test]
 fn after_alone_after_a_change_is_acknowledged_and_the_follower_is_no_heir() {
     let mut regions = protected(|_, _| {});
-    put(&regions.sides[EAST], "/shop-orders/_settings", &json!({"index.plugins.replication.leader.alone_after": "1s"}));
+    put(
+        &regions.sides[EAST],
+        "/shop-orders/_settings",
+        &json!({"index.plugins.replication.leader.alone_after": "1s"}),
+    );
     regions.sides[WEST].kill();
     let east = &regions.sides[EAST];
-    assert_eq!(east.must(200, "POST", "/_aliases", Some(&add_alias("orders")))["acknowledged"], true);
+    assert_eq!(
+        east.must(200, "POST", "/_aliases", Some(&add_alias("orders")))["acknowledged"],
+        true
+    );
     assert_eq!(failover(east)["heirs"], json!(["east"]));
 
     rejoin(&mut regions, WEST);

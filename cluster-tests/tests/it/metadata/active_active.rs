@@ -1,4 +1,5 @@
-//! Two groups in opposite directions: each region writes to its own index, and reads both through one alias.
+//! Two groups in opposite directions: each region writes to its own index, and reads both through
+//! one alias.
 
 use super::*;
 use crate::groups::{clusters, definition};
@@ -12,7 +13,9 @@ fn follow_indices_of(owner: &str, leader: &TestNode, follower: &TestNode) {
 }
 
 fn wait_until_syncing(follower: &TestNode, group: &str) {
-    becomes("SYNCING", || get(follower, &format!("{CCR}/_group/{group}/_status"))["status"].clone());
+    becomes("SYNCING", || {
+        get(follower, &format!("{CCR}/_group/{group}/_status"))["status"].clone()
+    });
 }
 
 /// Writes through the alias on both sides, and waits until both read `total` documents through it.
@@ -31,7 +34,10 @@ fn ci_each_side_keeps_its_own_write_index_through_rollovers_a_failover_and_a_fai
     follow_indices_of("east", &east, &west);
     follow_indices_of("west", &west, &east);
     assert_writes_go_to([&east, &west], ["east-000001", "west-000001"], 2);
-    assert_eq!([&east, &west].map(|side| roll_over(side, "events")), ["east-000002", "west-000002"]);
+    assert_eq!(
+        [&east, &west].map(|side| roll_over(side, "events")),
+        ["east-000002", "west-000002"]
+    );
     assert_writes_go_to([&east, &west], ["east-000002", "west-000002"], 4);
 
     wait_until_syncing(&west, "east");

@@ -28,14 +28,26 @@ fn fail_over_and_back(east: &TestNode, west: &TestNode, index: &str, varied: &Va
     load(east, index, varied, 0..4);
     follow(east, west, index, index);
     becomes(Some(4), || found(west, index));
-    becomes("SYNCING", || replication_status(west, index)["status"].clone());
-    west.must(200, "POST", &format!("{CCR}/_promote"), Some(&json!({"indices": [index]})));
+    becomes("SYNCING", || {
+        replication_status(west, index)["status"].clone()
+    });
+    west.must(
+        200,
+        "POST",
+        &format!("{CCR}/_promote"),
+        Some(&json!({"indices": [index]})),
+    );
     load(west, index, varied, 4..6);
     load(east, index, varied, 6..7);
     follow(west, east, index, index);
     becomes(Some(6), || found(east, index));
-    becomes(true, || get(east, &format!("{CCR}/{index}/_verify"))["equal"].clone());
-    assert_eq!(get(east, &format!("/{index}/_mapping")), get(west, &format!("/{index}/_mapping")));
+    becomes(true, || {
+        get(east, &format!("{CCR}/{index}/_verify"))["equal"].clone()
+    });
+    assert_eq!(
+        get(east, &format!("/{index}/_mapping")),
+        get(west, &format!("/{index}/_mapping"))
+    );
 }
 
 #[test]
@@ -75,8 +87,14 @@ fn ci_the_old_leader_of_a_group_with_a_custom_analyzer_becomes_an_heir_again() {
     switch_to(&regions, EAST);
     let [east, west] = &regions.sides;
     assert_eq!(found(east, "shop-products"), Some(6));
-    assert_same(&east.documents("shop-products"), &west.documents("shop-products"));
-    assert!(retired_names(east).is_empty(), "it was copied again, not resynced");
+    assert_same(
+        &east.documents("shop-products"),
+        &west.documents("shop-products"),
+    );
+    assert!(
+        retired_names(east).is_empty(),
+        "it was copied again, not resynced"
+    );
 }
 
 /// Starts a cluster with a configuration folder of its own.
@@ -112,17 +130,29 @@ fn ci_a_follower_that_lacks_a_synonyms_file_stays_paused_and_names_it() {
     create(&east, "shop-1");
     write(&east, "shop-1", "before");
     follow(&east, &west, "shop-1", "shop-1");
-    becomes("SYNCING", || replication_status(&west, "shop-1")["status"].clone());
+    becomes("SYNCING", || {
+        replication_status(&west, "shop-1")["status"].clone()
+    });
     east.must(200, "POST", "/shop-1/_close", None);
-    becomes("PAUSED", || replication_status(&west, "shop-1")["status"].clone());
+    becomes("PAUSED", || {
+        replication_status(&west, "shop-1")["status"].clone()
+    });
     open_with_synonyms(&east);
 
     let resume = format!("{CCR}/shop-1/_resume");
     let start = json!({"leader_alias": "leader", "leader_index": "shop-1"});
-    for (method, target, body) in [("POST", resume.clone(), json!({})), ("PUT", format!("{CCR}/second/_start"), start)] {
+    for (method, target, body) in [
+        ("POST", resume.clone(), json!({})),
+        ("PUT", format!("{CCR}/second/_start"), start),
+    ] {
         let error = west.must(404, method, &target, Some(&body))["error"].take();
         assert_eq!(error["type"], "resource_not_found_exception");
-        assert!(error["reason"].as_str().unwrap().contains(&format!("index.analysis.filter.same.synonyms_path: {SYNONYMS}")), "{error}");
+        assert!(
+            error["reason"].as_str().unwrap().contains(&format!(
+                "index.analysis.filter.same.synonyms_path: {SYNONYMS}"
+            )),
+            "{error}"
+        );
     }
     assert_eq!(replication_status(&west, "shop-1")["status"], "PAUSED");
     assert!(get(&west, "/_cluster/health")["status"] == "green" && has(&west, "shop-1", "before"));
@@ -141,7 +171,9 @@ fn ci_a_group_that_lacks_a_synonyms_file_names_it_and_goes_on_once_it_is_there()
     syncing(&west, 1);
     east.must(200, "POST", "/shop-1/_close", None);
     open_with_synonyms(&east);
-    status_when(&west, "the status names the file", |status| status["status"] == "DEGRADED" && status.to_string().contains(SYNONYMS));
+    status_when(&west, "the status names the file", |status| {
+        status["status"] == "DEGRADED" && status.to_string().contains(SYNONYMS)
+    });
     assert_ne!(get(&west, "/_cluster/health")["status"], "red");
 
     give_synonyms(&west_folder);

@@ -11,10 +11,18 @@ const WAITING: &str = "the leader's writes wait for another copy of this cluster
 fn nightly_writes_wait_for_a_stopped_copy_of_the_follower_until_the_other_is_kept() {
     let [east, mut west] = clusters(["east", "west"]);
     let is_written = |id: &str| {
-        let answer = east.client().json("PUT", &format!("/shop-new/_doc/{id}?timeout=1s"), Some(&json!({})));
+        let answer = east.client().json(
+            "PUT",
+            &format!("/shop-new/_doc/{id}?timeout=1s"),
+            Some(&json!({})),
+        );
         answer.is_ok_and(|(status, _)| status < 300)
     };
-    put(&east, "/_cluster/settings", &json!({"persistent": {"plugins.replication.leader.may_hold_writes": ["west"]}}));
+    put(
+        &east,
+        "/_cluster/settings",
+        &json!({"persistent": {"plugins.replication.leader.may_hold_writes": ["west"]}}),
+    );
     create(&east, "shop-old");
     let mut group = definition(&east, &west);
     group["synchronous"] = json!(true);
@@ -26,17 +34,28 @@ fn nightly_writes_wait_for_a_stopped_copy_of_the_follower_until_the_other_is_kep
     west.restart();
     create(&east, "shop-new");
     becomes(true, || is_written("1") && has(&west, "shop-new", "1"));
-    let part = |node: &TestNode| get(node, "/_plugins/_replication/shop-new/_status")["tandem"]["synchronous"]["state"].take();
+    let part = |node: &TestNode| {
+        get(node, "/_plugins/_replication/shop-new/_status")["tandem"]["synchronous"]["state"]
+            .take()
+    };
     becomes("complete", || part(&west));
 
-    // The clone makes a follower of its own for the new index. The original may have been promoted, so the fence holds.
+    // The clone makes a follower of its own for the new index. The original may have been promoted,
+    // so the fence holds.
     west.pause();
     assert!(!is_written("unconfirmed"));
     clone.restart();
-    becomes(true, || has(&clone, "shop-new", "1") && clone.log().contains(WAITING));
+    becomes(true, || {
+        has(&clone, "shop-new", "1") && clone.log().contains(WAITING)
+    });
     assert!(!is_written("fenced"));
     let plan = clone.must(200, "POST", &format!("{GROUP}/_promote?dry_run=true"), None);
-    assert!(plan["indices"]["shop-new"]["warning"].as_str().is_some_and(|warning| warning.contains("may lack")), "{plan}");
+    assert!(
+        plan["indices"]["shop-new"]["warning"]
+            .as_str()
+            .is_some_and(|warning| warning.contains("may lack")),
+        "{plan}"
+    );
 
     // Once it is kept, its follower takes the place of the original's, which lacks a write.
     clone.must(200, "POST", KEEP, None);

@@ -14,13 +14,22 @@ fn ci_an_index_that_was_closed_and_opened_takes_writes_and_fails_over() {
         "filter": {"same": {"type": "synonym", "synonyms": ["sofa => couch"]}},
         "analyzer": {"furniture": {"tokenizer": "standard", "filter": ["same"]}},
     });
-    put(east, "/shop-orders/_settings", &json!({"analysis": analysis}));
+    put(
+        east,
+        "/shop-orders/_settings",
+        &json!({"analysis": analysis}),
+    );
     east.must(200, "POST", "/shop-orders/_open", None);
     write(east, "shop-orders", "after");
     lose(&mut regions, EAST);
     let west = &regions.sides[WEST];
     assert!(has(west, "shop-orders", "before") && has(west, "shop-orders", "after"));
-    let analyzed = west.must(200, "POST", "/shop-orders/_analyze", Some(&json!({"analyzer": "furniture", "text": "sofa"})));
+    let analyzed = west.must(
+        200,
+        "POST",
+        "/shop-orders/_analyze",
+        Some(&json!({"analyzer": "furniture", "text": "sofa"})),
+    );
     assert_eq!(analyzed["tokens"][0]["token"], "couch");
 }
 

@@ -3,9 +3,13 @@
 use super::*;
 use crate::groups::{clusters, create, definition, has, syncing, write};
 
-/// Deletes, blocks and closes an index in east, takes the last two back, and waits for each step in `follower`.
+/// Deletes, blocks and closes an index in east, takes the last two back, and waits for each step in
+/// `follower`.
 fn assert_sees_changes(east: &TestNode, follower: &TestNode) {
-    let block = || get(follower, "/shop-blocked/_settings")["shop-blocked"]["settings"]["index"]["blocks"]["write"] == "true";
+    let block = || {
+        get(follower, "/shop-blocked/_settings")["shop-blocked"]["settings"]["index"]["blocks"]["write"]
+            == "true"
+    };
     syncing(follower, 3);
     east.must(200, "DELETE", "/shop-deleted", None);
     east.must(200, "PUT", "/shop-blocked/_block/write", None);
@@ -15,7 +19,11 @@ fn assert_sees_changes(east: &TestNode, follower: &TestNode) {
     becomes(true, block);
     becomes("close", || state_of(follower, "shop-closed"));
 
-    put(east, "/shop-blocked/_settings", &json!({"index.blocks.write": null}));
+    put(
+        east,
+        "/shop-blocked/_settings",
+        &json!({"index.blocks.write": null}),
+    );
     east.must(200, "POST", "/shop-closed/_open", None);
     for index in ["shop-blocked", "shop-closed"] {
         write(east, index, "again");
@@ -27,7 +35,9 @@ fn assert_sees_changes(east: &TestNode, follower: &TestNode) {
 }
 
 fn create_indices(east: &TestNode) {
-    ["shop-blocked", "shop-closed", "shop-deleted"].into_iter().for_each(|index| create(east, index));
+    ["shop-blocked", "shop-closed", "shop-deleted"]
+        .into_iter()
+        .for_each(|index| create(east, index));
 }
 
 #[test]

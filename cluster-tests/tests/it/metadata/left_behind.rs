@@ -5,11 +5,20 @@ use super::*;
 use crate::groups::{create, definition};
 
 fn plan(node: &TestNode, status: u16, verb: &str, pattern: &str) -> Value {
-    node.must(status, "POST", &format!("{CCR}/{verb}?dry_run=true"), Some(&json!({"indices": [pattern], "leader_alias": "leader"})))
+    node.must(
+        status,
+        "POST",
+        &format!("{CCR}/{verb}?dry_run=true"),
+        Some(&json!({"indices": [pattern], "leader_alias": "leader"})),
+    )
 }
 
 fn warning(plan: &Value, kind: &str) -> String {
-    let position = plan["warning_types"].as_array().unwrap().iter().position(|found| found == kind);
+    let position = plan["warning_types"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .position(|found| found == kind);
     plan["warnings"][position.unwrap_or_else(|| panic!("{plan}"))].to_string()
 }
 
@@ -19,14 +28,24 @@ fn promote(west: &TestNode, index: &str, drain_timeout: &str) -> Value {
 }
 
 #[test]
-fn a_switchover_names_an_index_without_a_follower_and_is_refused_if_that_takes_the_writes_of_an_alias() {
+fn a_switchover_names_an_index_without_a_follower_and_is_refused_if_that_takes_the_writes_of_an_alias()
+ {
     let [east, west] = following_by_a_rule();
     definition(&west, &east);
     create(&east, "unfollowed");
     assert!(warning(&plan(&west, 200, "_switchover", "*"), "left_out").contains("[unfollowed]"));
-    put(&east, "/unfollowed/_alias/big", &json!({"is_write_index": true}));
+    put(
+        &east,
+        "/unfollowed/_alias/big",
+        &json!({"is_write_index": true}),
+    );
     let refusal = plan(&west, 400, "_switchover", "*");
-    assert!(refusal.to_string().contains("[unfollowed], the write index of the alias [big]"), "{refusal}");
+    assert!(
+        refusal
+            .to_string()
+            .contains("[unfollowed], the write index of the alias [big]"),
+        "{refusal}"
+    );
 }
 
 #[test]
@@ -42,7 +61,12 @@ fn nightly_a_promotion_waits_for_a_first_copy_while_the_leader_answers() {
 fn ci_the_promotion_of_a_source_names_its_replacement() {
     let [_east, west] = shrunk_under_a_rule();
     let report = promote(&west, "shop-big", "1s");
-    assert!(report["warning"].to_string().contains("[shop-small] replaces it"), "{report}");
+    assert!(
+        report["warning"]
+            .to_string()
+            .contains("[shop-small] replaces it"),
+        "{report}"
+    );
 }
 
 #[test]

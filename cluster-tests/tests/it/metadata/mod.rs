@@ -32,10 +32,12 @@ const EAST: usize = 0;
 const WEST: usize = 1;
 /// Short enough to wait for, and long enough that the lead does not move when the machine stalls.
 const LEASE: &str = "4s";
-/// The parameters of a request that is not expected to be acknowledged. The leader must still have time to commit it.
+/// The parameters of a request that is not expected to be acknowledged. The leader must still have
+/// time to commit it.
 const IMPATIENT: &str = "timeout=10s&cluster_manager_timeout=10s";
 
-/// Starts a synchronous group with automatic failover, which east leads. It has the index `shop-orders`, and what `prepare` makes.
+/// Starts a synchronous group with automatic failover, which east leads. It has the index
+/// `shop-orders`, and what `prepare` makes.
 fn protected(prepare: impl FnOnce(&TestNode, &TestNode)) -> Regions {
     let regions = Regions::start();
     prepare(&regions.sides[EAST], &regions.sides[WEST]);
@@ -52,8 +54,15 @@ fn lose(regions: &mut Regions, lost: usize) {
 
 fn wait_until_promoted(node: &TestNode) {
     wait_for_lead(node);
-    becomes(json!("LEADING"), || get(node, &format!("{GROUP}/_status"))["status"].clone());
-    node.must(200, "GET", "/_cluster/health?wait_for_status=yellow&wait_for_no_initializing_shards=true", None);
+    becomes(json!("LEADING"), || {
+        get(node, &format!("{GROUP}/_status"))["status"].clone()
+    });
+    node.must(
+        200,
+        "GET",
+        "/_cluster/health?wait_for_status=yellow&wait_for_no_initializing_shards=true",
+        None,
+    );
 }
 
 /// Starts the lost side again, and waits until it is an heir.
@@ -73,7 +82,9 @@ fn switch_to(regions: &Regions, side: usize) {
 fn becomes<T: PartialEq<E> + Debug, E: Debug>(expected: E, mut look: impl FnMut() -> T) {
     let began = Instant::now();
     let mut last = None;
-    eventually(LIMIT * 2, "an answer", || *last.insert(look()) == expected || began.elapsed() > LIMIT);
+    eventually(LIMIT * 2, "an answer", || {
+        *last.insert(look()) == expected || began.elapsed() > LIMIT
+    });
     assert_eq!(last.unwrap(), expected);
 }
 
@@ -100,33 +111,60 @@ fn roll_over(node: &TestNode, alias: &str) -> Value {
 
 /// Writes a new document, and returns the index that took it.
 fn written_to(node: &TestNode, name: &str) -> Value {
-    node.must(201, "POST", &format!("/{name}/_doc"), Some(&json!({"@timestamp": 1})))["_index"].take()
+    node.must(
+        201,
+        "POST",
+        &format!("/{name}/_doc"),
+        Some(&json!({"@timestamp": 1})),
+    )["_index"]
+        .take()
 }
 
 /// Stores the template of the data stream `shop-logs`.
 fn put_stream_template(node: &TestNode) {
     let template = varied("shop-logs", json!({"settings": {"number_of_replicas": 0}}));
-    put(node, "/_index_template/logs", &json!({"index_patterns": ["shop-logs"], "data_stream": {}, "template": template}));
+    put(
+        node,
+        "/_index_template/logs",
+        &json!({"index_patterns": ["shop-logs"], "data_stream": {}, "template": template}),
+    );
 }
 
 fn texts(rows: &Value, key: &str) -> Vec<String> {
-    let mut texts: Vec<String> = rows.as_array().into_iter().flatten().map(|row| row[key].as_str().unwrap().to_owned()).collect();
+    let mut texts: Vec<String> = rows
+        .as_array()
+        .into_iter()
+        .flatten()
+        .map(|row| row[key].as_str().unwrap().to_owned())
+        .collect();
     texts.sort();
     texts
 }
 
 /// Returns the names of all indices, hidden and closed ones too.
 fn indices(node: &TestNode) -> Vec<String> {
-    texts(&get(node, "/_cat/indices?format=json&h=index&expand_wildcards=all"), "index")
+    texts(
+        &get(
+            node,
+            "/_cat/indices?format=json&h=index&expand_wildcards=all",
+        ),
+        "index",
+    )
 }
 
 fn backing_indices(node: &TestNode) -> Vec<String> {
-    texts(&get(node, "/_data_stream/shop-logs")["data_streams"][0]["indices"], "index_name")
+    texts(
+        &get(node, "/_data_stream/shop-logs")["data_streams"][0]["indices"],
+        "index_name",
+    )
 }
 
 /// Returns the names that the retired indices had.
 fn retired_names(node: &TestNode) -> Vec<String> {
-    texts(&node.must(200, "GET", &format!("{CCR}/_retired"), None)["retired"], "index")
+    texts(
+        &node.must(200, "GET", &format!("{CCR}/_retired"), None)["retired"],
+        "index",
+    )
 }
 
 /// Returns `open` or `close`.
@@ -136,6 +174,8 @@ fn state_of(node: &TestNode, index: &str) -> Value {
 
 /// Returns the number of documents after a refresh.
 fn count(node: &TestNode, name: &str) -> Option<u64> {
-    node.client().json("POST", &format!("/{name}/_refresh"), None).unwrap();
+    node.client()
+        .json("POST", &format!("/{name}/_refresh"), None)
+        .unwrap();
     get(node, &format!("/{name}/_count"))["count"].as_u64()
 }

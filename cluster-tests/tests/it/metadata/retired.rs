@@ -19,7 +19,12 @@ fn following() -> [TestNode; 2] {
 fn retire(east: &TestNode, west: &TestNode) -> String {
     east.must(200, "DELETE", "/shop-old", None);
     becomes(["shop-old"], || retired_names(west));
-    format!("{CCR}/_retired/{}", get(west, &format!("{CCR}/_retired"))["retired"][0]["id"].as_str().unwrap())
+    format!(
+        "{CCR}/_retired/{}",
+        get(west, &format!("{CCR}/_retired"))["retired"][0]["id"]
+            .as_str()
+            .unwrap()
+    )
 }
 
 /// Waits until west has applied a change that east makes after this call.
@@ -31,22 +36,44 @@ fn await_next_change(east: &TestNode, west: &TestNode) {
 #[test]
 fn nightly_force_resume_retires_a_follower_whose_leader_has_lost_a_shard() {
     let [mut east, west] = following();
-    let uuid = get(&east, "/shop-old/_settings")["shop-old"]["settings"]["index"]["uuid"].as_str().unwrap().to_owned();
+    let uuid = get(&east, "/shop-old/_settings")["shop-old"]["settings"]["index"]["uuid"]
+        .as_str()
+        .unwrap()
+        .to_owned();
     east.terminate();
     std::fs::remove_dir_all(east.data().join("indices").join(uuid).join("0")).unwrap();
     east.restart();
     let force = json!({"allocate_empty_primary": {"index": "shop-old", "shard": 0, "node": east.name(), "accept_data_loss": true}});
     let reroute = json!({"commands": [force]});
-    becomes(true, || east.client().json("POST", "/_cluster/reroute", Some(&reroute)).is_ok_and(|(status, _)| status == 200));
+    becomes(true, || {
+        east.client()
+            .json("POST", "/_cluster/reroute", Some(&reroute))
+            .is_ok_and(|(status, _)| status == 200)
+    });
     write(&east, "shop-old", "2");
-    becomes(true, || get(&west, &format!("{CCR}/shop-old/_status"))["status"] == "PAUSED");
+    becomes(true, || {
+        get(&west, &format!("{CCR}/shop-old/_status"))["status"] == "PAUSED"
+    });
 
-    west.must(200, "POST", &format!("{GROUP}/_resume"), Some(&json!({"force_resume": true})));
+    west.must(
+        200,
+        "POST",
+        &format!("{GROUP}/_resume"),
+        Some(&json!({"force_resume": true})),
+    );
     becomes(true, || has(&west, "old", "2"));
     assert!(!has(&west, "old", "1"));
     assert_eq!(retired_names(&west), ["shop-old"]);
-    let id = get(&west, &format!("{CCR}/_retired"))["retired"][0]["id"].as_str().unwrap().to_owned();
-    west.must(200, "POST", &format!("{CCR}/_retired/{id}/_restore"), Some(&json!({"index": "saved"})));
+    let id = get(&west, &format!("{CCR}/_retired"))["retired"][0]["id"]
+        .as_str()
+        .unwrap()
+        .to_owned();
+    west.must(
+        200,
+        "POST",
+        &format!("{CCR}/_retired/{id}/_restore"),
+        Some(&json!({"index": "saved"})),
+    );
     becomes(true, || has(&west, "saved", "1"));
 }
 
@@ -58,30 +85,84 @@ fn a_retired_index_is_in_no_name_or_pattern_and_is_listed_with_its_size() {
     becomes(Some(1), || count(&west, "shop-logs"));
     retire(&east, &west);
     east.must(200, "DELETE", "/_data_stream/shop-logs", None);
-    becomes([".ds-shop-logs-000001", "shop-old"], || retired_names(&west));
+    becomes([".ds-shop-logs-000001", "shop-old"], || {
+        retired_names(&west)
+    });
     west.kill();
     west.restart();
 
     assert_eq!(indices(&west), ["shop-kept"]);
-    for target in ["/*", "/*?expand_wildcards=all", "/_all/_settings?expand_wildcards=all", "/_mapping?expand_wildcards=all", "/_alias"] {
-        assert_eq!(Vec::from_iter(west.must(200, "GET", target, None).as_object().unwrap().keys()), ["shop-kept"], "{target}");
+    for target in [
+        "/*",
+        "/*?expand_wildcards=all",
+        "/_all/_settings?expand_wildcards=all",
+        "/_mapping?expand_wildcards=all",
+        "/_alias",
+    ] {
+        assert_eq!(
+            Vec::from_iter(
+                west.must(200, "GET", target, None)
+                    .as_object()
+                    .unwrap()
+                    .keys()
+            ),
+            ["shop-kept"],
+            "{target}"
+        );
     }
-    for target in ["/shop-old", "/shop-old/_doc/1", "/old/_search", "/_alias/old", "/shop-logs/_search", "/_data_stream/shop-logs"] {
+    for target in [
+        "/shop-old",
+        "/shop-old/_doc/1",
+        "/old/_search",
+        "/_alias/old",
+        "/shop-logs/_search",
+        "/_data_stream/shop-logs",
+    ] {
         west.must(404, "GET", target, None);
     }
-    assert_eq!(texts(&get(&west, "/_cat/shards?format=json&h=index"), "index"), ["shop-kept"]);
+    assert_eq!(
+        texts(&get(&west, "/_cat/shards?format=json&h=index"), "index"),
+        ["shop-kept"]
+    );
     assert_eq!(get(&west, "/_cat/aliases?format=json"), json!([]));
     assert_eq!(count(&west, "*"), Some(0));
-    let health = west.must(200, "GET", "/_cluster/health?level=indices&wait_for_status=green", None);
-    assert_eq!((&health["active_shards"], health["indices"].as_object().unwrap().len()), (&json!(1), 1), "{health}");
+    let health = west.must(
+        200,
+        "GET",
+        "/_cluster/health?level=indices&wait_for_status=green",
+        None,
+    );
+    assert_eq!(
+        (
+            &health["active_shards"],
+            health["indices"].as_object().unwrap().len()
+        ),
+        (&json!(1), 1),
+        "{health}"
+    );
 
     let entry = || {
         let listed = get(&west, &format!("{CCR}/_retired"));
-        listed["retired"].as_array().unwrap().iter().find(|entry| entry["index"] == "shop-old").unwrap().clone()
+        listed["retired"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|entry| entry["index"] == "shop-old")
+            .unwrap()
+            .clone()
     };
     becomes(true, || entry()["size_in_bytes"].as_u64() > Some(0));
-    assert!(entry()["group"] == "shop" && entry()["reason"].is_string() && !entry()["retired_at"].is_null(), "{}", entry());
-    assert_eq!(texts(&syncing(&west, 1)["tandem"]["group"]["retired"], "index"), retired_names(&west));
+    assert!(
+        entry()["group"] == "shop"
+            && entry()["reason"].is_string()
+            && !entry()["retired_at"].is_null(),
+        "{}",
+        entry()
+    );
+    assert_eq!(
+        texts(&syncing(&west, 1)["tandem"]["group"]["retired"], "index"),
+        retired_names(&west)
+    );
 }
 
 #[test]
@@ -104,7 +185,12 @@ fn a_retired_index_gives_up_its_name_and_is_restored_under_another() {
     write(&east, "shop-old", "new");
     becomes(true, || has(&west, "shop-old", "new"));
     west.must(400, "POST", &format!("{retired}/_restore"), None);
-    west.must(200, "POST", &format!("{retired}/_restore"), Some(&json!({"index": "saved"})));
+    west.must(
+        200,
+        "POST",
+        &format!("{retired}/_restore"),
+        Some(&json!({"index": "saved"})),
+    );
     becomes(true, || has(&west, "saved", "1"));
     assert!(!has(&west, "shop-old", "1") && !has(&west, "saved", "new"));
     syncing(&west, 2);
@@ -114,9 +200,18 @@ fn a_retired_index_gives_up_its_name_and_is_restored_under_another() {
 fn a_purged_index_leaves_the_list_and_the_disk() {
     let [east, west] = following();
     let settings = get(&west, "/shop-old/_settings");
-    let folder = west.data().join("indices").join(settings["shop-old"]["settings"]["index"]["uuid"].as_str().unwrap());
+    let folder = west.data().join("indices").join(
+        settings["shop-old"]["settings"]["index"]["uuid"]
+            .as_str()
+            .unwrap(),
+    );
     let retired = retire(&east, &west);
-    west.must(200, "DELETE", "/other-*,*retired*?expand_wildcards=all", None);
+    west.must(
+        200,
+        "DELETE",
+        "/other-*,*retired*?expand_wildcards=all",
+        None,
+    );
     assert!(folder.exists() && retired_names(&west) == ["shop-old"]);
     west.must(200, "DELETE", &retired, None);
     assert!(retired_names(&west).is_empty());
@@ -128,7 +223,12 @@ fn a_purged_index_leaves_the_list_and_the_disk() {
 fn stop_keeps_the_follower_of_a_deleted_index_as_a_writable_index() {
     let [east, west] = following();
     retire(&east, &west);
-    west.must(200, "POST", &format!("{CCR}/shop-old/_stop"), Some(&json!({})));
+    west.must(
+        200,
+        "POST",
+        &format!("{CCR}/shop-old/_stop"),
+        Some(&json!({})),
+    );
     await_next_change(&east, &west);
     becomes(true, || has(&west, "shop-old", "1"));
     write(&west, "shop-old", "2");
@@ -141,7 +241,12 @@ fn a_forced_resume_still_takes_over_an_index_that_was_made_anew() {
     retire(&east, &west);
     create(&east, "shop-old");
     write(&east, "shop-old", "new");
-    west.must(200, "POST", &format!("{CCR}/shop-old/_resume"), Some(&json!({"force_resume": true})));
+    west.must(
+        200,
+        "POST",
+        &format!("{CCR}/shop-old/_resume"),
+        Some(&json!({"force_resume": true})),
+    );
     becomes(true, || has(&west, "shop-old", "new"));
     assert!(!has(&west, "shop-old", "1"));
     syncing(&west, 2);
@@ -150,7 +255,11 @@ fn a_forced_resume_still_takes_over_an_index_that_was_made_anew() {
 #[test]
 fn with_delete_index_the_follower_of_a_deleted_index_is_not_kept() {
     let [east, west] = following();
-    put(&west, "/_cluster/settings", &json!({"persistent": {"plugins.replication.replicate.delete_index": true}}));
+    put(
+        &west,
+        "/_cluster/settings",
+        &json!({"persistent": {"plugins.replication.replicate.delete_index": true}}),
+    );
     east.must(200, "DELETE", "/shop-old", None);
     becomes(["shop-kept"], || indices(&west));
     becomes(true, || retired_names(&west).is_empty());
@@ -159,7 +268,14 @@ fn with_delete_index_the_follower_of_a_deleted_index_is_not_kept() {
 #[test]
 fn a_new_follower_retires_what_the_group_covers_and_leaves_the_rest_with_its_aliases() {
     let [east, west] = clusters(["east", "west"]);
-    put(&east, "/shop-1", &varied("shop-1", json!({"settings": {"number_of_replicas": 0}, "aliases": {"all": {}}})));
+    put(
+        &east,
+        "/shop-1",
+        &varied(
+            "shop-1",
+            json!({"settings": {"number_of_replicas": 0}, "aliases": {"all": {}}}),
+        ),
+    );
     write(&east, "shop-1", "east");
     create_behind(&west, "local", "all");
     for index in ["shop-1", "shop-stray"] {
@@ -175,5 +291,8 @@ fn a_new_follower_retires_what_the_group_covers_and_leaves_the_rest_with_its_ali
     becomes(Some(2), || count(&west, "all"));
 
     east.must(200, "DELETE", "/shop-1/_alias/all", None);
-    becomes(json!({"local": {"aliases": {"all": {"is_write_index": true}}}}), || get(&west, "/_alias/all"));
+    becomes(
+        json!({"local": {"aliases": {"all": {"is_write_index": true}}}}),
+        || get(&west, "/_alias/all"),
+    );
 }

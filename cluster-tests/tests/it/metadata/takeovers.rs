@@ -15,14 +15,19 @@ fn create_v1(east: &TestNode) {
 /// Reindexes into `shop-v2`, which replaces `shop-v1` in one step, and deletes a document.
 fn move_to_v2(east: &TestNode) {
     create(east, "shop-v2");
-    east.must(200, "POST", "/_reindex?refresh=true", Some(&json!({"source": {"index": "shop-v1"}, "dest": {"index": "shop-v2"}})));
+    east.must(
+        200,
+        "POST",
+        "/_reindex?refresh=true",
+        Some(&json!({"source": {"index": "shop-v1"}, "dest": {"index": "shop-v2"}})),
+    );
     let actions = json!([{"add": {"index": "shop-v2", "alias": "products"}}, {"remove_index": {"index": "shop-v1"}}]);
     east.must(200, "POST", "/_aliases", Some(&json!({"actions": actions})));
     east.must(200, "DELETE", "/products/_doc/0", None);
 }
 
-/// East commits a change that west never hears of and that is not acknowledged. Then west takes over. Returns the status of the response,
-/// if there was one.
+/// East commits a change that west never hears of and that is not acknowledged. Then west takes
+/// over. Returns the status of the response, if there was one.
 fn lose_east_after(
     regions: &mut Regions,
     target: &'static str,
@@ -31,7 +36,12 @@ fn lose_east_after(
 ) -> Option<u16> {
     regions.sides[WEST].pause();
     let client = regions.sides[EAST].client();
-    let request = std::thread::spawn(move || client.json("POST", target, body.as_ref()).ok().map(|(status, _)| status));
+    let request = std::thread::spawn(move || {
+        client
+            .json("POST", target, body.as_ref())
+            .ok()
+            .map(|(status, _)| status)
+    });
     becomes(true, || is_committed(&regions.sides[EAST]));
     regions.sides.iter_mut().for_each(TestNode::kill);
     regions.sides[WEST].restart();
@@ -62,8 +72,13 @@ fn under_a_rule_the_follower_of_a_removed_index_loses_its_alias_and_keeps_its_na
     becomes(Some(10), || count(&west, "products"));
     move_to_v2(&east);
     becomes(Some(9), || count(&west, "products"));
-    becomes("PAUSED", || replication_status(&west, "shop-v1")["status"].clone());
-    assert_eq!((count(&west, "products"), count(&west, "shop-v1")), (Some(9), Some(10)));
+    becomes("PAUSED", || {
+        replication_status(&west, "shop-v1")["status"].clone()
+    });
+    assert_eq!(
+        (count(&west, "products"), count(&west, "shop-v1")),
+        (Some(9), Some(10))
+    );
 }
 
 #[test]
@@ -94,12 +109,19 @@ fn ci_a_backing_index_that_only_the_old_leader_made_does_not_block_the_next_roll
     });
     lose_east_after(&mut regions, "/shop-logs/_rollover", None, |east| {
         backing_indices(east).len() == 2
-            && get(east, "/_cluster/health?wait_for_status=yellow&wait_for_no_initializing_shards=true")["timed_out"] == false
+            && get(
+                east,
+                "/_cluster/health?wait_for_status=yellow&wait_for_no_initializing_shards=true",
+            )["timed_out"]
+                == false
     });
     rejoin(&mut regions, EAST);
     let [east, west] = &regions.sides;
     assert_eq!(backing_indices(east), [".ds-shop-logs-000001"]);
-    assert_eq!(west.must(200, "POST", "/shop-logs/_rollover", None)["new_index"], ".ds-shop-logs-000002");
+    assert_eq!(
+        west.must(200, "POST", "/shop-logs/_rollover", None)["new_index"],
+        ".ds-shop-logs-000002"
+    );
     assert_eq!(written_to(west, "shop-logs"), ".ds-shop-logs-000002");
     becomes(Some(2), || count(east, "shop-logs"));
     assert_eq!(retired_names(east), [".ds-shop-logs-000002"]);
@@ -107,22 +129,41 @@ fn ci_a_backing_index_that_only_the_old_leader_made_does_not_block_the_next_roll
 
 #[test]
 fn nightly_a_field_that_the_two_regions_mapped_differently_gets_the_type_of_the_leader() {
-    let price_type = |node: &TestNode| get(node, "/shop-orders/_mapping")["shop-orders"]["mappings"]["properties"]["price"]["type"].clone();
+    let price_type = |node: &TestNode| {
+        get(node, "/shop-orders/_mapping")["shop-orders"]["mappings"]["properties"]["price"]["type"]
+            .clone()
+    };
     let mut regions = protected(|_, _| {});
     write_eventually(&regions.sides[EAST], 0);
-    // A strict leader sequences no write once its follower has been silent for 3 s. This one does, and waits longer than the test runs.
-    put(&regions.sides[WEST], &format!("{GROUP}/_alone_after"), &json!({"alone_after": "5m"}));
-    let status = lose_east_after(&mut regions, "/shop-orders/_doc/whole", Some(json!({"price": 5})), |east| {
-        price_type(east) == "long" && get(east, "/shop-orders/_doc/whole")["found"] == true
-    });
+    // A strict leader sequences no write once its follower has been silent for 3 s. This one does,
+    // and waits longer than the test runs.
+    put(
+        &regions.sides[WEST],
+        &format!("{GROUP}/_alone_after"),
+        &json!({"alone_after": "5m"}),
+    );
+    let status = lose_east_after(
+        &mut regions,
+        "/shop-orders/_doc/whole",
+        Some(json!({"price": 5})),
+        |east| price_type(east) == "long" && get(east, "/shop-orders/_doc/whole")["found"] == true,
+    );
     assert!(status.is_none_or(|status| status >= 500), "{status:?}");
-    regions.sides[WEST].must(201, "PUT", "/shop-orders/_doc/half", Some(&json!({"price": 2.5})));
+    regions.sides[WEST].must(
+        201,
+        "PUT",
+        "/shop-orders/_doc/half",
+        Some(&json!({"price": 2.5})),
+    );
     rejoin(&mut regions, EAST);
     write(&regions.sides[WEST], "shop-orders", "last");
     lose(&mut regions, WEST);
     let east = &regions.sides[EAST];
     assert_eq!(price_type(east), "float");
-    assert_eq!(["0", "half", "last", "whole"].map(|id| has(east, "shop-orders", id)), [true, true, true, false]);
+    assert_eq!(
+        ["0", "half", "last", "whole"].map(|id| has(east, "shop-orders", id)),
+        [true, true, true, false]
+    );
 }
 
 #[test]
@@ -132,8 +173,18 @@ fn ci_a_write_block_holds_after_a_takeover_until_it_is_lifted() {
     lose(&mut regions, EAST);
     let west = &regions.sides[WEST];
     let refused = west.must(403, "PUT", "/shop-orders/_doc/1", Some(&json!({})));
-    assert!(refused["error"]["reason"].as_str().unwrap().contains("FORBIDDEN/8/"), "{refused}");
-    put(west, "/shop-orders/_settings", &json!({"index.blocks.write": false}));
+    assert!(
+        refused["error"]["reason"]
+            .as_str()
+            .unwrap()
+            .contains("FORBIDDEN/8/"),
+        "{refused}"
+    );
+    put(
+        west,
+        "/shop-orders/_settings",
+        &json!({"index.blocks.write": false}),
+    );
     write(west, "shop-orders", "1");
     rejoin(&mut regions, EAST);
     switch_to(&regions, EAST);
@@ -153,6 +204,10 @@ fn ci_a_group_keeps_pipelines_and_templates_in_the_other_direction_after_a_takeo
     let [east, west] = &regions.sides;
     put(west, "/_ingest/pipeline/later", &json!({"processors": []}));
     put_stream_template(west);
-    becomes(true, || get(east, "/_ingest/pipeline/later")["later"].is_object());
-    becomes(true, || get(east, "/_index_template/logs")["index_templates"][0].is_object());
+    becomes(true, || {
+        get(east, "/_ingest/pipeline/later")["later"].is_object()
+    });
+    becomes(true, || {
+        get(east, "/_index_template/logs")["index_templates"][0].is_object()
+    });
 }

@@ -1,4 +1,5 @@
-//! What is called equal, the same or reachable is so, also where the old cluster's searches hide something.
+//! What is called equal, the same or reachable is so, also where the old cluster's searches hide
+//! something.
 
 use super::old::Old;
 use super::walk::migrate;
@@ -21,45 +22,83 @@ fn alter(old: &Old, applies: fn(&Request) -> bool, change: fn(&mut Value)) {
 
 fn follow(node: &TestNode, index: &str) {
     let body = json!({"leader_alias": "old", "leader_index": index});
-    node.must(200, "PUT", &format!("/_plugins/_replication/{index}/_start?wait_for_restore=true"), Some(&body));
+    node.must(
+        200,
+        "PUT",
+        &format!("/_plugins/_replication/{index}/_start?wait_for_restore=true"),
+        Some(&body),
+    );
 }
 
 fn is_equal(node: &TestNode, index: &str) -> bool {
-    node.must(200, "GET", &format!("/_plugins/_replication/{index}/_verify?full"), None)["equal"] == true
+    node.must(
+        200,
+        "GET",
+        &format!("/_plugins/_replication/{index}/_verify?full"),
+        None,
+    )["equal"]
+        == true
 }
 
 #[test]
-fn ci_the_whole_source_is_asked_for_and_a_field_that_searches_hide_all_the_same_stops_the_cutover() {
+fn ci_the_whole_source_is_asked_for_and_a_field_that_searches_hide_all_the_same_stops_the_cutover()
+{
     let (old, node) = old_and_new("");
     for index in ["asked", "hidden"] {
         create(&old.node, index, 1, 0);
         write(&old.node, index, 0..30, "vector");
     }
     let hides = |request: &Request| {
-        let is_asked = request.body.as_ref().is_some_and(|body| String::from_utf8_lossy(body).contains(r#""_source":true"#));
-        request.target.starts_with("/hidden/_search") || (request.target.starts_with("/asked/_search") && !is_asked)
+        let is_asked = request
+            .body
+            .as_ref()
+            .is_some_and(|body| String::from_utf8_lossy(body).contains(r#""_source":true"#));
+        request.target.starts_with("/hidden/_search")
+            || (request.target.starts_with("/asked/_search") && !is_asked)
     };
     alter(&old, hides, |answer| {
-        for hit in answer.pointer_mut("/hits/hits").and_then(Value::as_array_mut).into_iter().flatten() {
-            hit["_source"].as_object_mut().unwrap().shift_remove("vector");
+        for hit in answer
+            .pointer_mut("/hits/hits")
+            .and_then(Value::as_array_mut)
+            .into_iter()
+            .flatten()
+        {
+            hit["_source"]
+                .as_object_mut()
+                .unwrap()
+                .shift_remove("vector");
         }
     });
     migrate(&node, 0, &["start", "--wait"]);
     assert_eq!(sources(&node, "asked"), sources(&old.node, "asked"));
-    assert_eq!((is_equal(&node, "asked"), is_equal(&node, "hidden")), (true, false));
+    assert_eq!(
+        (is_equal(&node, "asked"), is_equal(&node, "hidden")),
+        (true, false)
+    );
     let printed = migrate(&node, 1, &["cutover", "--yes"]);
-    assert!(printed.contains("[hidden][0] differs from what a get shows"), "{printed}");
-    old.node.must(201, "PUT", "/hidden/_doc/x", Some(&json!({})));
+    assert!(
+        printed.contains("[hidden][0] differs from what a get shows"),
+        "{printed}"
+    );
+    old.node
+        .must(201, "PUT", "/hidden/_doc/x", Some(&json!({})));
 }
 
-/// Starts to move 20 documents from an OpenSearch that calls itself 7.10.2, and whose default search pipeline shows half of them.
+/// Starts to move 20 documents from an OpenSearch that calls itself 7.10.2, and whose default
+/// search pipeline shows half of them.
 fn from_a_disguised_opensearch(bug: &str) -> (Old, TestNode) {
     let (old, node) = old_and_new(bug);
-    let half = json!({"request_processors": [{"filter_query": {"query": {"range": {"n": {"lt": 13}}}}}]});
-    old.node.must(200, "PUT", "/_search/pipeline/half", Some(&half));
+    let half =
+        json!({"request_processors": [{"filter_query": {"query": {"range": {"n": {"lt": 13}}}}}]});
+    old.node
+        .must(200, "PUT", "/_search/pipeline/half", Some(&half));
     old.node.must(200, "PUT", "/a", Some(&json!({"settings": {"number_of_replicas": 0, "index.search.default_pipeline": "half"}})));
     write(&old.node, "a", 0..25, "first");
-    alter(&old, |request| request.target == "/", |root| root["version"] = json!({"number": "7.10.2"}));
+    alter(
+        &old,
+        |request| request.target == "/",
+        |root| root["version"] = json!({"number": "7.10.2"}),
+    );
     migrate(&node, 0, &["start", "--wait"]);
     (old, node)
 }
@@ -77,7 +116,10 @@ fn ci_an_opensearch_that_calls_itself_elasticsearch_is_copied_past_its_search_pi
 fn ci_a_copy_through_a_search_pipeline_is_found_by_the_statistics() {
     let (_old, node) = from_a_disguised_opensearch("SearchPipelineApplied");
     let printed = migrate(&node, 1, &["cutover", "--yes"]);
-    assert!(printed.contains("has [10] documents here and [20] there"), "{printed}");
+    assert!(
+        printed.contains("has [10] documents here and [20] there"),
+        "{printed}"
+    );
 }
 
 #[test]
@@ -90,7 +132,9 @@ fn ci_a_count_that_differs_after_the_last_writes_lifts_the_block_before_the_time
     let is_blocked = AtomicBool::new(false);
     old.intercept(move |request| {
         if request.target == "/a/_block/write" && !is_blocked.swap(true, Ordering::Relaxed) {
-            client.json("PUT", "/a/_doc/last", Some(&json!({}))).unwrap();
+            client
+                .json("PUT", "/a/_doc/last", Some(&json!({})))
+                .unwrap();
         }
         if !is_blocked.load(Ordering::Relaxed) || !request.target.contains("/_stats") {
             return None;
@@ -100,7 +144,10 @@ fn ci_a_count_that_differs_after_the_last_writes_lifts_the_block_before_the_time
         Some((status, stats))
     });
     let printed = migrate(&node, 1, &["cutover", "--yes"]);
-    assert!(printed.contains("[a][0] lacks documents: [docs.count] is [99]"), "{printed}");
+    assert!(
+        printed.contains("[a][0] lacks documents: [docs.count] is [99]"),
+        "{printed}"
+    );
     old.node.must(201, "PUT", "/a/_doc/x", Some(&json!({})));
 }
 
@@ -111,7 +158,9 @@ fn ci_a_real_elasticsearch_7_10_is_searched_without_the_parameter_that_it_refuse
     write(&old.node, "a", 0..25, "first");
     old.intercept(|request| match request.target.as_str() {
         "/" => Some((200, json!({"version": {"number": "7.10.2"}}))),
-        target => target.contains("search_pipeline").then_some((400, Value::Null)),
+        target => target
+            .contains("search_pipeline")
+            .then_some((400, Value::Null)),
     });
     follow(&node, "a");
     assert_eq!(sources(&node, "a"), sources(&old.node, "a"));
@@ -121,15 +170,28 @@ fn ci_a_real_elasticsearch_7_10_is_searched_without_the_parameter_that_it_refuse
 fn ci_a_backing_index_without_a_generation_is_not_left_behind_in_silence() {
     const ADDED: &str = "imported-logs";
     let (old, node) = old_and_new("");
-    old.node.must(200, "PUT", "/_index_template/logs", Some(&json!({"index_patterns": ["logs"], "data_stream": {}})));
+    old.node.must(
+        200,
+        "PUT",
+        "/_index_template/logs",
+        Some(&json!({"index_patterns": ["logs"], "data_stream": {}})),
+    );
     old.node.must(200, "PUT", "/_data_stream/logs", None);
     migrate(&node, 0, &["start", "logs", "--skip-refused", "--wait"]);
     create(&old.node, ADDED, 1, 0);
-    let list_it = |answer: &mut Value| answer["data_streams"][0]["indices"].as_array_mut().unwrap().push(json!({"index_name": ADDED}));
+    let list_it = |answer: &mut Value| {
+        answer["data_streams"][0]["indices"]
+            .as_array_mut()
+            .unwrap()
+            .push(json!({"index_name": ADDED}))
+    };
     alter(&old, |request| request.target == "/_data_stream", list_it);
     for (code, step) in [(3, &["plan"][..]), (1, &["cutover", "--yes"])] {
         let printed = migrate(&node, code, step);
-        assert!(printed.contains(ADDED) && printed.contains("would lack its documents"), "{printed}");
+        assert!(
+            printed.contains(ADDED) && printed.contains("would lack its documents"),
+            "{printed}"
+        );
     }
     migrate(&node, 0, &["plan", "--exclude", "imported-*"]);
     migrate(&node, 0, &["start", "--skip-refused"]);
@@ -141,14 +203,21 @@ fn ci_a_comparison_counts_beyond_the_limit_of_a_search_and_fails_if_it_has_compa
     let (old, node) = old_and_new("");
     for (side, count) in [(&old.node, 15_000), (&node, 10_100)] {
         create(side, "a", 1, 0);
-        side.bulk("a", &"{\"index\":{}}\n{}\n".repeat(count)).unwrap();
+        side.bulk("a", &"{\"index\":{}}\n{}\n".repeat(count))
+            .unwrap();
         side.must(200, "POST", "/a/_refresh", None);
     }
     let file = node.data().join("searches.json");
-    for (index, expected) in
-        [("a", "hits.total: [15000] there, [10100] here"), ("misspelt", "nothing was compared"), ("misspelt*", "nothing was compared")]
-    {
-        std::fs::write(&file, json!({"index": index, "body": {"size": 0}}).to_string()).unwrap();
+    for (index, expected) in [
+        ("a", "hits.total: [15000] there, [10100] here"),
+        ("misspelt", "nothing was compared"),
+        ("misspelt*", "nothing was compared"),
+    ] {
+        std::fs::write(
+            &file,
+            json!({"index": index, "body": {"size": 0}}).to_string(),
+        )
+        .unwrap();
         let printed = migrate(&node, 3, &["compare", file.to_str().unwrap()]);
         assert!(printed.contains(expected), "{printed}");
     }
@@ -164,7 +233,12 @@ fn ci_a_new_copy_does_not_continue_the_tokens_of_the_one_before() {
     let token = node.must(200, "GET", "/a/_changes?since=now", None)["next"].take();
     node.must(200, "DELETE", "/a", None);
     follow(&node, "a");
-    node.must(410, "GET", &format!("/a/_changes?since={}", token.as_str().unwrap()), None);
+    node.must(
+        410,
+        "GET",
+        &format!("/a/_changes?since={}", token.as_str().unwrap()),
+        None,
+    );
 }
 
 #[test]
@@ -174,12 +248,23 @@ fn ci_a_leader_index_whose_name_an_alias_takes_is_gone_and_its_cluster_stays_rea
         create(&old.node, index, 1, 0);
     }
     follow(&node, "a");
-    let is_reachable = || node.scrape().contains(r#"leader_reachable{index="a",leader_alias="old"} 1"#);
+    let is_reachable = || {
+        node.scrape()
+            .contains(r#"leader_reachable{index="a",leader_alias="old"} 1"#)
+    };
     assert!(is_reachable());
     let swap = json!({"actions": [{"remove_index": {"index": "a"}}, {"add": {"index": "a-v2", "alias": "a"}}]});
     old.node.must(200, "POST", "/_aliases", Some(&swap));
-    eventually(LIMIT, "the follower pauses", || replication_status(&node, "a")["status"] == "PAUSED");
+    eventually(LIMIT, "the follower pauses", || {
+        replication_status(&node, "a")["status"] == "PAUSED"
+    });
     let status = replication_status(&node, "a");
-    assert!(status["reason"].to_string().contains("IndexNotFoundException") && status["tandem"]["leader"] != "unreachable", "{status}");
+    assert!(
+        status["reason"]
+            .to_string()
+            .contains("IndexNotFoundException")
+            && status["tandem"]["leader"] != "unreachable",
+        "{status}"
+    );
     assert!(is_reachable());
 }

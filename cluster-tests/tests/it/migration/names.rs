@@ -1,4 +1,5 @@
-//! Names that change their kind or leave the migration, templates that swap priorities, and policies that have not moved.
+//! Names that change their kind or leave the migration, templates that swap priorities, and
+//! policies that have not moved.
 
 use super::old::Old;
 use super::walk::migrate;
@@ -9,7 +10,12 @@ use tandem_cluster_tests::process::{TestNode, eventually};
 const POLICY: &str = "/_plugins/_ism/policies/p";
 
 fn create_with_alias(node: &TestNode, index: &str, alias: &str) {
-    node.must(200, "PUT", &format!("/{index}"), Some(&json!({"settings": {"number_of_replicas": 0}, "aliases": {alias: {}}})));
+    node.must(
+        200,
+        "PUT",
+        &format!("/{index}"),
+        Some(&json!({"settings": {"number_of_replicas": 0}, "aliases": {alias: {}}})),
+    );
 }
 
 fn move_alias(node: &TestNode, alias: &str, from: &str, to: &str) {
@@ -19,13 +25,28 @@ fn move_alias(node: &TestNode, alias: &str, from: &str, to: &str) {
 
 fn create_stream(node: &TestNode, name: &str) {
     let template = json!({"index_patterns": [name], "data_stream": {}, "template": {"settings": {"number_of_replicas": 0}}});
-    node.must(200, "PUT", &format!("/_index_template/{name}"), Some(&template));
-    node.must(201, "PUT", &format!("/{name}/_create/1"), Some(&json!({"@timestamp": "2024-01-15"})));
+    node.must(
+        200,
+        "PUT",
+        &format!("/_index_template/{name}"),
+        Some(&template),
+    );
+    node.must(
+        201,
+        "PUT",
+        &format!("/{name}/_create/1"),
+        Some(&json!({"@timestamp": "2024-01-15"})),
+    );
 }
 
 fn put_priorities(node: &TestNode, priorities: &[(&str, u32)]) {
     for (name, priority) in priorities {
-        node.must(200, "PUT", &format!("/_index_template/{name}"), Some(&json!({"index_patterns": ["l*"], "priority": priority})));
+        node.must(
+            200,
+            "PUT",
+            &format!("/_index_template/{name}"),
+            Some(&json!({"index_patterns": ["l*"], "priority": priority})),
+        );
     }
 }
 
@@ -36,7 +57,8 @@ fn swap_priorities(node: &TestNode) {
 
 fn priorities(node: &TestNode) -> [Value; 2] {
     let template = |name: &str| node.must(200, "GET", &format!("/_index_template/{name}"), None);
-    ["x", "y"].map(|name| template(name)["index_templates"][0]["index_template"]["priority"].clone())
+    ["x", "y"]
+        .map(|name| template(name)["index_templates"][0]["index_template"]["priority"].clone())
 }
 
 fn put_policy(node: &TestNode, description: &str) {
@@ -52,7 +74,12 @@ fn nightly_a_cutover_names_what_would_stay_behind_and_stale_copies_hold_no_name(
     create(&old.node, "b", 1, 0);
     put_priorities(&old.node, &[("x", 1), ("y", 2)]);
     migrate(&node, 0, &["start", "a-*", "--skip-refused", "--wait"]);
-    old.node.must(200, "PUT", "/a-bare", Some(&json!({"mappings": {"_source": {"enabled": false}}})));
+    old.node.must(
+        200,
+        "PUT",
+        "/a-bare",
+        Some(&json!({"mappings": {"_source": {"enabled": false}}})),
+    );
     assert!(migrate(&node, 1, &["cutover", "--yes"]).contains("index [a-bare]"));
     old.node.must(200, "DELETE", "/a-bare", None);
     move_alias(&old.node, "w", "a-1", "b");
@@ -66,10 +93,19 @@ fn nightly_a_cutover_names_what_would_stay_behind_and_stale_copies_hold_no_name(
     old.node.must(200, "DELETE", "/b/_alias/w", None);
     write(&old.node, "w", 1..3, "an index now");
     write(&old.node, "a-1", 1..3, "late");
-    for step in ["start w --wait", "cutover --yes", "finish --yes", "start * --wait"] {
+    for step in [
+        "start w --wait",
+        "cutover --yes",
+        "finish --yes",
+        "start * --wait",
+    ] {
         migrate(&node, 0, &Vec::from_iter(step.split(' ')));
     }
-    eventually(LIMIT, "both waves are here", || ["w", "a-1"].iter().all(|name| sources(&node, name) == sources(&old.node, name)));
+    eventually(LIMIT, "both waves are here", || {
+        ["w", "a-1"]
+            .iter()
+            .all(|name| sources(&node, name) == sources(&old.node, name))
+    });
 }
 
 #[test]
@@ -92,26 +128,53 @@ fn ci_names_that_change_their_kind_go_back_and_a_policy_that_has_not_moved_is_ke
     node.must(200, "POST", "/shut/_close", None);
     move_alias(&node, "w", "v2", "v1");
     swap_priorities(&node);
-    node.must(200, "PUT", "/v2/_mapping", Some(&json!({"properties": {"acl": {"type": "nested"}}})));
-    node.must(200, "PUT", "/v2/_alias/filtered", Some(&json!({"filter": {"nested": {"path": "acl", "query": {"match_all": {}}}}})));
+    node.must(
+        200,
+        "PUT",
+        "/v2/_mapping",
+        Some(&json!({"properties": {"acl": {"type": "nested"}}})),
+    );
+    node.must(
+        200,
+        "PUT",
+        "/v2/_alias/filtered",
+        Some(&json!({"filter": {"nested": {"path": "acl", "query": {"match_all": {}}}}})),
+    );
     old.intercept(|_| None);
-    eventually(LIMIT, "the swap arrives beside a closed index", || status_of(&old.node, "GET", "/v1/_alias/w") == 200);
-    assert_eq!(old.node.must(200, "GET", "/v2/_mapping", None), node.must(200, "GET", "/v2/_mapping", None));
+    eventually(LIMIT, "the swap arrives beside a closed index", || {
+        status_of(&old.node, "GET", "/v1/_alias/w") == 200
+    });
+    assert_eq!(
+        old.node.must(200, "GET", "/v2/_mapping", None),
+        node.must(200, "GET", "/v2/_mapping", None)
+    );
     assert_eq!(priorities(&old.node), [2, 1]);
 
     node.must(200, "DELETE", "/_data_stream/was-stream", None);
     node.must(200, "PUT", "/v1/_alias/was-stream", None);
     let settings_version = || {
         let state = node.must(200, "GET", "/_cluster/state/metadata/v1", None);
-        state["metadata"]["indices"]["v1"]["settings_version"].as_u64().unwrap()
+        state["metadata"]["indices"]["v1"]["settings_version"]
+            .as_u64()
+            .unwrap()
     };
     let before = settings_version();
-    assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("[DELETE /_data_stream/was-stream]"));
-    assert_eq!(settings_version(), before, "writes were blocked before the refusal");
-    old.node.must(200, "DELETE", "/_data_stream/was-stream", None);
+    assert!(
+        migrate(&node, 1, &["rollback", "--yes"]).contains("[DELETE /_data_stream/was-stream]")
+    );
+    assert_eq!(
+        settings_version(),
+        before,
+        "writes were blocked before the refusal"
+    );
+    old.node
+        .must(200, "DELETE", "/_data_stream/was-stream", None);
     assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("is not overwritten"));
     migrate(&node, 0, &["rollback", "--yes", "--skip-refused"]);
-    assert_eq!(old.node.must(200, "GET", POLICY, None)["policy"]["description"], "original");
+    assert_eq!(
+        old.node.must(200, "GET", POLICY, None)["policy"]["description"],
+        "original"
+    );
     assert_eq!(status_of(&old.node, "GET", "/v1/_alias/was-stream"), 200);
     for name in ["was-alias", "was-index"] {
         assert_eq!(sources(&old.node, name), sources(&node, name));
@@ -120,9 +183,18 @@ fn ci_names_that_change_their_kind_go_back_and_a_policy_that_has_not_moved_is_ke
 
 #[test]
 fn nightly_a_new_old_index_is_not_taken_for_a_former_one_of_its_name() {
-    let (old, node) = moved("", |old| ["kept", "again"].into_iter().for_each(|name| create(old, name, 1, 0)));
+    let (old, node) = moved("", |old| {
+        ["kept", "again"]
+            .into_iter()
+            .for_each(|name| create(old, name, 1, 0))
+    });
     let is_planned = || {
-        let plan = node.must(200, "POST", &format!("{MIGRATION}/_plan"), Some(&json!({"indices": ["*"]})));
+        let plan = node.must(
+            200,
+            "POST",
+            &format!("{MIGRATION}/_plan"),
+            Some(&json!({"indices": ["*"]})),
+        );
         plan.to_string().contains("\"again\"")
     };
     let create_anew = || {
@@ -143,15 +215,30 @@ fn nightly_a_new_old_index_is_not_taken_for_a_former_one_of_its_name() {
     migrate(&node, 0, &["start", "--wait"]);
     migrate(&node, 0, &["cutover", "--yes"]);
     create_anew();
-    let is_named = || node.must(200, "GET", MIGRATION, None)["detail"].to_string().contains("[again] was created in the old cluster");
-    eventually(LIMIT, "only the index that was left behind is exempt from the fence", is_named);
+    let is_named = || {
+        node.must(200, "GET", MIGRATION, None)["detail"]
+            .to_string()
+            .contains("[again] was created in the old cluster")
+    };
+    eventually(
+        LIMIT,
+        "only the index that was left behind is exempt from the fence",
+        is_named,
+    );
 }
 
 #[test]
 fn ci_a_start_skips_a_refused_index_and_not_the_next_one_of_its_name() {
     let old = Old::start();
     let node = node_beside(&old, "");
-    let create_bare = || old.node.must(200, "PUT", "/bare", Some(&json!({"mappings": {"_source": {"enabled": false}}})));
+    let create_bare = || {
+        old.node.must(
+            200,
+            "PUT",
+            "/bare",
+            Some(&json!({"mappings": {"_source": {"enabled": false}}})),
+        )
+    };
     create(&old.node, "kept", 1, 0);
     create_bare();
     migrate(&node, 0, &["start", "--skip-refused"]);

@@ -39,19 +39,30 @@ impl Old {
                 std::thread::spawn(move || relay(&stream, &client, &hook, &replacements));
             }
         });
-        Self { node, port, hook, replacements }
+        Self {
+            node,
+            port,
+            hook,
+            replacements,
+        }
     }
 
     pub(super) fn url(&self) -> String {
         format!("http://127.0.0.1:{}", self.port)
     }
 
-    pub(super) fn intercept(&self, hook: impl Fn(&Request) -> Option<(u16, Value)> + Send + Sync + 'static) {
+    pub(super) fn intercept(
+        &self,
+        hook: impl Fn(&Request) -> Option<(u16, Value)> + Send + Sync + 'static,
+    ) {
         *self.hook.lock().unwrap() = Arc::new(hook);
     }
 
     /// Makes the node seem to have `bytes` wherever it answers with `text`. They need not be JSON.
-    #[allow(dead_code, reason = "the tests of upgrades share this file, and replace nothing")]
+    #[allow(
+        dead_code,
+        reason = "the tests of upgrades share this file, and replace nothing"
+    )]
     pub(super) fn replace(&self, text: &'static str, bytes: &'static [u8]) {
         self.replacements.lock().unwrap().push((text, bytes));
     }
@@ -59,7 +70,10 @@ impl Old {
 
 fn replaced(mut body: Vec<u8>, replacements: &Replacements) -> Vec<u8> {
     for (text, bytes) in replacements {
-        while let Some(at) = body.windows(text.len()).position(|window| window == text.as_bytes()) {
+        while let Some(at) = body
+            .windows(text.len())
+            .position(|window| window == text.as_bytes())
+        {
             body = [&body[..at], *bytes, &body[at + text.len()..]].concat();
         }
     }
@@ -67,25 +81,50 @@ fn replaced(mut body: Vec<u8>, replacements: &Replacements) -> Vec<u8> {
 }
 
 /// Serves one request, and closes the connection.
-fn relay(mut stream: &TcpStream, client: &Client, hook: &Hook, replacements: &Replacements) -> io::Result<()> {
+fn relay(
+    mut stream: &TcpStream,
+    client: &Client,
+    hook: &Hook,
+    replacements: &Replacements,
+) -> io::Result<()> {
     let mut reader = BufReader::new(stream);
-    let head: Vec<String> = reader.by_ref().lines().map_while(Result::ok).take_while(|line| !line.is_empty()).collect();
-    let header = |name: &str| head.iter().find_map(|line| line.strip_prefix(name)).map(|value| value.trim().to_owned());
+    let head: Vec<String> = reader
+        .by_ref()
+        .lines()
+        .map_while(Result::ok)
+        .take_while(|line| !line.is_empty())
+        .collect();
+    let header = |name: &str| {
+        head.iter()
+            .find_map(|line| line.strip_prefix(name))
+            .map(|value| value.trim().to_owned())
+    };
     let mut body = vec![0; header("content-length:").map_or(0, |length| length.parse().unwrap())];
     reader.read_exact(&mut body)?;
-    let mut words = head.first().ok_or(io::ErrorKind::UnexpectedEof)?.split(' ').map(str::to_owned);
+    let mut words = head
+        .first()
+        .ok_or(io::ErrorKind::UnexpectedEof)?
+        .split(' ')
+        .map(str::to_owned);
     let request = Request {
         method: words.next().unwrap_or_default(),
         target: words.next().unwrap_or_default(),
-        headers: header("content-type:").map(|kind| ("Content-Type".to_owned(), kind)).into_iter().collect(),
+        headers: header("content-type:")
+            .map(|kind| ("Content-Type".to_owned(), kind))
+            .into_iter()
+            .collect(),
         body: Some(body).filter(|body| !body.is_empty()),
         chunked: false,
     };
     let (status, body) = match hook(&request) {
         Some((status, body)) => (status, body.to_string().into_bytes()),
-        None => client.send(&request).map(|response| (response.status, replaced(response.body, replacements)))?,
+        None => client
+            .send(&request)
+            .map(|response| (response.status, replaced(response.body, replacements)))?,
     };
-    let head =
-        format!("HTTP/1.1 {status} -\r\ncontent-type: application/json\r\ncontent-length: {}\r\nconnection: close\r\n\r\n", body.len());
+    let head = format!(
+        "HTTP/1.1 {status} -\r\ncontent-type: application/json\r\ncontent-length: {}\r\nconnection: close\r\n\r\n",
+        body.len()
+    );
     stream.write_all(&[head.as_bytes(), &body].concat())
 }

@@ -10,8 +10,15 @@ use tandem_cluster_tests::process::{TestNode, eventually};
 /// A method, a target and a body.
 type Call = (&'static str, &'static str, Option<Value>);
 
-/// Makes a change, and undoes it when the old cluster has taken the same request. That is answered with `status`.
-fn undo_meanwhile(old: &Old, node: &TestNode, (method, target, body): Call, undo: Call, status: u16) {
+/// Makes a change, and undoes it when the old cluster has taken the same request. That is answered
+/// with `status`.
+fn undo_meanwhile(
+    old: &Old,
+    node: &TestNode,
+    (method, target, body): Call,
+    undo: Call,
+    status: u16,
+) {
     let urls = [old.node.url(), node.url()];
     let (done, undone) = mpsc::channel();
     old.intercept(move |request| {
@@ -38,12 +45,31 @@ fn ci_the_old_cluster_keeps_no_setting_or_template_that_is_undone_while_it_is_se
         ("/unanswered", &creation, "/unanswered/_settings", 504),
         ("/moved/_settings", &set, "/moved/_settings", 504),
     ] {
-        undo_meanwhile(&old, &node, ("PUT", target, Some(body.clone())), ("PUT", settings, Some(reset.clone())), status);
-        eventually(LIMIT, settings, || !old.node.must(200, "GET", settings, None).to_string().contains("max_result_window"));
+        undo_meanwhile(
+            &old,
+            &node,
+            ("PUT", target, Some(body.clone())),
+            ("PUT", settings, Some(reset.clone())),
+            status,
+        );
+        eventually(LIMIT, settings, || {
+            !old.node
+                .must(200, "GET", settings, None)
+                .to_string()
+                .contains("max_result_window")
+        });
     }
     let template = "/_index_template/t";
-    undo_meanwhile(&old, &node, ("PUT", template, Some(json!({"index_patterns": ["t*"]}))), ("DELETE", template, None), 504);
-    eventually(LIMIT, template, || status_of(&old.node, "GET", template) == 404);
+    undo_meanwhile(
+        &old,
+        &node,
+        ("PUT", template, Some(json!({"index_patterns": ["t*"]}))),
+        ("DELETE", template, None),
+        504,
+    );
+    eventually(LIMIT, template, || {
+        status_of(&old.node, "GET", template) == 404
+    });
 }
 
 #[test]
@@ -52,19 +78,41 @@ fn ci_the_old_cluster_keeps_no_setting_or_template_that_is_undone_after_a_kill()
     let set = json!({"max_result_window": 20_000});
     let reset = json!({"max_result_window": null});
     for (target, body, trace, undo, undo_body) in [
-        ("/moved/_settings", set, "max_result_window", "PUT", Some(reset)),
-        ("/_index_template/t", json!({"index_patterns": ["t*"]}), "index_patterns", "DELETE", None),
+        (
+            "/moved/_settings",
+            set,
+            "max_result_window",
+            "PUT",
+            Some(reset),
+        ),
+        (
+            "/_index_template/t",
+            json!({"index_patterns": ["t*"]}),
+            "index_patterns",
+            "DELETE",
+            None,
+        ),
     ] {
-        let is_there = || old.node.client().json("GET", target, None).unwrap().1.to_string().contains(trace);
+        let is_there = || {
+            old.node
+                .client()
+                .json("GET", target, None)
+                .unwrap()
+                .1
+                .to_string()
+                .contains(trace)
+        };
         let url = old.node.url();
         let (kill, killed) = mpsc::channel::<()>();
         let killed = Mutex::new(killed);
         old.intercept(move |request| {
-            (request.method == "PUT" && request.target.split('?').next() == Some(target)).then(|| {
-                Client::new(&url).unwrap().send(request).unwrap();
-                let _ = killed.lock().unwrap().recv_timeout(LIMIT);
-                (504, Value::Null)
-            })
+            (request.method == "PUT" && request.target.split('?').next() == Some(target)).then(
+                || {
+                    Client::new(&url).unwrap().send(request).unwrap();
+                    let _ = killed.lock().unwrap().recv_timeout(LIMIT);
+                    (504, Value::Null)
+                },
+            )
         });
         node.must(200, "PUT", target, Some(&body));
         eventually(LIMIT, "the change has arrived", is_there);

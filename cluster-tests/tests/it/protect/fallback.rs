@@ -9,7 +9,12 @@ use tandem_common::settings::catalogue::ALONE_AFTER;
 fn ci_the_indices_of_a_group_fall_back_together_and_at_once_after_a_shutdown() {
     let mut clusters = Clusters::start(|_| {});
     write(&clusters.east, 201, "/carts/_doc/1");
-    clusters.east.must(200, "PUT", "/ledger", Some(&json!({"settings": {ALONE_AFTER.key: "-1"}})));
+    clusters.east.must(
+        200,
+        "PUT",
+        "/ledger",
+        Some(&json!({"settings": {ALONE_AFTER.key: "-1"}})),
+    );
     let operator = Operator::protecting(&clusters, "--witness witness --without-standby continue");
 
     clusters.west.kill();
@@ -19,7 +24,12 @@ fn ci_the_indices_of_a_group_fall_back_together_and_at_once_after_a_shutdown() {
     clusters.west.restart();
     operator.wait_until_protected();
 
-    clusters.east.must(200, "PUT", &format!("{GROUP}/_alone_after"), Some(&json!({"alone_after": "1h"})));
+    clusters.east.must(
+        200,
+        "PUT",
+        &format!("{GROUP}/_alone_after"),
+        Some(&json!({"alone_after": "1h"})),
+    );
     clusters.west.stop_in_order();
     write(&clusters.east, 201, "/orders/_doc/3");
     write(&clusters.east, 201, "/carts/_doc/3");

@@ -49,7 +49,8 @@ pub(crate) struct Clusters {
 }
 
 impl Clusters {
-    /// Starts empty clusters that know nothing of each other. `prepare` gets each node before its start, for example to secure it.
+    /// Starts empty clusters that know nothing of each other. `prepare` gets each node before its
+    /// start, for example to secure it.
     pub(crate) fn start(prepare: impl Fn(&mut TestNode) + Sync) -> Self {
         let one = |name: &str| {
             let mut node = TestNode::new(NODE, name, name, Vec::new());
@@ -57,9 +58,18 @@ impl Clusters {
             node.restart();
             node
         };
-        let [east, west, witness] =
-            std::thread::scope(|scope| NAMES.map(|name| scope.spawn(move || one(name))).map(|node| node.join().unwrap()));
-        Self { east, west, witness, passwords: NAMES.map(|_| ADMIN_PASSWORD.to_owned()), folder: tempfile::tempdir().unwrap() }
+        let [east, west, witness] = std::thread::scope(|scope| {
+            NAMES
+                .map(|name| scope.spawn(move || one(name)))
+                .map(|node| node.join().unwrap())
+        });
+        Self {
+            east,
+            west,
+            witness,
+            passwords: NAMES.map(|_| ADMIN_PASSWORD.to_owned()),
+            folder: tempfile::tempdir().unwrap(),
+        }
     }
 
     /// Runs the command with east as the leader, west as the standby, and these further options.
@@ -67,10 +77,24 @@ impl Clusters {
         let east = self.east.url();
         let west = self.west.url();
         let witness = self.witness.url();
-        let mut protect = command(&format!("protect {east} {west} --witness {witness} --timeout {}s {options}", LIMIT.as_secs()));
-        let nodes = [("leader", &self.east), ("standby", &self.west), ("witness", &self.witness)];
-        for ((role, node), password) in nodes.into_iter().zip(&self.passwords).filter(|((_, node), _)| node.url().starts_with("https://")) {
-            protect.arg(format!("--{role}-cacert")).arg(node.ca_file()).arg(format!("--{role}-user=admin:{password}"));
+        let mut protect = command(&format!(
+            "protect {east} {west} --witness {witness} --timeout {}s {options}",
+            LIMIT.as_secs()
+        ));
+        let nodes = [
+            ("leader", &self.east),
+            ("standby", &self.west),
+            ("witness", &self.witness),
+        ];
+        for ((role, node), password) in nodes
+            .into_iter()
+            .zip(&self.passwords)
+            .filter(|((_, node), _)| node.url().starts_with("https://"))
+        {
+            protect
+                .arg(format!("--{role}-cacert"))
+                .arg(node.ca_file())
+                .arg(format!("--{role}-user=admin:{password}"));
         }
         run(protect.current_dir(self.folder.path()))
     }
@@ -80,10 +104,12 @@ impl Clusters {
         self.folder.path().join("tandem-ca.pem")
     }
 
-    /// Gives `admin` of west another password, so that the node's own client no longer signs in. Returns a client that does.
+    /// Gives `admin` of west another password, so that the node's own client no longer signs in.
+    /// Returns a client that does.
     fn change_password_of_west(&mut self, password: &str) -> Client {
         let change = json!({"current_password": ADMIN_PASSWORD, "password": password});
-        self.west.must(200, "PUT", "/_plugins/_security/api/account", Some(&change));
+        self.west
+            .must(200, "PUT", "/_plugins/_security/api/account", Some(&change));
         password.clone_into(&mut self.passwords[1]);
         self.west.client_as("admin", password)
     }
@@ -95,18 +121,29 @@ fn write(node: &TestNode, status: u16, target: &str) {
 }
 
 fn set(node: &TestNode, settings: &Value) {
-    node.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": settings})));
+    node.must(
+        200,
+        "PUT",
+        "/_cluster/settings",
+        Some(&json!({"persistent": settings})),
+    );
 }
 
 /// Waits until a cluster takes the writes of the group.
 pub(crate) fn wait_until_leading(cluster: &Client) {
     let target = format!("{GROUP}/_leader");
-    eventually(LIMIT, "the cluster leads", || cluster.json("GET", &target, None).is_ok_and(|(status, _)| status == 200));
+    eventually(LIMIT, "the cluster leads", || {
+        cluster
+            .json("GET", &target, None)
+            .is_ok_and(|(status, _)| status == 200)
+    });
 }
 
 /// Waits until a cluster follows, and would take over.
 pub(crate) fn wait_until_ready(cluster: &Client) {
     let target = format!("{GROUP}/_readiness");
     let is_ready = |(_, answer): (u16, Value)| answer["ready"] == true;
-    eventually(LIMIT, "the standby is ready", || cluster.json("GET", &target, None).is_ok_and(is_ready));
+    eventually(LIMIT, "the standby is ready", || {
+        cluster.json("GET", &target, None).is_ok_and(is_ready)
+    });
 }

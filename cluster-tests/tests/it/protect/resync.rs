@@ -1,11 +1,14 @@
-//! A standby that was away for longer than its leader keeps history. These tests are slow: a leader keeps 90 s of it for retries.
+//! A standby that was away for longer than its leader keeps history. These tests are slow: a leader
+//! keeps 90 s of it for retries.
 
 use super::operator::Operator;
 use super::remedies::wait_for_document;
 use super::{Clusters, LIMIT, set, write};
 use crate::cli::at;
 use serde_json::{Value, json};
-use tandem_cluster_tests::process::{TestNode, copy_folder, eventually, eventually_seen, replication_status};
+use tandem_cluster_tests::process::{
+    TestNode, copy_folder, eventually, eventually_seen, replication_status,
+};
 
 const BY_TIME: (&str, &str) = ("index.soft_deletes.retention_lease.period", "1s");
 const BY_SIZE: (&str, &str) = ("index.soft_deletes.retention.max_bytes", "1b");
@@ -14,13 +17,24 @@ fn start() -> Clusters {
     Clusters::start(|node| node.configure(["cluster.info.update.interval=10s".to_owned()]))
 }
 
-/// Writes the document `missed` to each index, until its limit has ended the history that the standby needs.
+/// Writes the document `missed` to each index, until its limit has ended the history that the
+/// standby needs.
 fn drop_history(leader: &TestNode, limits: &[(&str, (&str, &str))]) {
     let mut first_missed = Vec::new();
     for &(index, (key, limit)) in limits {
-        let written = leader.must(201, "PUT", &format!("/{index}/_doc/missed"), Some(&json!({"new_field": 1})));
+        let written = leader.must(
+            201,
+            "PUT",
+            &format!("/{index}/_doc/missed"),
+            Some(&json!({"new_field": 1})),
+        );
         first_missed.push(written["_seq_no"].as_i64().unwrap());
-        leader.must(200, "PUT", &format!("/{index}/_settings"), Some(&json!({key: limit, "index.gc_deletes": "0s"})));
+        leader.must(
+            200,
+            "PUT",
+            &format!("/{index}/_settings"),
+            Some(&json!({key: limit, "index.gc_deletes": "0s"})),
+        );
         leader.must(200, "POST", &format!("/{index}/_flush?force=true"), None);
     }
     for (&(index, (key, _)), first) in limits.iter().zip(first_missed) {
@@ -29,19 +43,36 @@ fn drop_history(leader: &TestNode, limits: &[(&str, (&str, &str))]) {
             leader.must(200, "POST", &format!("/{index}/_flush?force=true"), None);
             let stats = leader.must(200, "GET", &format!("/{index}/_stats?level=shards"), None);
             let copy = &stats["indices"][index]["shards"]["0"][0];
-            copy["seq_no"]["max_seq_no"].as_i64().unwrap() - copy["tandem"]["history"]["operations"].as_i64().unwrap() >= first
+            copy["seq_no"]["max_seq_no"].as_i64().unwrap()
+                - copy["tandem"]["history"]["operations"].as_i64().unwrap()
+                >= first
         });
-        leader.must(200, "PUT", &format!("/{index}/_settings"), Some(&json!({key: null})));
+        leader.must(
+            200,
+            "PUT",
+            &format!("/{index}/_settings"),
+            Some(&json!({key: null})),
+        );
     }
 }
 
 fn set_watermarks(node: &TestNode, value: &Value) {
-    let marks = ["low", "high", "flood_stage"].map(|mark| (format!("cluster.routing.allocation.disk.watermark.{mark}"), value.clone()));
+    let marks = ["low", "high", "flood_stage"].map(|mark| {
+        (
+            format!("cluster.routing.allocation.disk.watermark.{mark}"),
+            value.clone(),
+        )
+    });
     set(node, &marks.into_iter().collect());
 }
 
 fn wait_for_status(node: &TestNode, index: &str, words: &str) {
-    eventually_seen(LIMIT, words, || replication_status(node, index), |status| status.to_string().contains(words));
+    eventually_seen(
+        LIMIT,
+        words,
+        || replication_status(node, index),
+        |status| status.to_string().contains(words),
+    );
 }
 
 /// Leaves the standby with a resync of `orders` for which it has no room.
@@ -87,7 +118,10 @@ fn nightly_a_failover_during_a_resync_opens_the_old_copy() {
     east.kill();
     set_watermarks(west, &Value::Null);
     eventually(LIMIT, "the disk has room", || {
-        !west.must(200, "GET", "/orders/_settings?local=true", None).to_string().contains("read_only_allow_delete")
+        !west
+            .must(200, "GET", "/orders/_settings?local=true", None)
+            .to_string()
+            .contains("read_only_allow_delete")
     });
     at(west, "dr failover --yes").ends_with(0);
     west.must(200, "GET", "/orders/_doc/1", None);
@@ -112,7 +146,11 @@ fn nightly_a_resync_takes_nothing_from_a_leader_that_was_rolled_back_until_it_is
     wait_for_status(west, "orders", "HistoryMismatchException");
     west.must(200, "GET", "/orders/_doc/2?preference=_local", None);
 
-    operator.cure_at_a_cost("dr status --context west", "The leader has lost writes", "are dropped here");
+    operator.cure_at_a_cost(
+        "dr status --context west",
+        "The leader has lost writes",
+        "are dropped here",
+    );
     operator.wait_until_protected();
     west.must(404, "GET", "/orders/_doc/2?preference=_local", None);
 }

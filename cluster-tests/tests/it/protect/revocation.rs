@@ -19,7 +19,9 @@ fn replace(node: &mut TestNode) -> TestNode {
 }
 
 fn await_refusal(by: &TestNode) {
-    eventually(LIMIT, "a revoked cluster is refused", || by.log().contains("has revoked the caller"));
+    eventually(LIMIT, "a revoked cluster is refused", || {
+        by.log().contains("has revoked the caller")
+    });
 }
 
 #[test]
@@ -45,25 +47,51 @@ fn ci_outdated_users_and_replaced_clusters_do_not_reach_the_leader() {
         west.client_as(name, PASSWORD)
     });
     let token = json!({"name": "app", "cluster_permissions": ["cluster_composite_ops"], "index_permissions": [{"index_pattern": ["orders"], "allowed_actions": ["indices_all"]}]});
-    let (_, token) = east.client().json("POST", &format!("{API}/apitokens"), Some(&token)).unwrap();
-    let revoked = west.anonymous().with_header("authorization", &format!("ApiKey {}", token["token"].as_str().unwrap()));
+    let (_, token) = east
+        .client()
+        .json("POST", &format!("{API}/apitokens"), Some(&token))
+        .unwrap();
+    let revoked = west.anonymous().with_header(
+        "authorization",
+        &format!("ApiKey {}", token["token"].as_str().unwrap()),
+    );
     clusters.protect("--async").ends_with(0);
-    let outdated = [(deleted, 403), (revoked, 403), (changed, 503), (demoted, 503)];
+    let outdated = [
+        (deleted, 403),
+        (revoked, 403),
+        (changed, 503),
+        (demoted, 503),
+    ];
     for (client, _) in &outdated {
         client.must(200, "PUT", "/orders/_doc/1", Some(&json!({})));
     }
 
     // The standby keeps its own version of a role that a paired cluster has.
-    west.must(201, "PUT", &format!("{API}/remote_clusters/third"), Some(&json!({"nodes_dn": ["CN=third"], "roles": ["kept"]})));
+    west.must(
+        201,
+        "PUT",
+        &format!("{API}/remote_clusters/third"),
+        Some(&json!({"nodes_dn": ["CN=third"], "roles": ["kept"]})),
+    );
     put_role(200, "kept", "crud");
     west.must(200, "POST", &format!("{GROUP}/_pause"), Some(&json!({})));
     east.must(200, "DELETE", &format!("{API}/internalusers/deleted"), None);
-    at(west, "dr status").ends_with(3).says(&["revoked at east can still sign in at west"]);
-    east.must(200, "DELETE", &format!("{API}/apitokens/{}", token["id"].as_str().unwrap()), None);
+    at(west, "dr status")
+        .ends_with(3)
+        .says(&["revoked at east can still sign in at west"]);
+    east.must(
+        200,
+        "DELETE",
+        &format!("{API}/apitokens/{}", token["id"].as_str().unwrap()),
+        None,
+    );
     put_user(200, "changed", "Another-Otter-52-lamp");
     put_role(200, "demoted", "read");
     for (client, status) in &outdated {
-        for answer in [client.must(*status, "PUT", "/orders/_doc/2", Some(&json!({}))), client.must(*status, "DELETE", "/orders", None)] {
+        for answer in [
+            client.must(*status, "PUT", "/orders/_doc/2", Some(&json!({}))),
+            client.must(*status, "DELETE", "/orders", None),
+        ] {
             assert!(answer.to_string().contains("outdated users"), "{answer}");
         }
     }
@@ -71,23 +99,52 @@ fn ci_outdated_users_and_replaced_clusters_do_not_reach_the_leader() {
     write(west, 200, "/orders/_doc/2");
     west.must(200, "POST", &format!("{GROUP}/_resume"), Some(&json!({})));
 
-    let old_uuid = west.must(200, "GET", "/", None)["cluster_uuid"].as_str().unwrap().to_owned();
+    let old_uuid = west.must(200, "GET", "/", None)["cluster_uuid"]
+        .as_str()
+        .unwrap()
+        .to_owned();
     let mut old = replace(&mut clusters.west);
-    clusters.protect("--yes").ends_with(0).says(&["east revokes the former west", &old_uuid, "rotate the keys"]);
+    clusters.protect("--yes").ends_with(0).says(&[
+        "east revokes the former west",
+        &old_uuid,
+        "rotate the keys",
+    ]);
     for node in [&clusters.east, &clusters.witness] {
-        node.must(404, "GET", &format!("{API}/remote_clusters/{old_uuid}"), None);
+        node.must(
+            404,
+            "GET",
+            &format!("{API}/remote_clusters/{old_uuid}"),
+            None,
+        );
     }
     old.restart();
     await_refusal(&clusters.east);
-    eventually(LIMIT, "the status says why", || at(&old, "dr status").printed.starts_with("Unprotected: east has revoked west"));
+    eventually(LIMIT, "the status says why", || {
+        at(&old, "dr status")
+            .printed
+            .starts_with("Unprotected: east has revoked west")
+    });
     old.kill();
 
     // As release 0.11 has left it.
     let trust = json!({"name": "west", "nodes_dn": ["CN=*"], "roles": ["cross_cluster_replication_forwarder"]});
-    clusters.east.must(201, "PUT", &format!("{API}/remote_clusters/{old_uuid}"), Some(&trust));
+    clusters.east.must(
+        201,
+        "PUT",
+        &format!("{API}/remote_clusters/{old_uuid}"),
+        Some(&trust),
+    );
     replace(&mut clusters.witness);
-    clusters.protect("--yes").ends_with(0).says(&["east revokes its former witness", "west revokes its former witness"]);
-    clusters.east.must(404, "GET", &format!("{API}/remote_clusters/{old_uuid}"), None);
+    clusters.protect("--yes").ends_with(0).says(&[
+        "east revokes its former witness",
+        "west revokes its former witness",
+    ]);
+    clusters.east.must(
+        404,
+        "GET",
+        &format!("{API}/remote_clusters/{old_uuid}"),
+        None,
+    );
 }
 
 #[test]
@@ -101,55 +158,110 @@ fn ci_a_revocation_holds_without_certificates_and_after_a_switchover() {
     write(&clusters.east, 201, "/orders/_doc/new");
     old.restart();
     await_refusal(&clusters.east);
-    let (status, answer) = old.client().json("PUT", "/orders/_doc/stale?timeout=1s", Some(&json!({}))).unwrap();
+    let (status, answer) = old
+        .client()
+        .json("PUT", "/orders/_doc/stale?timeout=1s", Some(&json!({})))
+        .unwrap();
     assert!(status >= 400, "{answer}");
     clusters.east.must(404, "GET", "/orders/_doc/stale", None);
     old.must(404, "GET", "/orders/_doc/new?preference=_local", None);
 
-    eventually(LIMIT, "the new pair is protected beside it", || at(&clusters.east, "dr status").printed.starts_with("Protected"));
+    eventually(LIMIT, "the new pair is protected beside it", || {
+        at(&clusters.east, "dr status")
+            .printed
+            .starts_with("Protected")
+    });
 
     let connection = json!({"alias": "successor", "seeds": [clusters.west.seed()]});
     eventually(LIMIT, "the new standby has adopted the revocation", || {
-        old.client().json("POST", "/_remote/_add", Some(&connection)).unwrap();
+        old.client()
+            .json("POST", "/_remote/_add", Some(&connection))
+            .unwrap();
         clusters.west.log().contains("has revoked the caller")
     });
     at(&clusters.west, "dr switchover --to south --yes").ends_with(0);
     wait_until_leading(&clusters.west.client());
     wait_until_ready(&clusters.east.client());
-    assert_ne!(old.client().json("POST", "/_remote/_add", Some(&connection)).unwrap().0, 200);
+    assert_ne!(
+        old.client()
+            .json("POST", "/_remote/_add", Some(&connection))
+            .unwrap()
+            .0,
+        200
+    );
 
     clusters.east.kill();
     at(&clusters.west, "dr remove --yes --accept-data-loss").ends_with(0);
     clusters.east.restart();
-    let (status, answer) = clusters.east.client().json("POST", "/_remote/_add", Some(&connection)).unwrap();
-    assert!(status != 200 && answer.to_string().contains("revoked"), "{answer}");
+    let (status, answer) = clusters
+        .east
+        .client()
+        .json("POST", "/_remote/_add", Some(&connection))
+        .unwrap();
+    assert!(
+        status != 200 && answer.to_string().contains("revoked"),
+        "{answer}"
+    );
 }
 
 #[test]
 fn ci_the_printed_command_repeats_the_revocation_of_a_token_that_a_failover_has_lost() {
     let mut clusters = Clusters::start(TestNode::secure);
     let token = json!({"name": "app", "cluster_permissions": ["cluster_monitor"]});
-    let (_, token) = clusters.east.client().json("POST", &format!("{API}/apitokens"), Some(&token)).unwrap();
+    let (_, token) = clusters
+        .east
+        .client()
+        .json("POST", &format!("{API}/apitokens"), Some(&token))
+        .unwrap();
     let authorization = format!("ApiKey {}", token["token"].as_str().unwrap());
     let status_at = |node: &TestNode| {
-        let request = Request { method: "GET".into(), target: "/".into(), headers: Vec::new(), body: None, chunked: false };
-        node.anonymous().with_header("authorization", &authorization).send(&request).unwrap().status
+        let request = Request {
+            method: "GET".into(),
+            target: "/".into(),
+            headers: Vec::new(),
+            body: None,
+            chunked: false,
+        };
+        node.anonymous()
+            .with_header("authorization", &authorization)
+            .send(&request)
+            .unwrap()
+            .status
     };
     let operator = Operator::protecting(&clusters, "--async");
 
     clusters.west.kill();
-    clusters.east.must(200, "DELETE", &format!("{API}/apitokens/{}", token["id"].as_str().unwrap()), None);
+    clusters.east.must(
+        200,
+        "DELETE",
+        &format!("{API}/apitokens/{}", token["id"].as_str().unwrap()),
+        None,
+    );
     clusters.east.kill();
     clusters.west.restart();
-    operator.shell("tandem dr failover --yes --context west").ends_with(0);
+    operator
+        .shell("tandem dr failover --yes --context west")
+        .ends_with(0);
     clusters.east.restart();
-    operator.shell("tandem replication rejoin --group standby --yes --context east").ends_with(0);
+    operator
+        .shell("tandem replication rejoin --group standby --yes --context east")
+        .ends_with(0);
     operator.wait_until_protected();
     assert_eq!([&clusters.east, &clusters.west].map(status_at), [200, 200]);
 
-    let printed = operator.shell("tandem dr lost-writes definitions --context east").printed;
-    let remedy = printed.lines().find_map(|line| line.trim().strip_prefix("delete:")).unwrap();
-    operator.shell(remedy).ends_with(0).says(&["is deleted again"]);
+    let printed = operator
+        .shell("tandem dr lost-writes definitions --context east")
+        .printed;
+    let remedy = printed
+        .lines()
+        .find_map(|line| line.trim().strip_prefix("delete:"))
+        .unwrap();
+    operator
+        .shell(remedy)
+        .ends_with(0)
+        .says(&["is deleted again"]);
     assert_eq!([&clusters.east, &clusters.west].map(status_at), [401, 401]);
-    operator.shell("tandem dr lost-writes definitions --context east").says(&["No definition was given up"]);
+    operator
+        .shell("tandem dr lost-writes definitions --context east")
+        .says(&["No definition was given up"]);
 }

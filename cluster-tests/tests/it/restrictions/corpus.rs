@@ -1,6 +1,7 @@
 //! Two indices: `whole` with everything, and `shown` with only what the user `ann` may see of it.
 //!
-//! Hidden documents and fields contain [`MARKER`], extreme numbers, and words that are close to visible ones.
+//! Hidden documents and fields contain [`MARKER`], extreme numbers, and words that are close to
+//! visible ones.
 
 use super::must;
 use serde_json::{Value, json};
@@ -50,7 +51,9 @@ fn properties(is_whole: bool) -> Value {
             "hint": {"type": "completion"},
             "face": {"type": "knn_vector", "dimension": 2},
         });
-        all.as_object_mut().unwrap().extend(hidden.as_object().unwrap().clone());
+        all.as_object_mut()
+            .unwrap()
+            .extend(hidden.as_object().unwrap().clone());
         all["contact"]["properties"]["phone"] = keyword.clone();
         all["remarks"]["properties"]["author"] = keyword;
     }
@@ -60,7 +63,11 @@ fn properties(is_whole: bool) -> Value {
 fn document(number: u64, is_whole: bool) -> Value {
     let is_hidden = number.is_multiple_of(3);
     let pick = |words: &[&str]| words[(number / 3) as usize % words.len()].to_owned();
-    let word = if is_hidden { format!("{MARKER} quack quack") } else { pick(&["fox", "dog", "hen house", "fox cub"]) };
+    let word = if is_hidden {
+        format!("{MARKER} quack quack")
+    } else {
+        pick(&["fox", "dog", "hen house", "fox cub"])
+    };
     let n = if is_hidden { 9_000 + number } else { number };
     let mut source = json!({
         "title": format!("quick {word}"),
@@ -73,7 +80,8 @@ fn document(number: u64, is_whole: bool) -> Value {
         "offer": {"input": format!("q{word}"), "weight": n},
         "vector": [if is_hidden { 0 } else { number }, 1],
         "rule": {"match": {"title": word}},
-        // Families of six, so that visible parents have hidden children. The parent of the last family is hidden.
+        // Families of six, so that visible parents have hidden children. The parent of the last
+        // family is hidden.
         "family": match (number % 6, number / 6) {
             (0, 5) | (1, 0..5) => json!("parent"),
             (_, family) => json!({"name": "child", "parent": (family * 6 + u64::from(family < 5)).to_string()}),
@@ -92,7 +100,10 @@ fn document(number: u64, is_whole: bool) -> Value {
             "hint": MARKER,
             "face": [1, 1],
         });
-        source.as_object_mut().unwrap().extend(hidden.as_object().unwrap().clone());
+        source
+            .as_object_mut()
+            .unwrap()
+            .extend(hidden.as_object().unwrap().clone());
         source["contact"]["phone"] = MARKER.into();
         source["remarks"][0]["author"] = MARKER.into();
         source["labels"]["owner"] = MARKER.into();
@@ -112,9 +123,17 @@ pub(super) fn fill(node: &TestNode, index: &str, is_whole: bool) {
     node.must(200, "PUT", &format!("/{index}"), Some(&body));
     let numbers = (0..DOCUMENTS).filter(|number| is_whole || !number.is_multiple_of(3));
     let lines = numbers.flat_map(|number| {
-        [json!({"index": {"_id": number.to_string(), "routing": routing(number).to_string()}}), document(number, is_whole)]
+        [
+            json!({"index": {"_id": number.to_string(), "routing": routing(number).to_string()}}),
+            document(number, is_whole),
+        ]
     });
-    let written = must(&node.client(), 200, &format!("POST /{index}/_bulk?refresh"), &Value::from_iter(lines));
+    let written = must(
+        &node.client(),
+        200,
+        &format!("POST /{index}/_bulk?refresh"),
+        &Value::from_iter(lines),
+    );
     assert_eq!(written["errors"], false, "{written}");
 }
 

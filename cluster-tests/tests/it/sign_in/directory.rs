@@ -1,4 +1,5 @@
-//! LDAP servers that hang or are down. `scripts/check/ldap-check.sh` has the checks against a real one.
+//! LDAP servers that hang or are down. `scripts/check/ldap-check.sh` has the checks against a real
+//! one.
 
 use super::domains::configure;
 use super::{NODE, api, audited, has, user, who};
@@ -15,7 +16,11 @@ fn directory(is_down: &Arc<AtomicBool>) -> String {
     let is_down = Arc::clone(is_down);
     let address = listener.local_addr().unwrap().to_string();
     std::thread::spawn(move || {
-        for stream in listener.incoming().map_while(Result::ok).filter(|_| !is_down.load(Ordering::Relaxed)) {
+        for stream in listener
+            .incoming()
+            .map_while(Result::ok)
+            .filter(|_| !is_down.load(Ordering::Relaxed))
+        {
             std::thread::spawn(move || talk(stream));
         }
     });
@@ -24,7 +29,9 @@ fn directory(is_down: &Arc<AtomicBool>) -> String {
 
 /// All messages are shorter than 128 bytes, so each length is one byte.
 fn talk(mut stream: TcpStream) -> std::io::Result<()> {
-    let tagged = |tag: u8, contents: &[u8]| [&[tag, u8::try_from(contents.len()).unwrap()][..], contents].concat();
+    let tagged = |tag: u8, contents: &[u8]| {
+        [&[tag, u8::try_from(contents.len()).unwrap()][..], contents].concat()
+    };
     let result = |tag: u8, code: u8| tagged(tag, &[0x0a, 1, code, 4, 0, 4, 0]);
     loop {
         let mut head = [0; 2];
@@ -34,7 +41,10 @@ fn talk(mut stream: TcpStream) -> std::io::Result<()> {
         let text = String::from_utf8_lossy(&message);
         let answers = match message[3] {
             0x60 => vec![result(0x61, if text.contains("right") { 0 } else { 49 })],
-            0x63 if text.contains("ann") => vec![tagged(0x64, &[tagged(4, b"uid=ann"), tagged(0x30, &[])].concat()), result(0x65, 0)],
+            0x63 if text.contains("ann") => vec![
+                tagged(0x64, &[tagged(4, b"uid=ann"), tagged(0x30, &[])].concat()),
+                result(0x65, 0),
+            ],
             0x63 => vec![result(0x65, 0)],
             _ => return Ok(()),
         };
@@ -51,8 +61,7 @@ fn ci_a_server_that_hangs_is_passed_over_and_an_outage_blocks_nobody() {
     let node = TestNode::start_secured(NODE, "directory", &[]);
     let healthy = directory(&is_down);
     let configure = |hosts: &[&str], connect_timeout: u32| {
-        let config =
-            json!({"hosts": hosts, "bind_dn": "cn=s", "password": "right", "usersearch": "(uid={0})", "connect_timeout": connect_timeout});
+        let config = json!({"hosts": hosts, "bind_dn": "cn=s", "password": "right", "usersearch": "(uid={0})", "connect_timeout": connect_timeout});
         let backend = json!({"type": "ldap", "config": config});
         let domain = json!({"order": 5, "http_authenticator": {"type": "basic"}, "authentication_backend": backend});
         node.must(
@@ -62,10 +71,23 @@ fn ci_a_server_that_hangs_is_passed_over_and_an_outage_blocks_nobody() {
             Some(&json!([{"op": "add", "path": "/config/dynamic/authc/ldap", "value": domain}])),
         );
     };
-    configure(&[&hanging.local_addr().unwrap().to_string(), &healthy], 1_500);
-    assert_eq!([who(&node.client_as("ann", "right")), who(&node.client_as("anna", "right"))], ["uid=ann"; 2]);
+    configure(
+        &[&hanging.local_addr().unwrap().to_string(), &healthy],
+        1_500,
+    );
+    assert_eq!(
+        [
+            who(&node.client_as("ann", "right")),
+            who(&node.client_as("anna", "right"))
+        ],
+        ["uid=ann"; 2]
+    );
     hanging.set_nonblocking(true).unwrap();
-    assert_eq!(hanging.incoming().map_while(Result::ok).count(), 1, "the second sign-in does not wait for it again");
+    assert_eq!(
+        hanging.incoming().map_while(Result::ok).count(),
+        1,
+        "the second sign-in does not wait for it again"
+    );
 
     configure(&[&healthy], 5_000);
     let internal = user(&node, "ida", &[]);
@@ -77,10 +99,25 @@ fn ci_a_server_that_hangs_is_passed_over_and_an_outage_blocks_nobody() {
     }
     is_down.store(false, Ordering::Relaxed);
     assert_eq!(who(&node.client_as("ann", "right")), "uid=ann");
-    assert_eq!(who(&internal), "401", "an outage gives no free guesses at an internal user");
-    assert!(audited(&node, "FAILED_LOGIN").iter().any(|event| event.to_string().contains("the LDAP directory cannot be asked")));
-    assert!(has(&audited(&node, "FAILED_LOGIN"), "audit_request_effective_user", "ida"));
-    assert_eq!(["wrong", "wrong", "right"].map(|password| who(&node.client_as("anna", password))), ["401"; 3]);
+    assert_eq!(
+        who(&internal),
+        "401",
+        "an outage gives no free guesses at an internal user"
+    );
+    assert!(audited(&node, "FAILED_LOGIN").iter().any(|event| {
+        event
+            .to_string()
+            .contains("the LDAP directory cannot be asked")
+    }));
+    assert!(has(
+        &audited(&node, "FAILED_LOGIN"),
+        "audit_request_effective_user",
+        "ida"
+    ));
+    assert_eq!(
+        ["wrong", "wrong", "right"].map(|password| who(&node.client_as("anna", password))),
+        ["401"; 3]
+    );
 }
 
 #[test]
@@ -89,18 +126,43 @@ fn an_outage_does_not_lift_the_rules_that_a_group_may_give() {
     let node = TestNode::start_secured(NODE, "groups", &[]);
     let ann = user(&node, "ann", &["readall"]);
     let config = json!({"hosts": [directory(&is_down)], "usersearch": "(uid={0})", "rolesearch_enabled": false});
-    configure(&node, 200, "authz", json!({"groups": {"authorization_backend": {"type": "ldap", "config": config}}}));
+    configure(
+        &node,
+        200,
+        "authz",
+        json!({"groups": {"authorization_backend": {"type": "ldap", "config": config}}}),
+    );
     assert_eq!(who(&ann), "ann", "no group restricts anybody");
 
     node.must(200, "PUT", "/staff", None);
     let shipping = json!({"index_patterns": ["logs"], "allowed_actions": ["crud"]});
-    node.must(201, "PUT", &api("roles/shipping"), Some(&json!({"index_permissions": [shipping]})));
+    node.must(
+        201,
+        "PUT",
+        &api("roles/shipping"),
+        Some(&json!({"index_permissions": [shipping]})),
+    );
     let shipper = user(&node, "shipper", &["shipping"]);
-    let hidden = json!({"index_patterns": ["staff"], "allowed_actions": ["read"], "fls": ["~salary"]});
-    node.must(201, "PUT", &api("roles/intern"), Some(&json!({"index_permissions": [hidden]})));
-    node.must(201, "PUT", &api("rolesmapping/intern"), Some(&json!({"backend_roles": ["interns"]})));
+    let hidden =
+        json!({"index_patterns": ["staff"], "allowed_actions": ["read"], "fls": ["~salary"]});
+    node.must(
+        201,
+        "PUT",
+        &api("roles/intern"),
+        Some(&json!({"index_permissions": [hidden]})),
+    );
+    node.must(
+        201,
+        "PUT",
+        &api("rolesmapping/intern"),
+        Some(&json!({"backend_roles": ["interns"]})),
+    );
     assert_eq!(who(&ann), "503");
-    assert_eq!(who(&shipper), "shipper", "no rule could concern what it reads");
+    assert_eq!(
+        who(&shipper),
+        "shipper",
+        "no rule could concern what it reads"
+    );
     assert_eq!(who(&node.client()), "admin");
 
     is_down.store(false, Ordering::Relaxed);

@@ -26,26 +26,42 @@ fn api(path: &str) -> String {
 /// Creates a user with [`PASSWORD`] and these roles, and returns its client.
 fn user(node: &TestNode, name: &str, roles: &[&str]) -> Client {
     let body = json!({"password": PASSWORD, "opendistro_security_roles": roles});
-    node.must(201, "PUT", &api(&format!("internalusers/{name}")), Some(&body));
+    node.must(
+        201,
+        "PUT",
+        &api(&format!("internalusers/{name}")),
+        Some(&body),
+    );
     node.client_as(name, PASSWORD)
 }
 
 fn get(client: &Client, target: &str) -> Response {
-    let request = Request { method: "GET".into(), target: target.into(), headers: Vec::new(), body: None, chunked: false };
+    let request = Request {
+        method: "GET".into(),
+        target: target.into(),
+        headers: Vec::new(),
+        body: None,
+        chunked: false,
+    };
     client.send(&request).unwrap()
 }
 
 /// Returns the user name that a client signs in with, or else the status.
 fn who(client: &Client) -> String {
     let response = get(client, AUTHINFO);
-    let name = serde_json::from_slice::<Value>(&response.body).ok().and_then(|body| Some(body["user_name"].as_str()?.to_owned()));
+    let name = serde_json::from_slice::<Value>(&response.body)
+        .ok()
+        .and_then(|body| Some(body["user_name"].as_str()?.to_owned()));
     name.unwrap_or_else(|| response.status.to_string())
 }
 
 /// Returns the events of one category in the node's log.
 fn audited(node: &TestNode, category: &str) -> Vec<Value> {
     let log = node.log();
-    log.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()).filter(|event| event["audit_category"] == category).collect()
+    log.lines()
+        .filter_map(|line| serde_json::from_str::<Value>(line).ok())
+        .filter(|event| event["audit_category"] == category)
+        .collect()
 }
 
 fn has(events: &[Value], field: &str, value: &str) -> bool {

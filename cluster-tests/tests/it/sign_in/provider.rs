@@ -24,14 +24,29 @@ impl Provider {
     pub(super) fn start(key: &Key) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
-        let provider = Self { url, published: Arc::new(Mutex::new(key.public())), fetches: Arc::default(), is_down: Arc::default() };
+        let provider = Self {
+            url,
+            published: Arc::new(Mutex::new(key.public())),
+            fetches: Arc::default(),
+            is_down: Arc::default(),
+        };
         let served = provider.clone();
         std::thread::spawn(move || {
             for mut stream in listener.incoming().map_while(Result::ok) {
-                let head: Vec<String> = BufReader::new(&stream).lines().map_while(Result::ok).take_while(|line| !line.is_empty()).collect();
+                let head: Vec<String> = BufReader::new(&stream)
+                    .lines()
+                    .map_while(Result::ok)
+                    .take_while(|line| !line.is_empty())
+                    .collect();
                 if !served.is_down.load(Ordering::Relaxed) {
-                    let body = served.document(head.first().map_or("", String::as_str)).to_string();
-                    let _ = write!(stream, "HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}", body.len());
+                    let body = served
+                        .document(head.first().map_or("", String::as_str))
+                        .to_string();
+                    let _ = write!(
+                        stream,
+                        "HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}",
+                        body.len()
+                    );
                 }
             }
         });
@@ -59,7 +74,10 @@ impl Key {
         let algorithm = &ECDSA_P256_SHA256_FIXED_SIGNING;
         let random = SystemRandom::new();
         let generated = EcdsaKeyPair::generate_pkcs8(algorithm, &random).unwrap();
-        Self(id, EcdsaKeyPair::from_pkcs8(algorithm, generated.as_ref(), &random).unwrap())
+        Self(
+            id,
+            EcdsaKeyPair::from_pkcs8(algorithm, generated.as_ref(), &random).unwrap(),
+        )
     }
 
     pub(super) fn public(&self) -> Value {
@@ -68,8 +86,15 @@ impl Key {
     }
 
     pub(super) fn token(&self, claims: &Value) -> String {
-        let [header, claims] = [&json!({"alg": "ES256", "kid": self.0}), claims].map(|part| URL_SAFE_NO_PAD.encode(part.to_string()));
-        let signature = self.1.sign(&SystemRandom::new(), format!("{header}.{claims}").as_bytes()).unwrap();
+        let [header, claims] = [&json!({"alg": "ES256", "kid": self.0}), claims]
+            .map(|part| URL_SAFE_NO_PAD.encode(part.to_string()));
+        let signature = self
+            .1
+            .sign(
+                &SystemRandom::new(),
+                format!("{header}.{claims}").as_bytes(),
+            )
+            .unwrap();
         format!("{header}.{claims}.{}", URL_SAFE_NO_PAD.encode(signature))
     }
 }

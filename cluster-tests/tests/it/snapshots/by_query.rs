@@ -1,16 +1,26 @@
 //! Deletes and updates by query are recorded for the archive, and undone as a whole.
 
-use super::to_a_time::{ARCHIVE, archived, delete, node_with_repository, refused, restored, start_archive};
+use super::to_a_time::{
+    ARCHIVE, archived, delete, node_with_repository, refused, restored, start_archive,
+};
 use super::{LIMIT, Store, create_index, write};
 use crate::groups::{definition, syncing};
 use crate::lead::regions::GROUP;
 use serde_json::{Value, json};
 use tandem_cluster_tests::process::{TestNode, assert_same, eventually};
 
-/// Runs a by-query request on all documents, unless its parameters say otherwise. Returns how many it has found.
+/// Runs a by-query request on all documents, unless its parameters say otherwise. Returns how many
+/// it has found.
 fn by_query(node: &TestNode, target: &str, request: &str) -> u64 {
     node.must(200, "POST", &format!("/{target}/_refresh"), None);
-    node.must(200, "POST", &format!("/{target}/{request}"), Some(&json!({"query": {"match_all": {}}})))["total"].as_u64().unwrap()
+    node.must(
+        200,
+        "POST",
+        &format!("/{target}/{request}"),
+        Some(&json!({"query": {"match_all": {}}})),
+    )["total"]
+        .as_u64()
+        .unwrap()
 }
 
 fn undo(name: &str, prefix: &str) -> Value {
@@ -19,15 +29,28 @@ fn undo(name: &str, prefix: &str) -> Value {
 
 fn count(node: &TestNode, name: &str) -> u64 {
     node.must(200, "POST", &format!("/{name}/_refresh"), None);
-    node.must(200, "GET", &format!("/{name}/_count"), None)["count"].as_u64().unwrap()
+    node.must(200, "GET", &format!("/{name}/_count"), None)["count"]
+        .as_u64()
+        .unwrap()
 }
 
 /// Returns the type, target and number of documents of each event of an index.
 fn listed(node: &TestNode, index: &str) -> Value {
     archived(node);
-    let found = node.must(200, "GET", &format!("{ARCHIVE}/_repository/r/_events"), None);
-    let events = found["events"].as_array().unwrap().iter().filter(|event| event["name"] == index);
-    events.map(|event| json!([event["type"], event["target"], event["documents"]])).collect()
+    let found = node.must(
+        200,
+        "GET",
+        &format!("{ARCHIVE}/_repository/r/_events"),
+        None,
+    );
+    let events = found["events"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(|event| event["name"] == index);
+    events
+        .map(|event| json!([event["type"], event["target"], event["documents"]]))
+        .collect()
 }
 
 #[test]
@@ -45,25 +68,53 @@ fn ci_a_deletion_is_undone_after_a_purge_and_through_an_alias_a_pattern_or_a_dat
     let documents = node.documents("books");
     assert_eq!(by_query(&node, "shelf", "_delete_by_query"), 60);
     assert_eq!(by_query(&node, "books", "_delete_by_query"), 0);
-    assert_eq!(listed(&node, "books"), json!([["documents", null, 150], ["documents", "books", 150], ["documents", "shelf", 60]]));
+    assert_eq!(
+        listed(&node, "books"),
+        json!([
+            ["documents", null, 150],
+            ["documents", "books", 150],
+            ["documents", "shelf", 60]
+        ])
+    );
     for (name, prefix) in [("books", "x-"), ("shelf", "y-"), ("bo*", "z-")] {
         restored(&node, "done", &undo(name, prefix));
         assert_same(&node.documents(&format!("{prefix}books")), &documents);
     }
 
     by_query(&node, "x-books", "_update_by_query");
-    assert_eq!(listed(&node, "x-books"), json!([["updated_documents", "x-books", 60]]));
+    assert_eq!(
+        listed(&node, "x-books"),
+        json!([["updated_documents", "x-books", 60]])
+    );
     write(&node, "books", 0..1, 16);
     by_query(&node, "books", "_update_by_query");
-    refused(&node, 400, &undo("books", "w-"), "To undo the delete by query on [shelf]");
+    refused(
+        &node,
+        400,
+        &undo("books", "w-"),
+        "To undo the delete by query on [shelf]",
+    );
 
-    node.must(200, "PUT", "/_index_template/logs", Some(&json!({"index_patterns": ["logs"], "data_stream": {}})));
+    node.must(
+        200,
+        "PUT",
+        "/_index_template/logs",
+        Some(&json!({"index_patterns": ["logs"], "data_stream": {}})),
+    );
     for _ in 0..3 {
-        node.bulk("logs", &"{\"create\":{}}\n{\"@timestamp\":1}\n".repeat(250)).unwrap();
+        node.bulk("logs", &"{\"create\":{}}\n{\"@timestamp\":1}\n".repeat(250))
+            .unwrap();
         node.must(200, "POST", "/logs/_rollover", None);
     }
     node.must(200, "DELETE", "/.ds-logs-000001", None);
-    assert_eq!(by_query(&node, "logs", "_delete_by_query?scroll_size=250&requests_per_second=500"), 500);
+    assert_eq!(
+        by_query(
+            &node,
+            "logs",
+            "_delete_by_query?scroll_size=250&requests_per_second=500"
+        ),
+        500
+    );
     restored(&node, "done", &undo("logs", "old-"));
     assert_eq!(count(&node, "old-logs"), 500);
 
@@ -78,8 +129,14 @@ fn ci_a_throttled_deletion_is_one_event_even_if_it_is_sent_to_the_standby() {
     let east = node_with_repository(&store, "east");
     let west = store.node("west");
     for (node, other) in [(&east, "west"), (&west, "east")] {
-        let allowed = json!({"standby.allowed_clusters": [other], "leader.allowed_forwarders": [other]});
-        node.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"plugins.replication": allowed}})));
+        let allowed =
+            json!({"standby.allowed_clusters": [other], "leader.allowed_forwarders": [other]});
+        node.must(
+            200,
+            "PUT",
+            "/_cluster/settings",
+            Some(&json!({"persistent": {"plugins.replication": allowed}})),
+        );
     }
     create_index(&east, "shop-1", 1, 0);
     write(&east, "shop-1", 0..400, 16);
@@ -90,11 +147,22 @@ fn ci_a_throttled_deletion_is_one_event_even_if_it_is_sent_to_the_standby() {
     group["forward_writes"] = true.into();
     west.must(200, "PUT", GROUP, Some(&group));
     syncing(&west, 1);
-    eventually(LIMIT, "the standby knows the archive", || west.must(200, "GET", ARCHIVE, None)["state"] == "standby");
-    eventually(LIMIT, "the standby has the documents", || count(&west, "shop-1") == 400);
+    eventually(LIMIT, "the standby knows the archive", || {
+        west.must(200, "GET", ARCHIVE, None)["state"] == "standby"
+    });
+    eventually(LIMIT, "the standby has the documents", || {
+        count(&west, "shop-1") == 400
+    });
     // The pause between the two batches is longer than any within an inferred deletion.
-    by_query(&west, "shop-1", "_delete_by_query?scroll_size=200&requests_per_second=18");
-    assert_eq!(listed(&east, "shop-1"), json!([["documents", "shop-1", 400]]));
+    by_query(
+        &west,
+        "shop-1",
+        "_delete_by_query?scroll_size=200&requests_per_second=18",
+    );
+    assert_eq!(
+        listed(&east, "shop-1"),
+        json!([["documents", "shop-1", 400]])
+    );
     restored(&east, "done", &undo("shop-1", "old-"));
     assert_eq!(count(&east, "old-shop-1"), 400);
 }

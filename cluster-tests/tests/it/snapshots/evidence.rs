@@ -1,4 +1,5 @@
-//! Nothing is removed from a repository, and no snapshot is called a success, without evidence from the store.
+//! Nothing is removed from a repository, and no snapshot is called a success, without evidence from
+//! the store.
 
 use super::bucket::Bucket;
 use super::cloud::{node_with_keys, register};
@@ -35,20 +36,28 @@ fn a_false_listing_hides_and_removes_no_snapshot() {
     };
     for (answer, reason) in [
         (PAGE, "not a listing"),
-        ("<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>", "no token"),
+        (
+            "<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>",
+            "no token",
+        ),
         ("<ListBucketResult></ListBucketResult>", "is incomplete"),
     ] {
-        let lists_catalog = |target: &str| target.contains("list-type") && target.contains("catalog");
-        bucket.fail(move |request| lists_catalog(&request.target).then(|| (200, answer.to_owned())));
+        let lists_catalog =
+            |target: &str| target.contains("list-type") && target.contains("catalog");
+        bucket
+            .fail(move |request| lists_catalog(&request.target).then(|| (200, answer.to_owned())));
         both_fail(reason);
     }
     bucket.hide(Some(".manifest"));
     for status in [200, 404] {
-        bucket.fail(move |request| (!request.target.contains("list-type")).then(|| (status, PAGE.to_owned())));
+        bucket.fail(move |request| {
+            (!request.target.contains("list-type")).then(|| (status, PAGE.to_owned()))
+        });
         both_fail("a web page");
     }
     for body in ["", "404 page not found", r#"{"message":"no route"}"#] {
-        let reads_catalog = |target: &str| target.contains("catalog") && !target.contains("list-type");
+        let reads_catalog =
+            |target: &str| target.contains("catalog") && !target.contains("list-type");
         bucket.fail(move |request| reads_catalog(&request.target).then(|| (404, body.to_owned())));
         both_fail("does not say that the object is missing");
     }
@@ -59,7 +68,10 @@ fn a_false_listing_hides_and_removes_no_snapshot() {
     bucket.remove("tandem/catalog.list");
     fails(&node, "POST", "/_snapshot/r/_cleanup", "is incomplete");
     bucket.hide(None);
-    assert_eq!(node.must(200, "POST", "/_snapshot/r/_cleanup", None)["results"]["deleted_blobs"], 0);
+    assert_eq!(
+        node.must(200, "POST", "/_snapshot/r/_cleanup", None)["results"]["deleted_blobs"],
+        0
+    );
     assert_eq!(restore(&node, "s", "b"), 0);
     assert_same(&node.documents("b"), &node.documents("a"));
 }
@@ -68,25 +80,54 @@ fn a_false_listing_hides_and_removes_no_snapshot() {
 fn a_snapshot_fails_if_its_uploads_were_only_acknowledged() {
     let (bucket, node) = with_snapshot("swallowed");
     write(&node, "a", 5..9, 100);
-    bucket.fail(|request| (request.method == "PUT" && request.target.contains("/file-")).then(|| (200, String::new())));
-    fails(&node, "PUT", "/_snapshot/r/t?wait_for_completion=true", "the store does not have it");
+    bucket.fail(|request| {
+        (request.method == "PUT" && request.target.contains("/file-")).then(|| (200, String::new()))
+    });
+    fails(
+        &node,
+        "PUT",
+        "/_snapshot/r/t?wait_for_completion=true",
+        "the store does not have it",
+    );
 }
 
 #[test]
 fn an_archived_file_is_not_shared_with_a_new_snapshot_until_it_is_thawed() {
     let (bucket, node) = with_snapshot("archived");
-    for (name, header) in [("t", "x-amz-storage-class: GLACIER"), ("u", "x-amz-archive-status: DEEP_ARCHIVE_ACCESS")] {
+    for (name, header) in [
+        ("t", "x-amz-storage-class: GLACIER"),
+        ("u", "x-amz-archive-status: DEEP_ARCHIVE_ACCESS"),
+    ] {
         bucket.archive(header);
         snapshot(&node, name, "a");
-        assert_eq!(node.must(200, "POST", &format!("/_snapshot/r/{name}/_verify"), None)["intact"], true);
+        assert_eq!(
+            node.must(200, "POST", &format!("/_snapshot/r/{name}/_verify"), None)["intact"],
+            true
+        );
     }
-    let clone = node.must(500, "PUT", "/_snapshot/r/s/_clone/c", Some(&json!({"indices": "a"})));
+    let clone = node.must(
+        500,
+        "PUT",
+        "/_snapshot/r/s/_clone/c",
+        Some(&json!({"indices": "a"})),
+    );
     assert!(clone.to_string().contains("archive class"), "{clone}");
-    assert_eq!(node.must(200, "POST", "/_snapshot/r/s/_verify", None)["damaged"][0]["reason"], "it is in an archive class");
+    assert_eq!(
+        node.must(200, "POST", "/_snapshot/r/s/_verify", None)["damaged"][0]["reason"],
+        "it is in an archive class"
+    );
 
     bucket.thaw();
-    assert_eq!(node.must(200, "POST", "/_snapshot/r/s/_verify", None)["intact"], true);
-    node.must(200, "PUT", "/_snapshot/r/s/_clone/d", Some(&json!({"indices": "a"})));
+    assert_eq!(
+        node.must(200, "POST", "/_snapshot/r/s/_verify", None)["intact"],
+        true
+    );
+    node.must(
+        200,
+        "PUT",
+        "/_snapshot/r/s/_clone/d",
+        Some(&json!({"indices": "a"})),
+    );
 }
 
 /// Returns a node that was killed after it took the snapshot `s` of its index `a`.
@@ -105,8 +146,18 @@ fn folder_r() -> Value {
 
 #[track_caller]
 fn assert_unmounted(node: &TestNode) {
-    for (method, target) in [("PUT", "t?wait_for_completion=true"), ("GET", "_all"), ("POST", "_verify"), ("POST", "_cleanup")] {
-        fails(node, method, &format!("/_snapshot/r/{target}"), "mount its file system");
+    for (method, target) in [
+        ("PUT", "t?wait_for_completion=true"),
+        ("GET", "_all"),
+        ("POST", "_verify"),
+        ("POST", "_cleanup"),
+    ] {
+        fails(
+            node,
+            method,
+            &format!("/_snapshot/r/{target}"),
+            "mount its file system",
+        );
     }
 }
 
@@ -123,7 +174,12 @@ fn the_folder_of_an_absent_mount_is_not_made_anew() {
     node.must(500, "PUT", "/_snapshot/r", Some(&folder_r()));
     assert_eq!(mount.read_dir().unwrap().count(), 0);
     std::fs::create_dir(mount.join("tandem")).unwrap();
-    fails(&node, "PUT", "/_snapshot/r/t?wait_for_completion=true", "has no catalog");
+    fails(
+        &node,
+        "PUT",
+        "/_snapshot/r/t?wait_for_completion=true",
+        "has no catalog",
+    );
     std::fs::remove_dir(mount.join("tandem")).unwrap();
 
     std::fs::rename(&away, &mount).unwrap();

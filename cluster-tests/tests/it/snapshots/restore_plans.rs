@@ -1,6 +1,10 @@
-//! What a restore from an archive brings besides documents, whom its plan names, and its command behind a load balancer.
+//! What a restore from an archive brings besides documents, whom its plan names, and its command
+//! behind a load balancer.
 
-use super::to_a_time::{ARCHIVE, KEY, PASSWORD, RESTORE, archived, as_copy, node_with_repository, restored, start_archive};
+use super::to_a_time::{
+    ARCHIVE, KEY, PASSWORD, RESTORE, archived, as_copy, node_with_repository, restored,
+    start_archive,
+};
 use super::{LIMIT, Store, create_index, snapshot, write};
 use crate::NODE;
 use crate::cli::{at, command, run};
@@ -16,7 +20,9 @@ const SECURITY: &str = "/_plugins/_security/api";
 const AUTHINFO: &str = "/_plugins/_security/authinfo";
 
 fn assert_warns(node: &TestNode, body: &Value, parts: &[&str]) {
-    let warnings = node.must(200, "POST", &format!("{RESTORE}?dry_run=true"), Some(body))["plan"]["warnings"].to_string();
+    let warnings =
+        node.must(200, "POST", &format!("{RESTORE}?dry_run=true"), Some(body))["plan"]["warnings"]
+            .to_string();
     for part in parts {
         assert!(warnings.contains(part), "[{part}] is not in {warnings}");
     }
@@ -39,7 +45,10 @@ fn ci_an_index_comes_back_with_its_synonyms_dictionary_and_decompounder_files() 
         fs::write(config.path().join(name), bytes).unwrap();
     }
     let mut original = TestNode::new(NODE, "files", "files", store.node_settings());
-    original.set_variable("TANDEM_CONFIG", config.path().join("opensearch.yml").to_str().unwrap());
+    original.set_variable(
+        "TANDEM_CONFIG",
+        config.path().join("opensearch.yml").to_str().unwrap(),
+    );
     original.restart();
     store.register(&original, json!({}));
     let analysis = json!({
@@ -48,26 +57,49 @@ fn ci_an_index_comes_back_with_its_synonyms_dictionary_and_decompounder_files() 
         "filter.stems": {"type": "hunspell", "locale": "de"},
         "analyzer.default": {"tokenizer": "whitespace", "filter": ["same", "parts", "stems"]},
     });
-    original.must(200, "PUT", "/shop", Some(&json!({"settings": {"analysis": analysis}})));
-    original.must(201, "PUT", "/shop/_doc/1", Some(&json!({"name": "sofa arbeitszeit türen"})));
+    original.must(
+        200,
+        "PUT",
+        "/shop",
+        Some(&json!({"settings": {"analysis": analysis}})),
+    );
+    original.must(
+        201,
+        "PUT",
+        "/shop/_doc/1",
+        Some(&json!({"name": "sofa arbeitszeit türen"})),
+    );
     start_archive(&original);
     let then = archived(&original);
 
-    let single = json!({"at": "latest", "indices": "shop", "index_settings": {"number_of_replicas": 0}});
-    for (name, body) in [("single", single), ("whole", json!({"at": "latest", "key": KEY}))] {
+    let single =
+        json!({"at": "latest", "indices": "shop", "index_settings": {"number_of_replicas": 0}});
+    for (name, body) in [
+        ("single", single),
+        ("whole", json!({"at": "latest", "key": KEY})),
+    ] {
         let node = node_with_repository(&store, name);
         restored(&node, "done", &body);
         node.must(200, "POST", "/shop/_refresh", None);
         for word in ["couch", "zeit", "tür"] {
             assert_eq!(
-                node.must(200, "POST", "/shop/_count", Some(&json!({"query": {"term": {"name": word}}})))["count"],
+                node.must(
+                    200,
+                    "POST",
+                    "/shop/_count",
+                    Some(&json!({"query": {"term": {"name": word}}}))
+                )["count"],
                 1,
                 "{name}: {word}"
             );
         }
     }
     fs::write(config.path().join("synonyms.txt"), "sofa => settee").unwrap();
-    assert_warns(&original, &as_copy(then, "shop", "copy"), &["[synonyms.txt], which differs"]);
+    assert_warns(
+        &original,
+        &as_copy(then, "shop", "copy"),
+        &["[synonyms.txt], which differs"],
+    );
 }
 
 #[test]
@@ -75,69 +107,163 @@ fn ci_a_plan_names_who_gets_back_in_and_a_whole_cluster_disables_them() {
     let store = Store::new();
     let settings = store.node_settings();
     let [original, empty] = ["original", "empty"].map(|name| {
-        let node = TestNode::start_secured(NODE, name, &settings.iter().map(String::as_str).collect::<Vec<_>>());
+        let node = TestNode::start_secured(
+            NODE,
+            name,
+            &settings.iter().map(String::as_str).collect::<Vec<_>>(),
+        );
         store.register(&node, json!({}));
         node
     });
-    let put = |status: u16, path: &str, body: Value| original.must(status, "PUT", &format!("{SECURITY}/{path}"), Some(&body));
+    let put = |status: u16, path: &str, body: Value| {
+        original.must(status, "PUT", &format!("{SECURITY}/{path}"), Some(&body))
+    };
     let masked = json!({"index_patterns": ["books"], "allowed_actions": ["read"], "masked_fields": ["noise"]});
     put(201, "roles/masked", json!({"index_permissions": [masked]}));
-    put(201, "roles/reader", json!({"index_permissions": [{"index_patterns": ["*"], "allowed_actions": ["read"]}]}));
+    put(
+        201,
+        "roles/reader",
+        json!({"index_permissions": [{"index_patterns": ["*"], "allowed_actions": ["read"]}]}),
+    );
     put(201, "rolesmapping/masked", json!({"users": ["ann"]}));
-    put(201, "rolesmapping/reader", json!({"users": ["ann"], "backend_roles": ["interns"]}));
+    put(
+        201,
+        "rolesmapping/reader",
+        json!({"users": ["ann"], "backend_roles": ["interns"]}),
+    );
     for user in ["ann", "eve"] {
-        put(201, &format!("internalusers/{user}"), json!({"password": PASSWORD}));
+        put(
+            201,
+            &format!("internalusers/{user}"),
+            json!({"password": PASSWORD}),
+        );
     }
     put(201, "internalusers/imported", json!({"hash": BCRYPT_HASH}));
     let (_, token) = original
         .client()
-        .json("POST", &format!("{SECURITY}/apitokens"), Some(&json!({"name": "shipper", "cluster_permissions": ["cluster_monitor"]})))
+        .json(
+            "POST",
+            &format!("{SECURITY}/apitokens"),
+            Some(&json!({"name": "shipper", "cluster_permissions": ["cluster_monitor"]})),
+        )
         .unwrap();
     create_index(&original, "books", 1, 0);
     write(&original, "books", 0..3, 16);
     start_archive(&original);
     let then = archived(&original);
     // A sign-in replaces a bcrypt hash, which is no change of the password.
-    original.client_as("imported", "old password").must(200, "GET", AUTHINFO, None);
+    original
+        .client_as("imported", "old password")
+        .must(200, "GET", AUTHINFO, None);
     let export = || original.must(200, "POST", &format!("{SECURITY}/export"), None);
-    eventually(LIMIT, "the hash is replaced", || export()["internalusers"]["imported"]["hash"] != BCRYPT_HASH);
-    put(200, "internalusers/ann", json!({"password": "blue-Tulip-47-river"}));
+    eventually(LIMIT, "the hash is replaced", || {
+        export()["internalusers"]["imported"]["hash"] != BCRYPT_HASH
+    });
+    put(
+        200,
+        "internalusers/ann",
+        json!({"password": "blue-Tulip-47-river"}),
+    );
     put(200, "rolesmapping/reader", json!({"users": ["ann"]}));
-    original.must(200, "DELETE", &format!("{SECURITY}/internalusers/eve"), None);
-    original.must(200, "DELETE", &format!("{SECURITY}/apitokens/{}", token["id"].as_str().unwrap()), None);
+    original.must(
+        200,
+        "DELETE",
+        &format!("{SECURITY}/internalusers/eve"),
+        None,
+    );
+    original.must(
+        200,
+        "DELETE",
+        &format!("{SECURITY}/apitokens/{}", token["id"].as_str().unwrap()),
+        None,
+    );
     original.must(200, "POST", "/books/_refresh", None);
     original.must(200, "POST", "/books/_delete_by_query?q=id:1", None);
     archived(&original);
 
-    let regained = ["sign in again: [eve]", "earlier password: [ann]", "work again: [shipper]", "[backend role interns as reader]"];
-    assert_warns(&original, &json!({"at": then, "definitions": ["user/*", "api_token/*", "role_mapping/*"], "overwrite": true}), &regained);
+    let regained = [
+        "sign in again: [eve]",
+        "earlier password: [ann]",
+        "work again: [shipper]",
+        "[backend role interns as reader]",
+    ];
+    assert_warns(
+        &original,
+        &json!({"at": then, "definitions": ["user/*", "api_token/*", "role_mapping/*"], "overwrite": true}),
+        &regained,
+    );
     let mut renamed = as_copy(then, "books", "copy");
     renamed["at"] = "before_deletion".into();
-    assert_warns(&original, &renamed, &["will stay under", "[masked]", "on [books] by [admin]"]);
+    assert_warns(
+        &original,
+        &renamed,
+        &["will stay under", "[masked]", "on [books] by [admin]"],
+    );
     snapshot(&original, "monday", "books");
-    at(&original, "snapshot restore r monday --prefix old-").ends_with(0).says(&["will stay under", "[masked]"]);
+    at(&original, "snapshot restore r monday --prefix old-")
+        .ends_with(0)
+        .says(&["will stay under", "[masked]"]);
 
-    put(201, "internalusers/oncall", json!({"password": PASSWORD, "opendistro_security_roles": ["tandem_restore"]}));
-    let plan = original.client_as("oncall", PASSWORD).must(200, "POST", &format!("{RESTORE}?dry_run=true"), Some(&renamed)).to_string();
-    assert!(plan.contains("1 in all") && !plan.contains("[ann]") && !plan.contains("[masked]"), "{plan}");
+    put(
+        201,
+        "internalusers/oncall",
+        json!({"password": PASSWORD, "opendistro_security_roles": ["tandem_restore"]}),
+    );
+    let plan = original
+        .client_as("oncall", PASSWORD)
+        .must(
+            200,
+            "POST",
+            &format!("{RESTORE}?dry_run=true"),
+            Some(&renamed),
+        )
+        .to_string();
+    assert!(
+        plan.contains("1 in all") && !plan.contains("[ann]") && !plan.contains("[masked]"),
+        "{plan}"
+    );
 
     let whole = json!({"at": then, "key": KEY});
-    let disabled = ["deleted later: [eve]", "changed later: [ann]", "revoked later: [shipper]", "[backend role interns as reader]"];
+    let disabled = [
+        "deleted later: [eve]",
+        "changed later: [ann]",
+        "revoked later: [shipper]",
+        "[backend role interns as reader]",
+    ];
     assert_warns(&empty, &whole, &disabled);
     restored(&empty, "done", &whole);
-    for (name, password) in [("eve", PASSWORD), ("ann", PASSWORD), ("ann", "blue-Tulip-47-river")] {
-        empty.client_as(name, password).must(401, "GET", AUTHINFO, None);
+    for (name, password) in [
+        ("eve", PASSWORD),
+        ("ann", PASSWORD),
+        ("ann", "blue-Tulip-47-river"),
+    ] {
+        empty
+            .client_as(name, password)
+            .must(401, "GET", AUTHINFO, None);
     }
-    let shipper = empty.anonymous().with_header("authorization", &format!("ApiKey {}", token["token"].as_str().unwrap()));
+    let shipper = empty.anonymous().with_header(
+        "authorization",
+        &format!("ApiKey {}", token["token"].as_str().unwrap()),
+    );
     shipper.must(401, "GET", "/", None);
-    empty.client_as("imported", "old password").must(200, "GET", AUTHINFO, None);
+    empty
+        .client_as("imported", "old password")
+        .must(200, "GET", AUTHINFO, None);
 
     let enable = json!([{"op": "add", "path": "/attributes/enabled", "value": "true"}]);
-    empty.must(200, "PATCH", &format!("{SECURITY}/internalusers/ann"), Some(&enable));
-    empty.client_as("ann", PASSWORD).must(200, "GET", AUTHINFO, None);
+    empty.must(
+        200,
+        "PATCH",
+        &format!("{SECURITY}/internalusers/ann"),
+        Some(&enable),
+    );
+    empty
+        .client_as("ann", PASSWORD)
+        .must(200, "GET", AUTHINFO, None);
 }
 
-/// Starts a proxy that passes every request on, but answers one that waits for a restore with 504. Returns its URL.
+/// Starts a proxy that passes every request on, but answers one that waits for a restore with 504.
+/// Returns its URL.
 fn impatient_balancer(node: &TestNode) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
@@ -182,11 +308,24 @@ fn ci_the_command_works_behind_a_load_balancer_takes_typed_times_and_ignores_lat
 
     let copy = node_with_repository(&store, "copy");
     let url = impatient_balancer(&copy);
-    let restore =
-        |options: &str, time: &str| run(command(&format!("archive restore r --yes --url {url} {options}")).arg(time)).ends_with(0);
+    let restore = |options: &str, time: &str| {
+        run(command(&format!("archive restore r --yes --url {url} {options}")).arg(time))
+            .ends_with(0)
+    };
     let typed = |millis: i64| iso_time(millis).replace('T', " ").replace('Z', "");
-    restore("--without-key --at latest --ignore-after", &typed(then)).says(&["is read as UTC", "is ignored", "Restored to"]);
-    restore("--indices books --prefix old- --at", &format!("{}+02", typed(then + 2 * 3_600_000))).says(&["Restored to"]);
+    restore("--without-key --at latest --ignore-after", &typed(then)).says(&[
+        "is read as UTC",
+        "is ignored",
+        "Restored to",
+    ]);
+    restore(
+        "--indices books --prefix old- --at",
+        &format!("{}+02", typed(then + 2 * 3_600_000)),
+    )
+    .says(&["Restored to"]);
     restore("--indices books --prefix new- --at", "latest");
-    assert_eq!(["books", "old-books", "new-books"].map(|index| copy.documents(index).len()), [5, 5, 9]);
+    assert_eq!(
+        ["books", "old-books", "new-books"].map(|index| copy.documents(index).len()),
+        [5, 5, 9]
+    );
 }

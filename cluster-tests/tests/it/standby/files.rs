@@ -8,7 +8,13 @@ fn with_synonyms(path: &str) -> Value {
 }
 
 fn tokens(node: &TestNode, index: &str) -> Value {
-    node.must(200, "POST", &format!("/{index}/_analyze"), Some(&json!({"text": "tv"})))["tokens"][0]["token"].take()
+    node.must(
+        200,
+        "POST",
+        &format!("/{index}/_analyze"),
+        Some(&json!({"text": "tv"})),
+    )["tokens"][0]["token"]
+        .take()
 }
 
 #[test]
@@ -31,7 +37,9 @@ fn ci_a_standby_opens_indices_with_the_files_of_its_leader_and_names_a_file_that
     put(&east, "/shop-large", &with_synonyms("large.txt"));
     west.must(200, "PUT", GROUP, Some(&definition("east")));
     eventually(LIMIT, "the status names the file", || {
-        get(&west, &format!("{GROUP}/_status")).1["tandem"]["group"]["not_followed"]["shop-large"].to_string().contains("[large.txt]")
+        get(&west, &format!("{GROUP}/_status")).1["tandem"]["group"]["not_followed"]["shop-large"]
+            .to_string()
+            .contains("[large.txt]")
     });
     east.must(200, "DELETE", "/shop-large", None);
     protected(&east, &west, &["shop-a"]);
@@ -40,17 +48,32 @@ fn ci_a_standby_opens_indices_with_the_files_of_its_leader_and_names_a_file_that
     // This path is inside the leader's folder, and outside of the standby's.
     let outside = "../east/of-template.txt";
     write("east/of-template.txt", "tv => telly");
-    put(&east, "/_index_template/shop", &json!({"index_patterns": ["shop-new*"], "template": with_synonyms(outside)}));
+    put(
+        &east,
+        "/_index_template/shop",
+        &json!({"index_patterns": ["shop-new*"], "template": with_synonyms(outside)}),
+    );
 
     east.kill();
     std::fs::remove_file(folder.path().join("east/of-template.txt")).unwrap();
     promote(&west);
     west.kill();
     west.restart();
-    eventually(LIMIT, "the index is open", || get(&west, "/shop-a/_doc/1").0 == 200);
+    eventually(LIMIT, "the index is open", || {
+        get(&west, "/shop-a/_doc/1").0 == 200
+    });
     put(&west, "/shop-new", &json!({}));
-    assert_eq!([tokens(&west, "shop-a"), tokens(&west, "shop-new")], ["television", "telly"]);
-    assert_eq!(std::fs::read_dir(folder.path().join("west")).unwrap().count(), 2, "no copy is written to the folder");
+    assert_eq!(
+        [tokens(&west, "shop-a"), tokens(&west, "shop-new")],
+        ["television", "telly"]
+    );
+    assert_eq!(
+        std::fs::read_dir(folder.path().join("west"))
+            .unwrap()
+            .count(),
+        2,
+        "no copy is written to the folder"
+    );
 
     // A file that is written after the promotion replaces its copy, and travels the other way.
     write("west/same.txt", "tv => screen");
@@ -58,7 +81,10 @@ fn ci_a_standby_opens_indices_with_the_files_of_its_leader_and_names_a_file_that
     east.restart();
     east.must(200, "PUT", GROUP, Some(&definition("west")));
     protected(&west, &east, &["shop-a", "shop-new"]);
-    assert_eq!([tokens(&east, "shop-a"), tokens(&east, "shop-new")], ["screen", "telly"]);
+    assert_eq!(
+        [tokens(&east, "shop-a"), tokens(&east, "shop-new")],
+        ["screen", "telly"]
+    );
 }
 
 #[test]
@@ -74,9 +100,14 @@ fn ci_a_standby_reloads_updateable_synonyms_when_their_copy_changes() {
     connect(&east, &west);
     allow(&east, &west);
     write("east/same.txt", "tv => television");
-    let filter = json!({"same": {"type": "synonym", "synonyms_path": "same.txt", "updateable": true}});
+    let filter =
+        json!({"same": {"type": "synonym", "synonyms_path": "same.txt", "updateable": true}});
     let analyzer = json!({"default_search": {"tokenizer": "standard", "filter": ["same"]}});
-    put(&east, "/shop-a", &json!({"settings": {"analysis": {"filter": filter, "analyzer": analyzer}}}));
+    put(
+        &east,
+        "/shop-a",
+        &json!({"settings": {"analysis": {"filter": filter, "analyzer": analyzer}}}),
+    );
     put(&east, "/shop-a/_doc/1", &json!({"name": "television"}));
     west.must(200, "PUT", GROUP, Some(&definition("east")));
     protected(&east, &west, &["shop-a"]);
@@ -84,5 +115,7 @@ fn ci_a_standby_reloads_updateable_synonyms_when_their_copy_changes() {
     assert!(hits(&west, "shop-a", "name:telly").is_empty());
 
     write("east/same.txt", "tv, telly => television");
-    eventually(LIMIT, "the standby has the new synonym", || hits(&west, "shop-a", "name:telly") == ["1"]);
+    eventually(LIMIT, "the standby has the new synonym", || {
+        hits(&west, "shop-a", "name:telly") == ["1"]
+    });
 }

@@ -23,17 +23,29 @@ fn start(prepare: impl Fn(&mut TestNode) + Sync) -> [TestNode; 2] {
         node.restart();
         node
     };
-    std::thread::scope(|scope| ["east", "west"].map(|name| scope.spawn(move || one(name))).map(|node| node.join().unwrap()))
+    std::thread::scope(|scope| {
+        ["east", "west"]
+            .map(|name| scope.spawn(move || one(name)))
+            .map(|node| node.join().unwrap())
+    })
 }
 
 fn set(node: &TestNode, persistent: &Value) {
-    node.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": persistent})));
+    node.must(
+        200,
+        "PUT",
+        "/_cluster/settings",
+        Some(&json!({"persistent": persistent})),
+    );
 }
 
 /// Lets each cluster be the synchronous standby of the other.
 fn allow(east: &TestNode, west: &TestNode) {
     for (here, other) in [(east, "west"), (west, "east")] {
-        set(here, &json!({ALLOWED: [other], "plugins.replication.leader.may_hold_writes": [other]}));
+        set(
+            here,
+            &json!({ALLOWED: [other], "plugins.replication.leader.may_hold_writes": [other]}),
+        );
     }
 }
 
@@ -62,7 +74,12 @@ fn get(node: &TestNode, target: &str) -> (u16, Value) {
 #[track_caller]
 fn refused(node: &TestNode, status: u16, request: &str, body: &Value, part: &str) {
     let (method, target) = request.split_once(' ').unwrap();
-    let answer = node.must(status, method, target, Some(body).filter(|body| !body.is_null()));
+    let answer = node.must(
+        status,
+        method,
+        target,
+        Some(body).filter(|body| !body.is_null()),
+    );
     assert!(answer.to_string().contains(part), "{request}: {answer}");
 }
 
@@ -74,9 +91,14 @@ fn protected(leader: &TestNode, standby: &TestNode, members: &[&str]) {
     eventually(LIMIT * 2, "the standby is complete", || {
         let there = get(leader, &target).1;
         let here = get(standby, &target).1;
-        assert!(began.elapsed() < LIMIT, "the standby is not complete: {there}\n{here}");
+        assert!(
+            began.elapsed() < LIMIT,
+            "the standby is not complete: {there}\n{here}"
+        );
         here["status"] == "SYNCING"
-            && here["indices"].as_object().is_some_and(|indices| indices.keys().eq(members))
+            && here["indices"]
+                .as_object()
+                .is_some_and(|indices| indices.keys().eq(members))
             && there["tandem"]["synchronous"]["state"] == "complete"
     });
 }
@@ -89,5 +111,10 @@ fn promote(node: &TestNode) {
 fn hits(node: &TestNode, index: &str, query: &str) -> Vec<String> {
     node.must(200, "POST", &format!("/{index}/_refresh"), None);
     let found = node.must(200, "GET", &format!("/{index}/_search?q={query}"), None);
-    found["hits"]["hits"].as_array().unwrap().iter().map(|hit| hit["_id"].as_str().unwrap().to_owned()).collect()
+    found["hits"]["hits"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|hit| hit["_id"].as_str().unwrap().to_owned())
+        .collect()
 }

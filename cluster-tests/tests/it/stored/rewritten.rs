@@ -1,4 +1,5 @@
-//! Data moves between architectures: the native program opens what the emulated one has written. Without one, both are the same.
+//! Data moves between architectures: the native program opens what the emulated one has written.
+//! Without one, both are the same.
 
 use super::{EAST, LIMIT, Sample, await_health, is_as_recorded};
 use crate::NODE;
@@ -14,21 +15,47 @@ fn ci_what_one_program_has_written_is_followed_and_opened_by_the_other() {
     let mut sample = Sample::open(FEATURE_LEVEL);
     sample.assert_answers();
     for index in INDICES {
-        let written = sample.east.must(200, "POST", &format!("/{index}/_update_by_query?refresh=true"), None);
+        let written = sample.east.must(
+            200,
+            "POST",
+            &format!("/{index}/_update_by_query?refresh=true"),
+            None,
+        );
         assert!(written["updated"].as_u64().unwrap() > 0, "{written}");
         // No later merge may drop deleted documents, which would change the scores.
-        sample.east.must(200, "POST", &format!("/{index}/_forcemerge?max_num_segments=1"), None);
-        sample.east.must(200, "POST", &format!("/{index}/_flush"), None);
+        sample.east.must(
+            200,
+            "POST",
+            &format!("/{index}/_forcemerge?max_num_segments=1"),
+            None,
+        );
+        sample
+            .east
+            .must(200, "POST", &format!("/{index}/_flush"), None);
     }
     // This and the later writes are only in the translog.
-    sample.east.must(201, "PUT", "/kinds/_doc/logged", Some(&json!({"title": "logged"})));
+    sample.east.must(
+        201,
+        "PUT",
+        "/kinds/_doc/logged",
+        Some(&json!({"title": "logged"})),
+    );
     eventually(LIMIT, "the follower has the last write", || {
-        sample.west.client().json("GET", "/kinds-copy/_doc/logged", None).is_ok_and(|(status, _)| status == 200)
+        sample
+            .west
+            .client()
+            .json("GET", "/kinds-copy/_doc/logged", None)
+            .is_ok_and(|(status, _)| status == 200)
     });
 
     restart_natively(&mut sample.west);
     sample.assert_replication_goes_on();
-    let verified = sample.west.must(200, "GET", "/_plugins/_replication/kinds-copy/_verify", None);
+    let verified = sample.west.must(
+        200,
+        "GET",
+        "/_plugins/_replication/kinds-copy/_verify",
+        None,
+    );
     assert_eq!(verified["equal"], true, "{verified}");
 
     let before = searches(&sample);
@@ -49,7 +76,10 @@ fn restart_natively(node: &mut TestNode) {
 /// Returns what `east` now answers to the searches of the sample.
 fn searches(sample: &Sample) -> Vec<Value> {
     sample.east.must(200, "POST", "/kinds/_refresh", None);
-    let recorded = sample.answers.iter().filter(|(port, _, target, ..)| *port == EAST && target.ends_with("/_search"));
+    let recorded = sample
+        .answers
+        .iter()
+        .filter(|(port, _, target, ..)| *port == EAST && target.ends_with("/_search"));
     recorded
         .map(|(_, method, target, body, _)| {
             let mut found = sample.east.must(200, method, target, body.as_ref());

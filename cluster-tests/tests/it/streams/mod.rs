@@ -18,5 +18,7 @@ fn put_stream_template(node: &TestNode, replicas: u32) {
 
 fn count(node: &TestNode, name: &str) -> u64 {
     node.must(200, "POST", &format!("/{name}/_refresh"), None);
-    node.must(200, "GET", &format!("/{name}/_count"), None)["count"].as_u64().unwrap()
+    node.must(200, "GET", &format!("/{name}/_count"), None)["count"]
+        .as_u64()
+        .unwrap()
 }

@@ -12,7 +12,9 @@ const LINES: &str = "{\"create\":{}}\n{\"@timestamp\":1}\n";
 
 /// Writes one document through `node`, and returns its status.
 fn write(node: &TestNode, name: &str) -> u64 {
-    node.bulk(name, LINES).unwrap()[0]["create"]["status"].as_u64().unwrap()
+    node.bulk(name, LINES).unwrap()[0]["create"]["status"]
+        .as_u64()
+        .unwrap()
 }
 
 #[test]
@@ -20,7 +22,12 @@ fn ci_no_write_fails_during_rollovers_and_none_succeeds_after_a_block() {
     let cluster = TestCluster::start(NODE, "rollover", 3);
     put_stream_template(cluster.any(), 1);
     cluster.any().must(200, "PUT", "/_data_stream/logs", None);
-    cluster.any().must(200, "PUT", "/plain-1", Some(&json!({"aliases": {"plain": {"is_write_index": true}}})));
+    cluster.any().must(
+        200,
+        "PUT",
+        "/plain-1",
+        Some(&json!({"aliases": {"plain": {"is_write_index": true}}})),
+    );
     let written = AtomicU64::new(0);
     let done = AtomicBool::new(false);
     let began = Instant::now();
@@ -35,17 +42,28 @@ fn ci_no_write_fails_during_rollovers_and_none_succeeds_after_a_block() {
         }
         for node in &cluster.nodes {
             let before = written.load(Ordering::SeqCst);
-            eventually(LIMIT, "the writers go on", || written.load(Ordering::SeqCst) > before + 3);
+            eventually(LIMIT, "the writers go on", || {
+                written.load(Ordering::SeqCst) > before + 3
+            });
             for name in ["logs", "plain"] {
-                assert_eq!(node.must(200, "POST", &format!("/{name}/_rollover"), None)["rolled_over"], true);
+                assert_eq!(
+                    node.must(200, "POST", &format!("/{name}/_rollover"), None)["rolled_over"],
+                    true
+                );
             }
         }
         done.store(true, Ordering::SeqCst);
     });
     let node = &cluster.nodes[2];
     let written = written.into_inner();
-    assert_eq!((count(node, "logs"), count(node, "plain")), (written, written));
-    assert_eq!(node.must(200, "GET", "/_data_stream/logs", None)["data_streams"][0]["generation"], 4);
+    assert_eq!(
+        (count(node, "logs"), count(node, "plain")),
+        (written, written)
+    );
+    assert_eq!(
+        node.must(200, "GET", "/_data_stream/logs", None)["data_streams"][0]["generation"],
+        4
+    );
 
     node.must(200, "PUT", "/blocked", None);
     let acknowledged = AtomicU64::new(0);
@@ -57,7 +75,9 @@ fn ci_no_write_fails_during_rollovers_and_none_succeeds_after_a_block() {
                 }
             });
         }
-        eventually(LIMIT, "the writers have begun", || acknowledged.load(Ordering::SeqCst) > 6);
+        eventually(LIMIT, "the writers have begun", || {
+            acknowledged.load(Ordering::SeqCst) > 6
+        });
         node.must(200, "PUT", "/blocked/_block/write", None);
         count(node, "blocked")
     });

@@ -9,7 +9,10 @@ use tandem_cluster_tests::process::{TestNode, eventually, pair, replication_stat
 fn a_rule_holds_writes_only_with_permission_and_a_stream_ends_with_the_pairing() {
     let (east, west) = std::thread::scope(|scope| {
         let west = scope.spawn(|| TestNode::start_secured(NODE, "rule-west", &[]));
-        (TestNode::start_secured(NODE, "rule-east", &[]), west.join().unwrap())
+        (
+            TestNode::start_secured(NODE, "rule-east", &[]),
+            west.join().unwrap(),
+        )
     });
     pair(&east, &west);
     let roles = json!({
@@ -34,11 +37,21 @@ fn a_rule_holds_writes_only_with_permission_and_a_stream_ends_with_the_pairing()
     west.must(200, "GET", "/shop-1/_doc/1", None);
 
     let uuid = west.must(200, "GET", "/", None)["cluster_uuid"].take();
-    east.must(200, "DELETE", &format!("/_plugins/_security/api/remote_clusters/{}", uuid.as_str().unwrap()), None);
+    east.must(
+        200,
+        "DELETE",
+        &format!(
+            "/_plugins/_security/api/remote_clusters/{}",
+            uuid.as_str().unwrap()
+        ),
+        None,
+    );
     let secret = write(&east, "/shop-1/_doc/2?timeout=1s");
     assert!(matches!(secret.status, 503 | 504), "{secret:?}");
     if secret.status == 504 {
-        eventually(LIMIT, "the follower is refused", || replication_status(&west, "shop-1")["status"] == "PAUSED");
+        eventually(LIMIT, "the follower is refused", || {
+            replication_status(&west, "shop-1")["status"] == "PAUSED"
+        });
     }
     west.must(404, "GET", "/shop-1/_doc/2", None);
 }

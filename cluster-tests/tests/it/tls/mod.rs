@@ -19,11 +19,21 @@ use tandem_cluster_tests::process::{TestNode, eventually};
 
 const LIMIT: Duration = Duration::from_secs(30);
 
-/// Runs the command line on the data of `node`, and returns standard output, or standard error if it fails.
+/// Runs the command line on the data of `node`, and returns standard output, or standard error if
+/// it fails.
 fn tandem(node: &TestNode, arguments: &[&str]) -> Result<String, String> {
-    let output = Command::new(NODE).args(arguments).env("path.data", node.data()).env("TANDEM_URL", node.url()).output().unwrap();
+    let output = Command::new(NODE)
+        .args(arguments)
+        .env("path.data", node.data())
+        .env("TANDEM_URL", node.url())
+        .output()
+        .unwrap();
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim().to_owned();
-    if output.status.success() { Ok(text(&output.stdout)) } else { Err(text(&output.stderr)) }
+    if output.status.success() {
+        Ok(text(&output.stdout))
+    } else {
+        Err(text(&output.stderr))
+    }
 }
 
 /// Starts a node that must refuse to start, and waits until its log holds `reason`.
@@ -51,14 +61,23 @@ impl Load {
             let (client, written, stop) = shared;
             while !stop.load(Ordering::Relaxed) {
                 let target = format!("/load/_doc/{}", written.load(Ordering::Relaxed));
-                let (status, answer) = client.lock().unwrap().json("PUT", &target, Some(&json!({}))).unwrap();
+                let (status, answer) = client
+                    .lock()
+                    .unwrap()
+                    .json("PUT", &target, Some(&json!({})))
+                    .unwrap();
                 // A write that is repeated on a new primary finds its own document.
                 assert!(matches!(status, 200 | 201), "{answer}");
                 written.fetch_add(1, Ordering::Relaxed);
                 std::thread::sleep(Duration::from_millis(25));
             }
         });
-        Self { client, written, stop, thread: Some(thread) }
+        Self {
+            client,
+            written,
+            stop,
+            thread: Some(thread),
+        }
     }
 
     /// Sends the next writes elsewhere, as a load balancer would before a node stops.
@@ -68,13 +87,19 @@ impl Load {
 
     fn goes_on(&self) {
         let before = self.written.load(Ordering::Relaxed);
-        eventually(LIMIT, "writes succeed", || self.written.load(Ordering::Relaxed) > before + 2);
+        eventually(LIMIT, "writes succeed", || {
+            self.written.load(Ordering::Relaxed) > before + 2
+        });
     }
 
     /// Returns how many documents were written.
     fn finish(mut self) -> usize {
         self.stop.store(true, Ordering::Relaxed);
-        self.thread.take().unwrap().join().expect("no write has failed");
+        self.thread
+            .take()
+            .unwrap()
+            .join()
+            .expect("no write has failed");
         self.written.load(Ordering::Relaxed)
     }
 }

@@ -1,4 +1,5 @@
-//! Certificates as `openssl` and cert-manager make them, and their neighbours that must stay refused.
+//! Certificates as `openssl` and cert-manager make them, and their neighbours that must stay
+//! refused.
 
 use super::{LIMIT, refuses};
 use crate::NODE;
@@ -25,33 +26,51 @@ impl Pki {
     }
 
     fn openssl(&self, arguments: &str) {
-        let output = Command::new("openssl").args(arguments.split_whitespace()).current_dir(self.0.path()).output().expect("openssl runs");
-        assert!(output.status.success(), "{arguments}: {}", String::from_utf8_lossy(&output.stderr));
+        let output = Command::new("openssl")
+            .args(arguments.split_whitespace())
+            .current_dir(self.0.path())
+            .output()
+            .expect("openssl runs");
+        assert!(
+            output.status.success(),
+            "{arguments}: {}",
+            String::from_utf8_lossy(&output.stderr)
+        );
     }
 
     /// It has CA:TRUE, unless `options` say otherwise.
     fn self_signed(&self, name: &str, options: &str) {
-        self.openssl(&format!("req -x509 {NEW_KEY} -keyout {name}.key -out {name}.pem {options}"));
+        self.openssl(&format!(
+            "req -x509 {NEW_KEY} -keyout {name}.key -out {name}.pem {options}"
+        ));
     }
 
     fn issue(&self, name: &str, issuer: &str, options: &str) {
-        self.self_signed(name, &format!("-CA {issuer}.pem -CAkey {issuer}.key {options}"));
+        self.self_signed(
+            name,
+            &format!("-CA {issuer}.pem -CAkey {issuer}.key {options}"),
+        );
     }
 
     /// OpenSearch's recipe for the admin, which gives version 1.
     fn admin(&self, name: &str, issuer: &str, key: &str) {
-        self.openssl(&format!("req -new {key} -subj /CN=admin -keyout {name}.key -out {name}.csr"));
+        self.openssl(&format!(
+            "req -new {key} -subj /CN=admin -keyout {name}.key -out {name}.csr"
+        ));
         self.openssl(&format!("x509 -req -in {name}.csr -CA {issuer}.pem -CAkey {issuer}.key -CAcreateserial -sha256 -out {name}.pem"));
     }
 
-    /// Signs the key of `name` anew for a year long past, by `-cert FILE -keyfile FILE` or `-selfsign -keyfile FILE`.
+    /// Signs the key of `name` anew for a year long past, by `-cert FILE -keyfile FILE` or
+    /// `-selfsign -keyfile FILE`.
     fn expire(&self, name: &str, signer: &str) {
         let config = "[ca]\ndefault_ca=own\n[own]\ndatabase=index\nnew_certs_dir=.\nrand_serial=yes\ndefault_md=sha256\npolicy=any\n\
                       copy_extensions=copy\n[any]\ncommonName=supplied\n";
         std::fs::write(self.path("ca.conf"), config).unwrap();
         std::fs::write(self.path("index"), "").unwrap();
         let dates = "-startdate 20200101000000Z -enddate 20210101000000Z";
-        self.openssl(&format!("ca -batch -notext -config ca.conf {signer} {dates} -in {name}.csr -out {name}.pem"));
+        self.openssl(&format!(
+            "ca -batch -notext -config ca.conf {signer} {dates} -in {name}.csr -out {name}.pem"
+        ));
     }
 
     fn path(&self, file: &str) -> String {
@@ -65,7 +84,10 @@ impl Pki {
     /// The certificates of these names, with the key of the first.
     fn chain(&self, names: &[&str]) -> Issued {
         Issued {
-            certificate: names.iter().map(|name| self.read(&format!("{name}.pem"))).collect(),
+            certificate: names
+                .iter()
+                .map(|name| self.read(&format!("{name}.pem")))
+                .collect(),
             key: self.read(&format!("{}.key", names[0])),
         }
     }
@@ -73,8 +95,15 @@ impl Pki {
     /// Shakes hands, in memory, as the client of S3, LDAP, OpenID and reindex does.
     fn call(&self, server: &str, trusted: &str, host: &'static str) -> Result<(), String> {
         let own = SingleCertAndKey::from(certified(&self.chain(&[server])).unwrap());
-        let config = ServerConfig::builder_with_provider(provider()).with_safe_default_protocol_versions().unwrap();
-        let mut server = ServerConnection::new(Arc::new(config.with_no_client_auth().with_cert_resolver(Arc::new(own)))).unwrap();
+        let config = ServerConfig::builder_with_provider(provider())
+            .with_safe_default_protocol_versions()
+            .unwrap();
+        let mut server = ServerConnection::new(Arc::new(
+            config
+                .with_no_client_auth()
+                .with_cert_resolver(Arc::new(own)),
+        ))
+        .unwrap();
         let config = tls_config(Some(self.read(&format!("{trusted}.pem")).as_bytes())).unwrap();
         let mut client = ClientConnection::new(Arc::new(config), host.try_into().unwrap()).unwrap();
         while client.is_handshaking() {
@@ -90,16 +119,37 @@ impl Pki {
             }
             assert!(!back.is_empty(), "the handshake is stuck");
             client.read_tls(&mut back.as_slice()).unwrap();
-            client.process_new_packets().map_err(|error| error.to_string())?;
+            client
+                .process_new_packets()
+                .map_err(|error| error.to_string())?;
         }
         Ok(())
     }
 
     /// A node with these files on its transport port, and plain HTTP.
     fn node(&self, name: &str, trusted: &str, more: &[String]) -> TestNode {
-        let files = [("cert", format!("{name}.pem")), ("key", format!("{name}.key")), ("trustedcas", format!("{trusted}.pem"))];
-        let files = files.map(|(key, file)| format!("plugins.security.ssl.transport.pem{key}_filepath={}", self.path(&file)));
-        TestNode::new(NODE, "openssl", name, [&files[..], more, &["plugins.security.ssl_only=true".to_owned()][..]].concat())
+        let files = [
+            ("cert", format!("{name}.pem")),
+            ("key", format!("{name}.key")),
+            ("trustedcas", format!("{trusted}.pem")),
+        ];
+        let files = files.map(|(key, file)| {
+            format!(
+                "plugins.security.ssl.transport.pem{key}_filepath={}",
+                self.path(&file)
+            )
+        });
+        TestNode::new(
+            NODE,
+            "openssl",
+            name,
+            [
+                &files[..],
+                more,
+                &["plugins.security.ssl_only=true".to_owned()][..],
+            ]
+            .concat(),
+        )
     }
 }
 
@@ -111,19 +161,44 @@ fn ci_a_server_is_trusted_by_its_own_certificate_or_by_a_wildcard_and_no_further
     pki.self_signed("own", host);
     pki.self_signed("twin", host);
     pki.self_signed("nameless", "-subj /CN=store.test");
-    pki.self_signed("for-clients", &format!("{host} -addext extendedKeyUsage=clientAuth"));
+    pki.self_signed(
+        "for-clients",
+        &format!("{host} -addext extendedKeyUsage=clientAuth"),
+    );
     pki.issue("authority", "ca", host);
-    pki.issue("wild", "ca", &format!("-subj / {LEAF} -addext subjectAltName=critical,DNS:*.search.test"));
-    pki.openssl(&format!("req -new {NEW_KEY} -keyout old.key -out old.csr {host} -addext basicConstraints=CA:TRUE"));
+    pki.issue(
+        "wild",
+        "ca",
+        &format!("-subj / {LEAF} -addext subjectAltName=critical,DNS:*.search.test"),
+    );
+    pki.openssl(&format!(
+        "req -new {NEW_KEY} -keyout old.key -out old.csr {host} -addext basicConstraints=CA:TRUE"
+    ));
     pki.expire("old", "-selfsign -keyfile old.key");
-    assert_eq!([pki.call("own", "own", "store.test"), pki.call("wild", "ca", "a.search.test")], [Ok(()), Ok(())]);
+    assert_eq!(
+        [
+            pki.call("own", "own", "store.test"),
+            pki.call("wild", "ca", "a.search.test")
+        ],
+        [Ok(()), Ok(())]
+    );
     for (server, trusted, host, reason) in [
         ("own", "own", "other.test", "subjectAltName=DNS:other.test"),
         ("twin", "own", "store.test", "CA:TRUE"),
         ("authority", "ca", "store.test", "CA:TRUE"),
         ("authority", "authority", "store.test", "CA:TRUE"),
-        ("nameless", "nameless", "store.test", "has no subjectAltName"),
-        ("for-clients", "for-clients", "store.test", "extendedKeyUsage"),
+        (
+            "nameless",
+            "nameless",
+            "store.test",
+            "has no subjectAltName",
+        ),
+        (
+            "for-clients",
+            "for-clients",
+            "store.test",
+            "extendedKeyUsage",
+        ),
         ("old", "old", "store.test", "is valid only from 2020"),
         ("wild", "ca", "a.b.search.test", "not for [a.b.search.test]"),
         ("wild", "ca", "search.test", "not for [search.test]"),
@@ -141,7 +216,11 @@ fn ci_an_admin_of_version_1_signs_in_only_from_a_trusted_authority() {
     pki.self_signed("namesake", "-subj /CN=root");
     pki.issue("middle", "ca", "-subj /CN=middle");
     pki.issue("server", "ca", &format!("-subj /CN=server {LEAF}"));
-    pki.issue("last", "ca", "-subj /CN=last -addext basicConstraints=CA:TRUE,pathlen:0");
+    pki.issue(
+        "last",
+        "ca",
+        "-subj /CN=last -addext basicConstraints=CA:TRUE,pathlen:0",
+    );
     pki.issue("beyond", "last", "-subj /CN=beyond");
     pki.admin("rsa", "ca", "-newkey rsa:2048 -nodes");
     let issuers = [
@@ -158,22 +237,38 @@ fn ci_an_admin_of_version_1_signs_in_only_from_a_trusted_authority() {
     }
     pki.expire("old", "-cert ca.pem -keyfile ca.key");
     for version in ["TLSv1.3", "TLSv1.2"] {
-        let trusted = format!("plugins.security.ssl.http.pemtrustedcas_filepath={}", pki.path("ca.pem"));
+        let trusted = format!(
+            "plugins.security.ssl.http.pemtrustedcas_filepath={}",
+            pki.path("ca.pem")
+        );
         let protocol = format!("plugins.security.ssl.http.enabled_protocols={version}");
         let mut node = TestNode::new(NODE, "version-1", "version-1", Vec::new());
         node.secure();
-        node.configure([trusted, protocol, "plugins.security.authcz.admin_dn=CN=admin".to_owned()]);
+        node.configure([
+            trusted,
+            protocol,
+            "plugins.security.authcz.admin_dn=CN=admin".to_owned(),
+        ]);
         node.restart();
         let signs_in = |names: &[&str]| {
-            let answer = node.anonymous().with_certificate(&pki.chain(names)).json("GET", "/_plugins/_security/authinfo", None);
+            let answer = node.anonymous().with_certificate(&pki.chain(names)).json(
+                "GET",
+                "/_plugins/_security/authinfo",
+                None,
+            );
             answer.is_ok_and(|(_, user)| user["user_name"] == "CN=admin")
         };
         for chain in [&["rsa"][..], &["ec"], &["deep", "middle"]] {
             assert!(signs_in(chain), "{chain:?} over {version}");
         }
-        for chain in
-            [&["old"][..], &["deep"], &["forged", "namesake"], &["by-leaf", "server"], &["by-v1", "ec"], &["far", "beyond", "last"]]
-        {
+        for chain in [
+            &["old"][..],
+            &["deep"],
+            &["forged", "namesake"],
+            &["by-leaf", "server"],
+            &["by-v1", "ec"],
+            &["far", "beyond", "last"],
+        ] {
             assert!(!signs_in(chain), "{chain:?} over {version}");
         }
     }
@@ -184,11 +279,28 @@ fn ci_an_admin_of_version_1_signs_in_only_from_a_trusted_authority() {
 fn ci_nodes_without_a_subject_are_known_by_their_dns_names() {
     let pki = Pki::new();
     // Names that are numbers resolve without a name server.
-    let many: String = (2..12).map(|number| format!("DNS:127.0.0.{number},")).collect();
-    for (name, hosts) in [("a", "DNS:search,"), ("b", "DNS:search,"), ("listed", "DNS:search-3,"), ("shop", "DNS:shop,")] {
-        pki.issue(name, "ca", &format!("-subj / {LEAF} -addext subjectAltName=critical,{hosts}DNS:localhost,IP:127.0.0.1"));
+    let many: String = (2..12)
+        .map(|number| format!("DNS:127.0.0.{number},"))
+        .collect();
+    for (name, hosts) in [
+        ("a", "DNS:search,"),
+        ("b", "DNS:search,"),
+        ("listed", "DNS:search-3,"),
+        ("shop", "DNS:shop,"),
+    ] {
+        pki.issue(
+            name,
+            "ca",
+            &format!(
+                "-subj / {LEAF} -addext subjectAltName=critical,{hosts}DNS:localhost,IP:127.0.0.1"
+            ),
+        );
     }
-    pki.issue("many", "ca", &format!("-subj /CN=search-4 {LEAF} -addext subjectAltName={many}DNS:localhost"));
+    pki.issue(
+        "many",
+        "ca",
+        &format!("-subj /CN=search-4 {LEAF} -addext subjectAltName={many}DNS:localhost"),
+    );
     let mut settings = vec!["plugins.security.nodes_dn=CN=search-*".to_owned()];
     let mut first = pki.node("a", "ca", &settings);
     first.restart();
@@ -200,14 +312,27 @@ fn ci_nodes_without_a_subject_are_known_by_their_dns_names() {
     for node in &mut others {
         node.spawn();
     }
-    refuses(&mut pki.node("shop", "ca", &settings), "[CN=shop] is not that of a node: it has no subject");
+    refuses(
+        &mut pki.node("shop", "ca", &settings),
+        "[CN=shop] is not that of a node: it has no subject",
+    );
     // The cluster manager has to call each node for this.
-    eventually(LIMIT, "all nodes answer", || first.must(200, "GET", "/_nodes/stats/fs", None)["_nodes"]["successful"] == 4);
+    eventually(LIMIT, "all nodes answer", || {
+        first.must(200, "GET", "/_nodes/stats/fs", None)["_nodes"]["successful"] == 4
+    });
 
-    pki.issue("astray", "ca", &format!("-subj /CN=search-5 {LEAF} -addext subjectAltName=IP:127.0.0.9"));
+    pki.issue(
+        "astray",
+        "ca",
+        &format!("-subj /CN=search-5 {LEAF} -addext subjectAltName=IP:127.0.0.9"),
+    );
     let mut astray = pki.node("astray", "ca", &settings);
     astray.spawn();
-    eventually(LIMIT, "the wrong host is explained", || first.log().contains("is for [127.0.0.9], not for [127.0.0.1]; `openssl req"));
+    eventually(LIMIT, "the wrong host is explained", || {
+        first
+            .log()
+            .contains("is for [127.0.0.9], not for [127.0.0.1]; `openssl req")
+    });
 }
 
 // Needs OpenSSL 3.
@@ -218,12 +343,33 @@ fn ci_nodes_share_a_self_signed_certificate_and_a_bad_one_is_explained() {
     pki.self_signed("shared", host);
     let mut first = pki.node("shared", "shared", &[]);
     first.restart();
-    let mut second = pki.node("shared", "shared", &[format!("discovery.seed_hosts={}", first.seed()), "node.name=second".to_owned()]);
+    let mut second = pki.node(
+        "shared",
+        "shared",
+        &[
+            format!("discovery.seed_hosts={}", first.seed()),
+            "node.name=second".to_owned(),
+        ],
+    );
     second.spawn();
     first.must(200, "GET", "/_cluster/health?wait_for_nodes=2", None);
 
-    pki.issue("p521", "ca", &format!("{host} {LEAF} -pkeyopt ec_paramgen_curve:P-521"));
-    refuses(&mut pki.node("p521", "ca", &[]), "(P-521 is not supported); `openssl genpkey");
-    pki.issue("half", "ca", &format!("{host} {LEAF} -addext extendedKeyUsage=serverAuth"));
-    refuses(&mut pki.node("half", "ca", &[]), "a node needs both; `openssl req");
+    pki.issue(
+        "p521",
+        "ca",
+        &format!("{host} {LEAF} -pkeyopt ec_paramgen_curve:P-521"),
+    );
+    refuses(
+        &mut pki.node("p521", "ca", &[]),
+        "(P-521 is not supported); `openssl genpkey",
+    );
+    pki.issue(
+        "half",
+        "ca",
+        &format!("{host} {LEAF} -addext extendedKeyUsage=serverAuth"),
+    );
+    refuses(
+        &mut pki.node("half", "ca", &[]),
+        "a node needs both; `openssl req",
+    );
 }

@@ -9,9 +9,20 @@ use tandem_cluster_tests::process::{TestNode, eventually};
 #[test]
 fn ci_security_is_turned_on_node_by_node_under_load() {
     let mut cluster = TestCluster::start(NODE, "switched", 3);
-    cluster.any().must(200, "PUT", "/load", Some(&json!({"settings": {"number_of_shards": 2}})));
+    cluster.any().must(
+        200,
+        "PUT",
+        "/load",
+        Some(&json!({"settings": {"number_of_shards": 2}})),
+    );
     cluster.wait_for_green();
-    assert!(cluster.any().must(200, "GET", "/_cluster/health", None).get("tls").is_none());
+    assert!(
+        cluster
+            .any()
+            .must(200, "GET", "/_cluster/health", None)
+            .get("tls")
+            .is_none()
+    );
     let load = Load::start(cluster.any().client());
     let end = json!({"persistent": {"plugins.security_config.ssl_dual_mode_enabled": false}});
     for number in 0..3 {
@@ -29,20 +40,41 @@ fn ci_security_is_turned_on_node_by_node_under_load() {
         node.terminate();
         node.secure();
         node.restart();
-        node.must(200, "GET", "/_cluster/health?wait_for_status=green&wait_for_nodes=3", None);
+        node.must(
+            200,
+            "GET",
+            "/_cluster/health?wait_for_status=green&wait_for_nodes=3",
+            None,
+        );
     }
-    let is_dual = |node: &TestNode| node.must(200, "GET", "/_cluster/health", None)["tls"]["dual_mode"] == true;
+    let is_dual = |node: &TestNode| {
+        node.must(200, "GET", "/_cluster/health", None)["tls"]["dual_mode"] == true
+    };
     assert!(cluster.nodes.iter().all(is_dual));
     let open = TestNode::start(NODE, "open");
     let add = json!({"alias": "secured", "seeds": [cluster.any().seed()]});
     open.must(200, "POST", "/_remote/_add", Some(&add));
 
-    cluster.any().must(200, "PUT", "/_cluster/settings", Some(&end));
-    eventually(LIMIT, "dual mode ends", || !cluster.nodes.iter().any(is_dual));
-    assert!(open.must(400, "POST", "/_remote/_add", Some(&add)).to_string().contains("does not use TLS"));
+    cluster
+        .any()
+        .must(200, "PUT", "/_cluster/settings", Some(&end));
+    eventually(LIMIT, "dual mode ends", || {
+        !cluster.nodes.iter().any(is_dual)
+    });
+    assert!(
+        open.must(400, "POST", "/_remote/_add", Some(&add))
+            .to_string()
+            .contains("does not use TLS")
+    );
     load.goes_on();
     let written = load.finish();
     cluster.any().must(200, "POST", "/load/_refresh", None);
-    assert_eq!(cluster.any().must(200, "GET", "/load/_count", None)["count"], written);
-    cluster.any().anonymous().must(401, "GET", "/load/_count", None);
+    assert_eq!(
+        cluster.any().must(200, "GET", "/load/_count", None)["count"],
+        written
+    );
+    cluster
+        .any()
+        .anonymous()
+        .must(401, "GET", "/load/_count", None);
 }

@@ -36,7 +36,9 @@ pub(super) struct Side {
 impl Side {
     /// Sets how long it takes to read a whole shard. Reads that have begun keep their time.
     pub(super) fn set_scan_time(&self, time: Duration) {
-        self.scan_times.send((self.name, time)).expect("the simulation outlives the script");
+        self.scan_times
+            .send((self.name, time))
+            .expect("the simulation outlives the script");
     }
 
     /// Returns the cluster as [`survey`] takes it.
@@ -45,16 +47,25 @@ impl Side {
     }
 }
 
-/// Runs the calling test again in a child process, and there runs `script` with the leader and the follower.
+/// Runs the calling test again in a child process, and there runs `script` with the leader and the
+/// follower.
 pub(super) fn simulate(script: fn(&Side, &Side)) {
     if let Ok(outcome) = std::env::var(OUTCOME_VARIABLE) {
         tandem_search::logging::start();
         let seed = children::given_seed();
         let trace = run::seeded(seed, move |folder| run_here(seed, folder, script));
-        std::fs::write(outcome, children::text_with_counts(&Counts::default(), &[], &trace)).unwrap();
+        std::fs::write(
+            outcome,
+            children::text_with_counts(&Counts::default(), &[], &trace),
+        )
+        .unwrap();
     } else {
         let thread = std::thread::current();
-        let child = children::run_test(thread.name().expect("a test's thread has its name"), SEED, &[]);
+        let child = children::run_test(
+            thread.name().expect("a test's thread has its name"),
+            SEED,
+            &[],
+        );
         assert!(child.wrong.is_empty(), "{}", child.told());
     }
 }
@@ -68,14 +79,21 @@ fn run_here(seed: u64, folder: &Path, script: fn(&Side, &Side)) -> String {
         .max_message_latency(LATENCY_MAX)
         .tcp_capacity(4_096)
         .build();
-    let nodes = ["east", "west"].map(|name| (name, SimNode::start_in(&mut sim, folder, Some(name), name, &[name.to_owned()], &[])));
+    let nodes = ["east", "west"].map(|name| {
+        (
+            name,
+            SimNode::start_in(&mut sim, folder, Some(name), name, &[name.to_owned()], &[]),
+        )
+    });
     let trace = Trace::default();
     let threads = Threads::new(trace.clone());
     let (scan_times, wanted) = channel();
     let way = threads.way("script".to_owned());
     let [leader, follower] = nodes.each_ref().map(|&(name, ref node)| Side {
         name,
-        client: Client::new(&node.url()).expect("a URL of our own").through(way.clone()),
+        client: Client::new(&node.url())
+            .expect("a URL of our own")
+            .through(way.clone()),
         scan_times: scan_times.clone(),
     });
     // The script has ended when its last handle is dropped.
@@ -87,10 +105,17 @@ fn run_here(seed: u64, folder: &Path, script: fn(&Side, &Side)) -> String {
         std::future::pending().await
     });
     let director = std::thread::spawn(move || {
-        assert!([&leader, &follower].iter().all(|side| survey::green(&side.nodes(), GREEN_LIMIT)), "the clusters did not form");
+        assert!(
+            [&leader, &follower]
+                .iter()
+                .all(|side| survey::green(&side.nodes(), GREEN_LIMIT)),
+            "the clusters did not form"
+        );
         for (side, peer_seed) in [(&leader, follower_seed), (&follower, leader_seed)] {
-            let settings = json!({"persistent": {(format!("cluster.remote.{PEER}.seeds")): [peer_seed]}});
-            side.client.must(200, "PUT", "/_cluster/settings", Some(&settings));
+            let settings =
+                json!({"persistent": {(format!("cluster.remote.{PEER}.seeds")): [peer_seed]}});
+            side.client
+                .must(200, "PUT", "/_cluster/settings", Some(&settings));
         }
         script(&leader, &follower);
     });
@@ -98,11 +123,19 @@ fn run_here(seed: u64, folder: &Path, script: fn(&Side, &Side)) -> String {
         calendar::set(sim.elapsed());
         sim.step().expect("the simulation goes on");
         for (cluster, scan_time) in wanted.try_iter() {
-            world::set_conditions(cluster, Conditions { scan_time, ..Conditions::default() });
+            world::set_conditions(
+                cluster,
+                Conditions {
+                    scan_time,
+                    ..Conditions::default()
+                },
+            );
         }
     }
     // The nodes stop before their disks are removed.
     drop(sim);
-    director.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+    director
+        .join()
+        .unwrap_or_else(|panic| std::panic::resume_unwind(panic));
     trace.text()
 }

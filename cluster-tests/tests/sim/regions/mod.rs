@@ -1,8 +1,8 @@
 //! Simulates two clusters and a witness under the fault script of `chaos::regions`.
 //!
-//! To repeat a seed: `TANDEM_SIM_SEED=17 cargo test --workspace --test sim regions::a_single_seed -- --ignored --nocapture`.
-//! `TANDEM_SIM_SEEDS=1-500` chooses the seeds of the main test, which prints counts that can be summed.
-//! `TANDEM_SIM_PLAN` replaces fields of every plan, as JSON.
+//! To repeat a seed: `TANDEM_SIM_SEED=17 cargo test --workspace --test sim regions::a_single_seed
+//! -- --ignored --nocapture`. `TANDEM_SIM_SEEDS=1-500` chooses the seeds of the main test, which
+//! prints counts that can be summed. `TANDEM_SIM_PLAN` replaces fields of every plan, as JSON.
 //!
 //! | planted bug | what finds it |
 //! |---|---|
@@ -33,8 +33,8 @@ const PLAN_VARIABLE: &str = "TANDEM_SIM_PLAN";
 const ONE_SEED: &str = "regions::a_single_seed";
 /// The seeds of `TANDEM_ROUNDS=full`.
 const SEEDS: RangeInclusive<u64> = 1..=2_000;
-/// The first seeds. They are split into parts, and each check runs one part. Its odd seeds have three nodes in each region and cost several
-/// times as much, so only the tier `ci` runs them.
+/// The first seeds. They are split into parts, and each check runs one part. Its odd seeds have
+/// three nodes in each region and cost several times as much, so only the tier `ci` runs them.
 const SHARED_SEEDS: RangeInclusive<u64> = 1..=240;
 const PARTS: u64 = 60;
 /// At least one of these seeds must expose a planted bug.
@@ -49,18 +49,29 @@ fn seeds_of(parts: u64) -> Vec<u64> {
     if let Some(seeds) = given_seeds() {
         return seeds;
     }
-    share::part(parts).map_or_else(|| SEEDS.collect(), |part| SHARED_SEEDS.filter(|seed| seed % (parts * 2) == part * 2).collect())
+    share::part(parts).map_or_else(
+        || SEEDS.collect(),
+        |part| {
+            SHARED_SEEDS
+                .filter(|seed| seed % (parts * 2) == part * 2)
+                .collect()
+        },
+    )
 }
 
 /// Returns this check's share of the seeds that have three nodes in each region.
 fn large_seeds() -> Vec<u64> {
     let part = share::part(PARTS).unwrap_or_default();
-    SHARED_SEEDS.filter(|seed| seed % (PARTS * 2) == part * 2 + 1).collect()
+    SHARED_SEEDS
+        .filter(|seed| seed % (PARTS * 2) == part * 2 + 1)
+        .collect()
 }
 
 fn given_seeds() -> Option<Vec<u64>> {
     let range = std::env::var(SEEDS_VARIABLE).ok()?;
-    let (first, last) = range.split_once('-').expect("the seeds are given as first-last");
+    let (first, last) = range
+        .split_once('-')
+        .expect("the seeds are given as first-last");
     Some((first.parse::<u64>().unwrap()..=last.parse().unwrap()).collect())
 }
 
@@ -84,9 +95,15 @@ fn run_in_this_process(plan: Plan) {
     let (report, trace) = stage::run(plan);
     let wrong: Vec<String> = report.violations.iter().map(ToString::to_string).collect();
     match outcome {
-        Some(path) => {
-            std::fs::write(path, children::text_with_counts(&report.counts, &wrong, &(trace + &report.events.join("\n")))).unwrap()
-        }
+        Some(path) => std::fs::write(
+            path,
+            children::text_with_counts(
+                &report.counts,
+                &wrong,
+                &(trace + &report.events.join("\n")),
+            ),
+        )
+        .unwrap(),
         None => {
             eprintln!("{trace}{report}");
             assert!(wrong.is_empty(), "promises were broken");
@@ -121,12 +138,19 @@ fn assert_pair_survives(cases: &[(&str, &str, u64)]) {
 
 #[test]
 fn ci_a_write_in_flight_is_answered_at_a_block_and_at_a_shutdown() {
-    assert_pair_survives(&[("WritesBlocked", "Strict", 2), ("LeaderShutDown", "Strict", 3), ("LeaderShutDown", "Strict", 4)]);
+    assert_pair_survives(&[
+        ("WritesBlocked", "Strict", 2),
+        ("LeaderShutDown", "Strict", 3),
+        ("LeaderShutDown", "Strict", 4),
+    ]);
 }
 
 #[test]
 fn ci_a_switchover_ends_soon_when_either_cluster_is_lost() {
-    assert_pair_survives(&[("FollowerLostInSwitchover", "Alone", 2), ("LeaderLostInSwitchover", "Strict", 2)]);
+    assert_pair_survives(&[
+        ("FollowerLostInSwitchover", "Alone", 2),
+        ("LeaderLostInSwitchover", "Strict", 2),
+    ]);
 }
 
 fn assert_promises_kept(seeds: &[u64]) {
@@ -135,11 +159,17 @@ fn assert_promises_kept(seeds: &[u64]) {
         if let Some(first) = child.wrong.first() {
             eprintln!("seed {seed}: {first}");
         }
-        (child.counts, (!child.wrong.is_empty()).then(|| child.told()))
+        (
+            child.counts,
+            (!child.wrong.is_empty()).then(|| child.told()),
+        )
     });
     let mut sum = Counts::default();
     outcomes.iter().for_each(|(counts, _)| sum += *counts);
-    let failed: Vec<&String> = outcomes.iter().filter_map(|(_, told)| told.as_ref()).collect();
+    let failed: Vec<&String> = outcomes
+        .iter()
+        .filter_map(|(_, told)| told.as_ref())
+        .collect();
     eprintln!("{sum}; {} runs failed", failed.len());
     assert!(failed.is_empty(), "{}", failed[0]);
 }
@@ -148,18 +178,36 @@ fn assert_promises_kept(seeds: &[u64]) {
 fn ci_two_runs_of_a_seed_are_identical() {
     let seed = seeds()[0];
     let [first, second]: [Child; 2] = [seed; 2].map(|seed| children::run_test(ONE_SEED, seed, &[]));
-    let differs = first.trace.lines().zip(second.trace.lines()).find(|(one, other)| one != other);
-    assert!(!first.trace.is_empty() && first.trace == second.trace, "seed {seed}: {differs:?}");
+    let differs = first
+        .trace
+        .lines()
+        .zip(second.trace.lines())
+        .find(|(one, other)| one != other);
+    assert!(
+        !first.trace.is_empty() && first.trace == second.trace,
+        "seed {seed}: {differs:?}"
+    );
 }
 
 /// Plants the bug in every node, and runs plans with `changes` until one shows `expected`.
 fn is_found(bug: &str, changes: &Value, expected: &str) {
     let mut plan = json!({"nodes": [1, 1], "shards": 1, "forwards": false, "is_pair": false, "travel_max_millis": 60, "heals_last": false});
-    changes.as_object().into_iter().flatten().for_each(|(field, value)| plan[field] = value.clone());
+    changes
+        .as_object()
+        .into_iter()
+        .flatten()
+        .for_each(|(field, value)| plan[field] = value.clone());
     let plan = plan.to_string();
     let mut told = String::new();
     for seed in HUNTED {
-        let child = children::run_test(ONE_SEED, seed, &[(tandem_cluster_tests::planted::VARIABLE, bug), (PLAN_VARIABLE, &plan)]);
+        let child = children::run_test(
+            ONE_SEED,
+            seed,
+            &[
+                (tandem_cluster_tests::planted::VARIABLE, bug),
+                (PLAN_VARIABLE, &plan),
+            ],
+        );
         if let Some(found) = child.wrong.iter().find(|wrong| wrong.starts_with(expected)) {
             eprintln!("[{bug}] found by seed {seed}: {found}");
             return;
@@ -171,7 +219,11 @@ fn is_found(bug: &str, changes: &Value, expected: &str) {
 
 #[test]
 fn nightly_confirming_before_the_disk_has_it_is_found() {
-    is_found("ConfirmedOnReceipt", &json!({"mode": "Strict", "faults": ["BothLost"], "pause_millis": 50}), "Lost");
+    is_found(
+        "ConfirmedOnReceipt",
+        &json!({"mode": "Strict", "faults": ["BothLost"], "pause_millis": 50}),
+        "Lost",
+    );
 }
 
 #[test]
@@ -182,12 +234,20 @@ fn nightly_answering_a_replay_without_the_follower_is_found() {
 
 #[test]
 fn nightly_answering_a_conflict_without_the_follower_is_found() {
-    is_found("ConflictNotConfirmed", &json!({"mode": "Strict", "faults": ["LinkCutThenLeaderLost"]}), "Lost");
+    is_found(
+        "ConflictNotConfirmed",
+        &json!({"mode": "Strict", "faults": ["LinkCutThenLeaderLost"]}),
+        "Lost",
+    );
 }
 
 #[test]
 fn nightly_going_on_alone_before_the_voters_know_is_found() {
-    is_found("AloneBeforeHeirs", &json!({"mode": "Alone", "faults": ["LeaderCutOff"], "lease_millis": 3_000}), "Lost");
+    is_found(
+        "AloneBeforeHeirs",
+        &json!({"mode": "Alone", "faults": ["LeaderCutOff"], "lease_millis": 3_000}),
+        "Lost",
+    );
 }
 
 #[test]
@@ -198,18 +258,27 @@ fn nightly_counting_the_lead_from_the_answer_is_found() {
 
 #[test]
 fn nightly_voting_while_a_granted_lead_runs_is_found() {
-    let plan = json!({"mode": "Lossy", "faults": ["LinkCutThenWitnessRestarts"], "lease_millis": 3_000});
+    let plan =
+        json!({"mode": "Lossy", "faults": ["LinkCutThenWitnessRestarts"], "lease_millis": 3_000});
     is_found("VoterForgetsItsWait", &plan, "TwoLeaders");
 }
 
 #[test]
 fn nightly_checking_the_lead_only_before_a_wait_is_found() {
-    is_found("LeadCheckedBeforeWait", &json!({"mode": "Lossy", "faults": ["LeaderCutOffWhileWritesWait"]}), "TwoLeaders");
+    is_found(
+        "LeadCheckedBeforeWait",
+        &json!({"mode": "Lossy", "faults": ["LeaderCutOffWhileWritesWait"]}),
+        "TwoLeaders",
+    );
 }
 
 #[test]
 fn nightly_confirming_after_a_promotion_is_found() {
-    is_found("ConfirmedAfterPromotion", &json!({"mode": "ByHand", "faults": ["Switch"], "pause_millis": 50}), "Lost");
+    is_found(
+        "ConfirmedAfterPromotion",
+        &json!({"mode": "ByHand", "faults": ["Switch"], "pause_millis": 50}),
+        "Lost",
+    );
 }
 
 #[test]

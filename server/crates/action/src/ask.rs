@@ -1,7 +1,9 @@
-//! Sends a typed request to one node of the cluster. The local node is called directly, without the network.
+//! Sends a typed request to one node of the cluster. The local node is called directly, without the
+//! network.
 //!
-//! Requests and responses travel as compact JSON inside their tags, as in `{"Stream":{"ClearCache":{…}}}`. Nodes a release apart talk to
-//! each other, so neither tags nor fields may change.
+//! Requests and responses travel as compact JSON inside their tags, as in
+//! `{"Stream":{"ClearCache":{…}}}`. Nodes a release apart talk to each other, so neither tags nor
+//! fields may change.
 
 use super::Services;
 use super::decode::decode;
@@ -21,7 +23,8 @@ use tandem_proto::shard as wire;
 pub const STATS_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The gRPC method that carries a request.
-pub type Rpc = fn(&ShardCalls, wire::AskRequest, Duration) -> BoxFuture<'_, Result<wire::AskResponse>>;
+pub type Rpc =
+    fn(&ShardCalls, wire::AskRequest, Duration) -> BoxFuture<'_, Result<wire::AskResponse>>;
 
 /// A request to a node. Most are declared with [`requests!`](crate::requests!).
 pub trait Request: Serialize + DeserializeOwned + Send + 'static {
@@ -31,14 +34,20 @@ pub trait Request: Serialize + DeserializeOwned + Send + 'static {
     type Response: Serialize + DeserializeOwned + Send;
     /// The gRPC method.
     const RPC: Rpc;
-    /// The tags of the request and of its response, outermost first, with `/` between them. Empty if it has the method to itself.
+    /// The tags of the request and of its response, outermost first, with `/` between them. Empty
+    /// if it has the method to itself.
     const TAGS: (&'static str, &'static str) = ("", "");
 
     /// Handles the request on the local node.
-    fn handle<'a>(self, services: &'a Self::Services, context: &'a Context) -> BoxFuture<'a, Result<Self::Response>>;
+    fn handle<'a>(
+        self,
+        services: &'a Self::Services,
+        context: &'a Context,
+    ) -> BoxFuture<'a, Result<Self::Response>>;
 }
 
-/// Declares requests, and the list of their handlers. A row has a request, its response, the tags of both, and the handler's body.
+/// Declares requests, and the list of their handlers. A row has a request, its response, the tags
+/// of both, and the handler's body.
 #[macro_export]
 macro_rules! requests {
     (@struct [$($head:tt)*] ($($ty:ty),*)) => { $($head)*($(pub $ty),*); };
@@ -103,27 +112,63 @@ pub fn ask<'a, R: Request>(
         return request.handle(services, context);
     }
     Box::pin(async move {
-        let response = send(cluster, node, R::RPC, tagged(R::TAGS.0, &request)?, limit.min(context.remaining())).await?;
-        decode(untagged(R::TAGS.1, &response).ok_or_else(|| Error::internal("a node responded to another request"))?)
+        let response = send(
+            cluster,
+            node,
+            R::RPC,
+            tagged(R::TAGS.0, &request)?,
+            limit.min(context.remaining()),
+        )
+        .await?;
+        decode(
+            untagged(R::TAGS.1, &response)
+                .ok_or_else(|| Error::internal("a node responded to another request"))?,
+        )
     })
 }
 
 #[tandem_common::boxed]
-async fn send(cluster: &ClusterService, node: &NodeId, rpc: Rpc, request: Bytes, limit: Duration) -> Result<Bytes> {
+async fn send(
+    cluster: &ClusterService,
+    node: &NodeId,
+    rpc: Rpc,
+    request: Bytes,
+    limit: Duration,
+) -> Result<Bytes> {
     let state = cluster.state();
-    let node = state.nodes.get(node).ok_or_else(|| Error::NoShardAvailable { reason: format!("the node [{node}] has left") })?;
+    let node = state
+        .nodes
+        .get(node)
+        .ok_or_else(|| Error::NoShardAvailable {
+            reason: format!("the node [{node}] has left"),
+        })?;
     let calls = cluster.peers().shards(&node.transport_address);
-    let sent = rpc(&calls, wire::AskRequest { question: request, user: String::new() }, limit);
-    let response = cluster.while_member(&node.transport_address, sent).await?.answer;
+    let sent = rpc(
+        &calls,
+        wire::AskRequest {
+            question: request,
+            user: String::new(),
+        },
+        limit,
+    );
+    let response = cluster
+        .while_member(&node.transport_address, sent)
+        .await?
+        .answer;
     budget::adopt(response.len());
     Ok(response)
 }
 
 /// Handles a request from another node, if it has the handler's tags.
-pub type Handler<S> = for<'a> fn(&'a S, &'a Context, &'a [u8]) -> Option<BoxFuture<'a, Result<Bytes>>>;
+pub type Handler<S> =
+    for<'a> fn(&'a S, &'a Context, &'a [u8]) -> Option<BoxFuture<'a, Result<Bytes>>>;
 
 /// The [`Handler`] of `R`.
-pub fn handler<'a, R: Request>(services: &'a R::Services, context: &'a Context, json: &'a [u8]) -> Option<BoxFuture<'a, Result<Bytes>>> {
+pub fn handler<'a, R: Request>(
+    services: &'a R::Services,
+    context: &'a Context,
+    json: &'a [u8],
+) -> Option<BoxFuture<'a, Result<Bytes>>> {
     let json = untagged(R::TAGS.0, json)?;
     Some(Box::pin(async move {
         let request: R = decode(json)?;
@@ -135,18 +180,34 @@ pub fn handler<'a, R: Request>(services: &'a R::Services, context: &'a Context, 
 ///
 /// # Errors
 /// The request is unknown or cannot be parsed, or its handler fails.
-pub async fn serve<S>(handlers: &[&[Handler<S>]], services: &S, context: &Context, request: wire::AskRequest) -> Result<wire::AskResponse> {
-    let handling = handlers.iter().copied().flatten().find_map(|handler| handler(services, context, &request.question));
-    let answer = handling.ok_or_else(|| Error::internal("a node sent a request that this one does not know"))?.await?;
+pub async fn serve<S>(
+    handlers: &[&[Handler<S>]],
+    services: &S,
+    context: &Context,
+    request: wire::AskRequest,
+) -> Result<wire::AskResponse> {
+    let handling = handlers
+        .iter()
+        .copied()
+        .flatten()
+        .find_map(|handler| handler(services, context, &request.question));
+    let answer = handling
+        .ok_or_else(|| Error::internal("a node sent a request that this one does not know"))?
+        .await?;
     Ok(wire::AskResponse { answer })
 }
 
-/// Writes a value as serde writes nested enum variants. One without contents is its innermost tag alone.
+/// Writes a value as serde writes nested enum variants. One without contents is its innermost tag
+/// alone.
 fn tagged<T: Serialize>(tags: &str, value: &T) -> Result<Bytes> {
     let mut json = to_bytes(value)?;
     for (depth, tag) in tags.rsplit_terminator('/').enumerate() {
         let is_bare = depth == 0 && size_of::<T>() == 0;
-        let parts: &[&[u8]] = if is_bare { &[b"\"", tag.as_bytes(), b"\""] } else { &[b"{\"", tag.as_bytes(), b"\":", &json, b"}"] };
+        let parts: &[&[u8]] = if is_bare {
+            &[b"\"", tag.as_bytes(), b"\""]
+        } else {
+            &[b"{\"", tag.as_bytes(), b"\":", &json, b"}"]
+        };
         json = parts.concat().into();
     }
     Ok(json)
@@ -154,10 +215,15 @@ fn tagged<T: Serialize>(tags: &str, value: &T) -> Result<Bytes> {
 
 /// Returns the JSON inside these tags, or `None` if it has others.
 fn untagged<'a>(tags: &str, json: &'a [u8]) -> Option<&'a [u8]> {
-    tags.split_terminator('/').try_fold(json, |json, tag| match json.strip_prefix(b"{\"") {
-        Some(rest) => rest.strip_prefix(tag.as_bytes())?.strip_prefix(b"\":")?.strip_suffix(b"}"),
-        None => (json.strip_prefix(b"\"")?.strip_suffix(b"\"")? == tag.as_bytes()).then_some(b"null".as_slice()),
-    })
+    tags.split_terminator('/')
+        .try_fold(json, |json, tag| match json.strip_prefix(b"{\"") {
+            Some(rest) => rest
+                .strip_prefix(tag.as_bytes())?
+                .strip_prefix(b"\":")?
+                .strip_suffix(b"}"),
+            None => (json.strip_prefix(b"\"")?.strip_suffix(b"\"")? == tag.as_bytes())
+                .then_some(b"null".as_slice()),
+        })
 }
 
 #[cfg(test)]
@@ -168,13 +234,29 @@ mod tests {
     fn tags_are_written_and_read_as_enum_variants() {
         for (tags, json, inner) in [
             ("Done", tagged("Done", &()), (r#""Done""#, "null")),
-            ("Stream/Done", tagged("Stream/Done", &()), (r#"{"Stream":"Done"}"#, "null")),
-            ("Status", tagged("Status", &None::<u32>), (r#"{"Status":null}"#, "null")),
-            ("Group/Release", tagged("Group/Release", &7), (r#"{"Group":{"Release":7}}"#, "7")),
+            (
+                "Stream/Done",
+                tagged("Stream/Done", &()),
+                (r#"{"Stream":"Done"}"#, "null"),
+            ),
+            (
+                "Status",
+                tagged("Status", &None::<u32>),
+                (r#"{"Status":null}"#, "null"),
+            ),
+            (
+                "Group/Release",
+                tagged("Group/Release", &7),
+                (r#"{"Group":{"Release":7}}"#, "7"),
+            ),
             ("", tagged("", &[1]), ("[1]", "[1]")),
         ] {
             let json = json.unwrap();
-            assert_eq!((&*json, untagged(tags, &json)), (inner.0.as_bytes(), Some(inner.1.as_bytes())), "{tags}");
+            assert_eq!(
+                (&*json, untagged(tags, &json)),
+                (inner.0.as_bytes(), Some(inner.1.as_bytes())),
+                "{tags}"
+            );
         }
         assert_eq!(untagged("Task", br#"{"Tasks":[]}"#), None);
     }

@@ -28,12 +28,23 @@ pub(crate) async fn tell_copies<R: Request<Services = Services, Response = ()>>(
                 }
                 let Some(node) = &copy.node else { continue };
                 copies.push((&index.name, shard, node));
-                asked.push(ask(services, context, node, request(index.uuid.clone(), shard), context.remaining()));
+                asked.push(ask(
+                    services,
+                    context,
+                    node,
+                    request(index.uuid.clone(), shard),
+                    context.remaining(),
+                ));
             }
         }
     }
-    let mut header = ShardsHeader { total, ..ShardsHeader::default() };
-    for ((index, shard, node), outcome) in copies.into_iter().zip(tandem_common::join_all(asked).await) {
+    let mut header = ShardsHeader {
+        total,
+        ..ShardsHeader::default()
+    };
+    for ((index, shard, node), outcome) in
+        copies.into_iter().zip(tandem_common::join_all(asked).await)
+    {
         header.count(index, shard, node, &outcome);
     }
     header
@@ -42,7 +53,9 @@ pub(crate) async fn tell_copies<R: Request<Services = Services, Response = ()>>(
 /// Returns the nodes that have copies of these indices.
 pub(crate) fn nodes_of(cluster: &ClusterService, uuids: &[IndexUuid]) -> Vec<NodeId> {
     let state = cluster.state();
-    let copies = uuids.iter().flat_map(|uuid| state.shards(uuid).iter().flatten());
+    let copies = uuids
+        .iter()
+        .flat_map(|uuid| state.shards(uuid).iter().flatten());
     let nodes: BTreeSet<NodeId> = copies.filter_map(|copy| copy.node.clone()).collect();
     nodes.into_iter().collect()
 }

@@ -1,6 +1,7 @@
 //! Tells a stopping node when its clients are done with it.
 //!
-//! A load balancer keeps sending requests until its next readiness probe fails. A node that nobody probes has no reason to wait for that.
+//! A load balancer keeps sending requests until its next readiness probe fails. A node that nobody
+//! probes has no reason to wait for that.
 
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -40,7 +41,8 @@ pub struct InFlight(Option<Arc<Drain>>);
 pub struct ForwardedWrite<'a>(&'a Drain);
 
 impl Drain {
-    /// Records the start of a write that another cluster has forwarded. Returns `None` if the node is about to stop.
+    /// Records the start of a write that another cluster has forwarded. Returns `None` if the node
+    /// is about to stop.
     pub fn begin_forwarded_write(&self) -> Option<ForwardedWrite<'_>> {
         let mut traffic = self.0.lock();
         if traffic.refuses_forwarded_writes {
@@ -50,8 +52,8 @@ impl Drain {
         Some(ForwardedWrite(self))
     }
 
-    /// Takes no more forwarded writes, and waits for up to `limit` until those in flight are answered. They need the streams to the
-    /// standby, which end when the transport port closes.
+    /// Takes no more forwarded writes, and waits for up to `limit` until those in flight are
+    /// answered. They need the streams to the standby, which end when the transport port closes.
     #[tandem_common::boxed]
     pub async fn finish_forwarded_writes(&self, limit: Duration) {
         self.0.lock().refuses_forwarded_writes = true;
@@ -71,7 +73,10 @@ impl Drain {
     pub fn probe(&self) -> bool {
         let now = clock::now();
         let mut traffic = self.0.lock();
-        let interval = traffic.last_probe.replace(now).map(|before| now.saturating_duration_since(before));
+        let interval = traffic
+            .last_probe
+            .replace(now)
+            .map(|before| now.saturating_duration_since(before));
         traffic.probe_due = interval.map(|interval| now + 2 * interval.min(PROBE_INTERVAL_MAX));
         traffic.stopping_since.is_some()
     }
@@ -81,7 +86,8 @@ impl Drain {
         self.0.lock().stopping_since.get_or_insert_with(clock::now);
     }
 
-    /// Waits until the requests from before [`Self::turn_not_ready`] have ended, and for up to `delay` until no new ones are expected.
+    /// Waits until the requests from before [`Self::turn_not_ready`] have ended, and for up to
+    /// `delay` until no new ones are expected.
     #[tandem_common::boxed]
     pub async fn finished(&self, delay: Duration) {
         wait_until(LOOK_INTERVAL, Duration::MAX, || self.is_finished(delay)).await;
@@ -92,9 +98,11 @@ impl Drain {
         let traffic = *self.0.lock();
         let is_within = |at: Option<Instant>, time: Duration| at.is_some_and(|at| now < at + time);
         let is_probed = is_within(traffic.last_probe, PROBE_INTERVAL_MAX);
-        let awaits_probe = traffic.last_probe < traffic.stopping_since && is_within(traffic.probe_due, Duration::ZERO);
-        let expects_more =
-            is_probed && (is_within(traffic.last_request, QUIET) || (awaits_probe && is_within(traffic.last_request, delay)));
+        let awaits_probe = traffic.last_probe < traffic.stopping_since
+            && is_within(traffic.probe_due, Duration::ZERO);
+        let expects_more = is_probed
+            && (is_within(traffic.last_request, QUIET)
+                || (awaits_probe && is_within(traffic.last_request, delay)));
         traffic.earlier_requests == 0 && !(expects_more && is_within(traffic.stopping_since, delay))
     }
 }

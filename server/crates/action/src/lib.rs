@@ -2,8 +2,8 @@
 //!
 //! - *What it is*: what the REST and gRPC handlers call.
 //! - *Types to know*: [`Services`], and the request and response of each file.
-//! - **Invariants**: an action reads the cluster state once, at its start. Partial failures are values in the response. Nothing here
-//!   renders a REST response.
+//! - **Invariants**: an action reads the cluster state once, at its start. Partial failures are
+//!   values in the response. Nothing here renders a REST response.
 //! - *How it fails*: with `common::Error`.
 //! - *How it is tested*: through the REST API, by scenarios.
 #![warn(missing_docs)]
@@ -48,8 +48,9 @@ use tandem_indices::IndicesService;
 
 /// The node services that actions use. Dereferences to [`ServiceParts`], and is cheap to clone.
 ///
-/// The parts are behind a trait object to reduce compile time. For every boxed future, the compiler proves again that everything it holds
-/// is `Send` by visiting every field of every type, and the parts consist of thousands of types.
+/// The parts are behind a trait object to reduce compile time. For every boxed future, the compiler
+/// proves again that everything it holds is `Send` by visiting every field of every type, and the
+/// parts consist of thousands of types.
 #[derive(Clone)]
 pub struct Services(Arc<dyn Borrow<ServiceParts> + Send + Sync>);
 
@@ -124,7 +125,8 @@ pub struct ServiceParts {
 }
 
 impl Services {
-    /// Returns the effective cluster settings: the cluster state overrides the node's configuration.
+    /// Returns the effective cluster settings: the cluster state overrides the node's
+    /// configuration.
     pub fn cluster_settings(&self) -> impl SettingSource + use<> {
         (self.cluster.state(), Arc::clone(&self.settings))
     }
@@ -168,12 +170,25 @@ pub struct ShardsHeader {
 
 impl ShardsHeader {
     fn of(successful: usize, failures: Vec<tandem_common::error::ShardFailure>) -> Self {
-        let [successful, failed] = [successful, failures.len()].map(|count| u32::try_from(count).unwrap_or(u32::MAX));
-        Self { total: successful.saturating_add(failed), successful, skipped: 0, failed, failures }
+        let [successful, failed] =
+            [successful, failures.len()].map(|count| u32::try_from(count).unwrap_or(u32::MAX));
+        Self {
+            total: successful.saturating_add(failed),
+            successful,
+            skipped: 0,
+            failed,
+            failures,
+        }
     }
 
     /// Counts the outcome of a request about one copy as a success or a failure.
-    fn count<T>(&mut self, index: &str, shard: u32, node: &tandem_common::NodeId, outcome: &tandem_common::Result<T>) {
+    fn count<T>(
+        &mut self,
+        index: &str,
+        shard: u32,
+        node: &tandem_common::NodeId,
+        outcome: &tandem_common::Result<T>,
+    ) {
         let Err(error) = outcome else {
             self.successful += 1;
             return;
@@ -182,6 +197,11 @@ impl ShardsHeader {
         let node = Some(node.to_string());
         let reason = Box::new(error.clone());
         self.failed += 1;
-        self.failures.push(tandem_common::error::ShardFailure { shard, index, node, reason });
+        self.failures.push(tandem_common::error::ShardFailure {
+            shard,
+            index,
+            node,
+            reason,
+        });
     }
 }

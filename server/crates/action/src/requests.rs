@@ -1,7 +1,11 @@
-//! The dispatch list of the requests between nodes. Each request is declared beside its handler, so no module of this crate uses the list.
+//! The dispatch list of the requests between nodes. Each request is declared beside its handler, so
+//! no module of this crate uses the list.
 
 use crate::ask::Handler;
-use crate::{Services, admin, certificates, copies, monitor, preflights, read, reindex, security, snapshots, vectors, write};
+use crate::{
+    Services, admin, certificates, copies, monitor, preflights, read, reindex, security, snapshots,
+    vectors, write,
+};
 
 /// The handlers of the gRPC method `Ask`.
 pub const ALL: &[&[Handler<Services>]] = &[

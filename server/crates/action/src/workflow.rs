@@ -1,9 +1,10 @@
 //! The driver of durable workflows, such as a switchover or a migration.
 //!
-//! A workflow keeps a record of each run in the cluster state, so a run outlives its client, a restart and an election. A request plans
-//! the run and stores the record. The cluster manager then attempts the current step until it is done or aborted, and an aborted run
-//! retreats. A step aborts by returning an [`AbortCause`]. For an error, [`Workflow::on_error`] decides, and the driver aborts a step that
-//! passes its timeout. A request cancels a run by committing its retreat.
+//! A workflow keeps a record of each run in the cluster state, so a run outlives its client, a
+//! restart and an election. A request plans the run and stores the record. The cluster manager then
+//! attempts the current step until it is done or aborted, and an aborted run retreats. A step
+//! aborts by returning an [`AbortCause`]. For an error, [`Workflow::on_error`] decides, and the
+//! driver aborts a step that passes its timeout. A request cancels a run by committing its retreat.
 //!
 //! Every step must bear being repeated, and being dropped at any await.
 
@@ -33,7 +34,8 @@ const SETTLED_INTERVAL: Duration = Duration::from_secs(10);
 /// How often what a step waits for is committed.
 const DETAIL_INTERVAL: Duration = Duration::from_secs(1);
 /// The shortest and the longest pause before a request decides again.
-const CONFLICT_PAUSES: (Duration, Duration) = (Duration::from_millis(5), Duration::from_millis(500));
+const CONFLICT_PAUSES: (Duration, Duration) =
+    (Duration::from_millis(5), Duration::from_millis(500));
 
 /// A kind of workflow. The implementing type holds the services that its steps need.
 pub trait Workflow: Clone + Send + Sync + 'static {
@@ -48,7 +50,8 @@ pub trait Workflow: Clone + Send + Sync + 'static {
     const NAME: &'static str;
     /// The shortest and the longest pause between two attempts.
     const PAUSES: (Duration, Duration);
-    /// Whether an attempt is dropped as soon as its run leaves the step. Otherwise the next step waits for its end.
+    /// Whether an attempt is dropped as soon as its run leaves the step. Otherwise the next step
+    /// waits for its end.
     const INTERRUPTS: bool;
 
     /// The services of this node.
@@ -60,16 +63,28 @@ pub trait Workflow: Clone + Send + Sync + 'static {
     /// Returns where a run stands.
     fn position(record: &Self::Record) -> Position<Self::Step>;
 
-    /// Attempts the current step, which has lasted for `waited`. What it changes in `record` is committed, whatever the outcome.
-    fn attempt<'a>(&'a self, id: &'a str, record: &'a mut Self::Record, waited: Duration) -> BoxFuture<'a, Result<Attempt<Self::Output>>>;
+    /// Attempts the current step, which has lasted for `waited`. What it changes in `record` is
+    /// committed, whatever the outcome.
+    fn attempt<'a>(
+        &'a self,
+        id: &'a str,
+        record: &'a mut Self::Record,
+        waited: Duration,
+    ) -> BoxFuture<'a, Result<Attempt<Self::Output>>>;
 
     /// Decides what follows an error of an attempt, by its variant, kind or class.
     fn on_error(record: &Self::Record, error: &Error) -> OnError;
 
     /// Commits the progress of a run. It must fail if the run has left the step of `record`.
-    fn commit<'a>(&'a self, id: &'a str, record: Self::Record, progress: Progress<Self::Output>) -> BoxFuture<'a, Result<()>>;
+    fn commit<'a>(
+        &'a self,
+        id: &'a str,
+        record: Self::Record,
+        progress: Progress<Self::Output>,
+    ) -> BoxFuture<'a, Result<()>>;
 
-    /// Whether a change of the cluster state ends the pause between two attempts. A change of the step always does.
+    /// Whether a change of the cluster state ends the pause between two attempts. A change of the
+    /// step always does.
     fn has_news(_id: &str, _before: &ClusterState, _now: &ClusterState) -> bool {
         false
     }
@@ -81,7 +96,8 @@ pub struct Position<Step> {
     pub step: Step,
     /// What the step waits for, as last committed.
     pub detail: String,
-    /// When the step began, in epoch milliseconds. If the record does not say, each cluster manager counts from its first attempt.
+    /// When the step began, in epoch milliseconds. If the record does not say, each cluster manager
+    /// counts from its first attempt.
     pub since_millis: Option<i64>,
     /// `None` for a step that waits as long as it takes.
     pub timeout: Option<Timeout>,
@@ -104,7 +120,8 @@ pub enum Attempt<Output> {
     Done(Output),
     /// With what it waits for, which may be empty.
     Waiting(String),
-    /// With why this node can take no step of the run. It could not retreat either, so the timeout does not apply.
+    /// With why this node can take no step of the run. It could not retreat either, so the timeout
+    /// does not apply.
     Impossible(String),
     /// The run stays in this step until a request moves it.
     Settled,
@@ -140,21 +157,36 @@ pub fn start<W: Workflow>(workflow: W) {
     tasks.spawn("workflows", async move {
         let reconcile = |state: &ClusterState| {
             let running = W::running(state);
-            let driven = if cluster.is_manager() { running.as_slice() } else { &[] };
+            let driven = if cluster.is_manager() {
+                running.as_slice()
+            } else {
+                &[]
+            };
             let wanted = driven.iter().map(|&(id, _)| (id.clone(), ()));
             drivers.reconcile(wanted, |id, ()| drive(workflow.clone(), id.clone()));
-            if running.is_empty() { SETTLED_INTERVAL } else { MANAGER_INTERVAL }
+            if running.is_empty() {
+                SETTLED_INTERVAL
+            } else {
+                MANAGER_INTERVAL
+            }
         };
         cluster.for_each_state(reconcile).await;
     });
 }
 
-/// Runs the part of a request that reads a record and commits a change of it. The driver may commit at any time, so a request that has
-/// lost against it decides again.
-pub async fn retry_on_conflict<F: Future<Output = Result<()>>>(context: &Context, change: impl FnMut() -> F) -> Result<()> {
+/// Runs the part of a request that reads a record and commits a change of it. The driver may commit
+/// at any time, so a request that has lost against it decides again.
+pub async fn retry_on_conflict<F: Future<Output = Result<()>>>(
+    context: &Context,
+    change: impl FnMut() -> F,
+) -> Result<()> {
     let backoff = Backoff::new(CONFLICT_PAUSES.0, CONFLICT_PAUSES.1, CONFLICT_PAUSES.0);
-    let is_conflict = |error: &Error| error.is_version_conflict() || matches!(error, Error::IllegalState { .. });
-    retry(backoff, change, |error| is_conflict(error) && !context.remaining().is_zero()).await
+    let is_conflict =
+        |error: &Error| error.is_version_conflict() || matches!(error, Error::IllegalState { .. });
+    retry(backoff, change, |error| {
+        is_conflict(error) && !context.remaining().is_zero()
+    })
+    .await
 }
 
 async fn drive<W: Workflow>(workflow: W, id: String) {
@@ -164,22 +196,33 @@ async fn drive<W: Workflow>(workflow: W, id: String) {
     }
 }
 
-/// Returns the committed state if this node is the cluster manager. A deposed one must not stop or allow writes anywhere.
+/// Returns the committed state if this node is the cluster manager. A deposed one must not stop or
+/// allow writes anywhere.
 async fn confirmed_state(cluster: &ClusterService) -> Option<Arc<ClusterState>> {
-    clock::timeout(CONFIRM_LIMIT, cluster.confirm_manager()).await?.ok()?;
+    clock::timeout(CONFIRM_LIMIT, cluster.confirm_manager())
+        .await?
+        .ok()?;
     Some(cluster.state())
 }
 
 fn find<W: Workflow>(state: &ClusterState, id: &str) -> Option<Arc<W::Record>> {
-    W::running(state).into_iter().find(|(other, _)| other.as_str() == id).map(|(_, record)| Arc::clone(record))
+    W::running(state)
+        .into_iter()
+        .find(|(other, _)| other.as_str() == id)
+        .map(|(_, record)| Arc::clone(record))
 }
 
 fn step_of<W: Workflow>(state: &ClusterState, id: &str) -> Option<W::Step> {
     find::<W>(state, id).map(|record| W::position(&record).step)
 }
 
-/// Repeats the step that a run has in `state`. Returns a state in which it has another, or `None` if this node has nothing more to do.
-async fn run_step<W: Workflow>(workflow: &W, id: &str, mut state: Arc<ClusterState>) -> Option<Arc<ClusterState>> {
+/// Repeats the step that a run has in `state`. Returns a state in which it has another, or `None`
+/// if this node has nothing more to do.
+async fn run_step<W: Workflow>(
+    workflow: &W,
+    id: &str,
+    mut state: Arc<ClusterState>,
+) -> Option<Arc<ClusterState>> {
     let cluster = &workflow.node().cluster;
     let step = step_of::<W>(&state, id)?;
     log::info!(workflow = W::NAME, id, ?step, "a workflow takes a step");
@@ -192,19 +235,39 @@ async fn run_step<W: Workflow>(workflow: &W, id: &str, mut state: Arc<ClusterSta
     while is_current(&state) {
         let seen = find::<W>(&state, id)?;
         let mut record = (*seen).clone();
-        let Position { detail, since_millis, timeout, .. } = W::position(&seen);
+        let Position {
+            detail,
+            since_millis,
+            timeout,
+            ..
+        } = W::position(&seen);
         let waited = || since_millis.map_or_else(|| began.elapsed(), clock::wall_since);
 
-        let moved = || Error::IllegalState { reason: format!("the {} has gone on", W::NAME) };
+        let moved = || Error::IllegalState {
+            reason: format!("the {} has gone on", W::NAME),
+        };
         let attempt = workflow.attempt(id, &mut record, waited());
-        let attempted = cluster.while_holds(attempt, |now| !W::INTERRUPTS || is_current(now), moved).await;
+        let attempted = cluster
+            .while_holds(attempt, |now| !W::INTERRUPTS || is_current(now), moved)
+            .await;
 
-        let pause = if matches!(attempted, Ok(Attempt::Settled)) && detail.is_empty() { SETTLED_INTERVAL } else { backoff.step() };
-        let progress = decide(attempted, timeout, waited(), |error| W::on_error(&seen, error));
+        let pause = if matches!(attempted, Ok(Attempt::Settled)) && detail.is_empty() {
+            SETTLED_INTERVAL
+        } else {
+            backoff.step()
+        };
+        let progress = decide(attempted, timeout, waited(), |error| {
+            W::on_error(&seen, error)
+        });
 
-        // A changed record is committed at once. A changed detail is only for display, so it is committed at intervals.
+        // A changed record is committed at once. A changed detail is only for display, so it is
+        // committed at intervals.
         let is_due = match &progress {
-            Progress::Wait(now) => record != *seen || (*now != detail && committed.is_none_or(|at| at.elapsed() >= DETAIL_INTERVAL)),
+            Progress::Wait(now) => {
+                record != *seen
+                    || (*now != detail
+                        && committed.is_none_or(|at| at.elapsed() >= DETAIL_INTERVAL))
+            }
             Progress::Advance(_) | Progress::Retreat(_) => true,
         };
         if is_due {
@@ -215,7 +278,11 @@ async fn run_step<W: Workflow>(workflow: &W, id: &str, mut state: Arc<ClusterSta
 
         // The next attempt again needs a quorum to confirm this cluster manager.
         let pausing = Context::with_timeout(Subject::Node, ACTION, pause);
-        cluster.wait_until(&pausing, |now| !is_current(now) || W::has_news(id, &state, now)).await;
+        cluster
+            .wait_until(&pausing, |now| {
+                !is_current(now) || W::has_news(id, &state, now)
+            })
+            .await;
         state = confirmed_state(cluster).await?;
     }
     Some(state)
@@ -241,7 +308,11 @@ fn decide<Output>(
     };
 
     match timeout.filter(|timeout| waited >= timeout.limit.saturating_add(timeout.margin)) {
-        Some(Timeout { name, limit, .. }) => Progress::Retreat(AbortCause::TimedOut { parameter: name, limit, detail }),
+        Some(Timeout { name, limit, .. }) => Progress::Retreat(AbortCause::TimedOut {
+            parameter: name,
+            limit,
+            detail,
+        }),
         None => Progress::Wait(detail),
     }
 }
@@ -253,24 +324,55 @@ mod tests {
     #[test]
     fn a_run_retreats_only_if_it_is_aborted_or_after_its_timeout() {
         let limit = Duration::from_secs(5);
-        let timeout = Some(Timeout { name: "drain_timeout", limit, margin: Duration::from_secs(1) });
+        let timeout = Some(Timeout {
+            name: "drain_timeout",
+            limit,
+            margin: Duration::from_secs(1),
+        });
         let permanent = || Error::illegal_argument("refused");
-        let transient = || Error::Timeout { reason: "lag".into() };
-        let on_error = |error: &Error| if error.is_permanent() { OnError::Abort } else { OnError::Retry };
+        let transient = || Error::Timeout {
+            reason: "lag".into(),
+        };
+        let on_error = |error: &Error| {
+            if error.is_permanent() {
+                OnError::Abort
+            } else {
+                OnError::Retry
+            }
+        };
         let wait = || Progress::Wait("lag".into());
-        let late = || Progress::Retreat(AbortCause::TimedOut { parameter: "drain_timeout", limit, detail: "lag".into() });
+        let late = || {
+            Progress::Retreat(AbortCause::TimedOut {
+                parameter: "drain_timeout",
+                limit,
+                detail: "lag".into(),
+            })
+        };
         for (attempted, timeout, seconds, progress) in [
             (Ok(Attempt::Done(7)), timeout, 9, Progress::Advance(7)),
             (Ok(Attempt::Waiting("lag".into())), timeout, 5, wait()),
             (Ok(Attempt::Waiting("lag".into())), timeout, 6, late()),
             (Ok(Attempt::Waiting("lag".into())), None, 9, wait()),
             (Ok(Attempt::Impossible("lag".into())), timeout, 9, wait()),
-            (Ok(Attempt::Abort(AbortCause::DiskFull)), None, 0, Progress::Retreat(AbortCause::DiskFull)),
+            (
+                Ok(Attempt::Abort(AbortCause::DiskFull)),
+                None,
+                0,
+                Progress::Retreat(AbortCause::DiskFull),
+            ),
             (Err(transient()), timeout, 0, wait()),
             (Err(transient()), timeout, 9, late()),
-            (Err(permanent()), None, 0, Progress::Retreat(AbortCause::Failed(permanent()))),
+            (
+                Err(permanent()),
+                None,
+                0,
+                Progress::Retreat(AbortCause::Failed(permanent())),
+            ),
         ] {
-            assert_eq!(decide(attempted, timeout, Duration::from_secs(seconds), on_error), progress);
+            assert_eq!(
+                decide(attempted, timeout, Duration::from_secs(seconds), on_error),
+                progress
+            );
         }
     }
 }

@@ -17,7 +17,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Timer {
-    /// With the new index, the revision and the timeout. Every node runs it, in case the driver hangs or is gone.
+    /// With the new index, the revision and the timeout. Every node runs it, in case the driver
+    /// hangs or is gone.
     Hold(IndexUuid, u64, Duration),
     Abandoned(IndexUuid),
     Readers(IndexUuid),
@@ -29,15 +30,34 @@ pub(crate) fn start(services: &CcrServices) {
     services.tasks.spawn("alter-timers", async move {
         let reconcile = |state: &ClusterState| {
             let holding = state.alters.values().filter(|alter| alter.holds_writes);
-            let mut wanted: Vec<Timer> =
-                holding.map(|alter| Timer::Hold(alter.target.clone(), alter.revision, alter.options.max_hold)).collect();
+            let mut wanted: Vec<Timer> = holding
+                .map(|alter| {
+                    Timer::Hold(alter.target.clone(), alter.revision, alter.options.max_hold)
+                })
+                .collect();
             if owned.cluster.is_manager() {
-                wanted.extend(state.kept_open.iter().filter(|uuid| state.is_altered(uuid)).cloned().map(Timer::Readers));
+                wanted.extend(
+                    state
+                        .kept_open
+                        .iter()
+                        .filter(|uuid| state.is_altered(uuid))
+                        .cloned()
+                        .map(Timer::Readers),
+                );
                 if state.operations.running().next().is_none() {
-                    wanted.extend(state.abandoned_copies().into_iter().cloned().map(Timer::Abandoned));
+                    wanted.extend(
+                        state
+                            .abandoned_copies()
+                            .into_iter()
+                            .cloned()
+                            .map(Timer::Abandoned),
+                    );
                 }
             }
-            timers.reconcile(wanted.into_iter().map(|timer| (timer, ())), |timer: &Timer, ()| run(owned.clone(), timer.clone()));
+            timers.reconcile(
+                wanted.into_iter().map(|timer| (timer, ())),
+                |timer: &Timer, ()| run(owned.clone(), timer.clone()),
+            );
             POLL_INTERVAL
         };
         owned.cluster.for_each_state(reconcile).await;
@@ -47,9 +67,14 @@ pub(crate) fn start(services: &CcrServices) {
 /// Runs until the cluster state no longer asks for the timer.
 async fn run(services: CcrServices, timer: Timer) {
     let (time, command) = match timer {
-        Timer::Hold(target, revision, timeout) => {
-            (timeout, AlterCommand::Change { target, revision: Some(revision), change: AlterChange::Release })
-        }
+        Timer::Hold(target, revision, timeout) => (
+            timeout,
+            AlterCommand::Change {
+                target,
+                revision: Some(revision),
+                change: AlterChange::Release,
+            },
+        ),
         Timer::Abandoned(uuid) => (ABANDONED_TIME, AlterCommand::DropAbandoned(uuid)),
         Timer::Readers(uuid) => (READERS_TIME, AlterCommand::CloseOld(uuid)),
     };

@@ -24,7 +24,10 @@ const DRAIN_REFRESH_INTERVAL: Duration = Duration::from_millis(40);
 
 /// What a shard holds at one sequence number.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-#[allow(unreachable_pub, reason = "it is part of a request, and those are public")]
+#[allow(
+    unreachable_pub,
+    reason = "it is part of a request, and those are public"
+)]
 pub struct ShardTotals {
     pub(crate) checkpoint: i64,
     pub(crate) documents: u64,
@@ -36,7 +39,10 @@ pub struct ShardTotals {
 
 /// How far the follower clusters of a shard are.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[allow(unreachable_pub, reason = "it is part of a request, and those are public")]
+#[allow(
+    unreachable_pub,
+    reason = "it is part of a request, and those are public"
+)]
 pub struct ShardFollowers {
     pub(crate) checkpoint: i64,
     /// By cluster UUID: its name, and the first operation that it may lack.
@@ -106,7 +112,8 @@ tandem_action::requests! {
         }
         Ok(documents)
     }
-    /// Waits for the writes that were admitted before the cluster state `version`. Returns the last operation.
+    /// Waits for the writes that were admitted before the cluster state `version`. Returns the last
+    /// operation.
     DrainPrimary(uuid: IndexUuid, shard: u32, version: u64, timeout: Duration) -> i64, "Alter/Drain" => "Alter/Drained" {
         let context = context.within(timeout);
         let drained = clock::timeout(context.remaining(), drain(services, &context, &uuid, shard, version)).await;
@@ -118,21 +125,40 @@ tandem_action::requests! {
 
 /// Returns the names of the clusters that follow an index, by their UUIDs.
 #[tandem_common::boxed]
-pub(crate) async fn followers(services: &CcrServices, context: &Context, index: &IndexMetadata) -> Result<BTreeMap<String, String>> {
+pub(crate) async fn followers(
+    services: &CcrServices,
+    context: &Context,
+    index: &IndexMetadata,
+) -> Result<BTreeMap<String, String>> {
     let shards = ask_primaries(services, context, index, GetFollowers).await?;
     // The leases of a standby that was replaced stay until they expire.
     let state = services.cluster.state();
-    let clusters = shards.into_iter().flat_map(|shard| shard.clusters).filter(|(uuid, _)| !state.revoked_clusters.contains(uuid));
+    let clusters = shards
+        .into_iter()
+        .flat_map(|shard| shard.clusters)
+        .filter(|(uuid, _)| !state.revoked_clusters.contains(uuid));
     Ok(clusters.map(|(uuid, (name, _))| (uuid, name)).collect())
 }
 
 /// Asks all nodes, and leaves out those that do not answer.
 #[tandem_common::boxed]
-pub(crate) async fn index_use(services: &CcrServices, context: &Context, uuid: &IndexUuid) -> IndexUse {
+pub(crate) async fn index_use(
+    services: &CcrServices,
+    context: &Context,
+    uuid: &IndexUuid,
+) -> IndexUse {
     let state = services.cluster.state();
     let mut found = IndexUse::default();
     for node in state.nodes.keys() {
-        let (has_readers, task) = ask(services, context, node, GetIndexUse(uuid.clone()), STATS_TIMEOUT).await.unwrap_or_default();
+        let (has_readers, task) = ask(
+            services,
+            context,
+            node,
+            GetIndexUse(uuid.clone()),
+            STATS_TIMEOUT,
+        )
+        .await
+        .unwrap_or_default();
         found.has_readers |= has_readers;
         found.rewrite = task.map(|task| format!("{node}:{task}")).or(found.rewrite);
     }
@@ -140,9 +166,19 @@ pub(crate) async fn index_use(services: &CcrServices, context: &Context, uuid: &
 }
 
 /// Waits until this node has the cluster state `version`.
-pub(crate) async fn await_state(services: &CcrServices, context: &Context, version: u64) -> Result<()> {
-    if !services.cluster.wait_until(context, |state| state.version >= version).await {
-        return Err(Error::Timeout { reason: "a node lags behind the cluster state".to_owned() });
+pub(crate) async fn await_state(
+    services: &CcrServices,
+    context: &Context,
+    version: u64,
+) -> Result<()> {
+    if !services
+        .cluster
+        .wait_until(context, |state| state.version >= version)
+        .await
+    {
+        return Err(Error::Timeout {
+            reason: "a node lags behind the cluster state".to_owned(),
+        });
     }
     Ok(())
 }
@@ -154,13 +190,23 @@ fn text(source: &[u8]) -> Option<String> {
 async fn totals(primary: &IndexShard) -> Result<ShardTotals> {
     primary.refresh().await?;
     let searcher = primary.searcher();
-    let mut totals = ShardTotals { checkpoint: searcher.checkpoint.0, bytes: primary.stats().store_bytes, ..ShardTotals::default() };
+    let mut totals = ShardTotals {
+        checkpoint: searcher.checkpoint.0,
+        bytes: primary.stats().store_bytes,
+        ..ShardTotals::default()
+    };
     blocking::run(move || {
         for segment in searcher.searcher.segment_readers() {
-            let versions = segment.fast_fields().i64(searcher.name(searcher.schema.version()));
-            let versions = versions.map_err(|error| Error::internal(format!("cannot read the index: {error}")))?;
+            let versions = segment
+                .fast_fields()
+                .i64(searcher.name(searcher.schema.version()));
+            let versions = versions
+                .map_err(|error| Error::internal(format!("cannot read the index: {error}")))?;
             // Nested documents have no version of their own.
-            for version in segment.doc_ids_alive().filter_map(|document| versions.first(document)) {
+            for version in segment
+                .doc_ids_alive()
+                .filter_map(|document| versions.first(document))
+            {
                 let spread = version.cast_unsigned().wrapping_mul(0x9e37_79b9_7f4a_7c15);
                 totals.versions = totals.versions.wrapping_add(spread ^ (spread >> 29));
                 totals.documents += 1;
@@ -180,7 +226,11 @@ async fn sample(primary: &IndexShard, count: usize) -> Result<Vec<CopiedDocument
     for place in 0..SAMPLE_PLACES {
         let first = SeqNo(end * place / SAMPLE_PLACES);
         let last = SeqNo(end * (place + 1) / SAMPLE_PLACES - 1);
-        for found in primary.live_documents(first, last, count, count * SAMPLE_BYTES_PER_DOCUMENT).await?.documents {
+        for found in primary
+            .live_documents(first, last, count, count * SAMPLE_BYTES_PER_DOCUMENT)
+            .await?
+            .documents
+        {
             documents.push(CopiedDocument {
                 shard,
                 id: found.id,
@@ -194,14 +244,22 @@ async fn sample(primary: &IndexShard, count: usize) -> Result<Vec<CopiedDocument
 }
 
 #[tandem_common::boxed]
-async fn drain(services: &CcrServices, context: &Context, uuid: &IndexUuid, shard: u32, version: u64) -> Result<i64> {
+async fn drain(
+    services: &CcrServices,
+    context: &Context,
+    uuid: &IndexUuid,
+    shard: u32,
+    version: u64,
+) -> Result<i64> {
     await_state(services, context, version).await?;
     let index = live_index(services, uuid)?;
     let primary = services.primary_here(uuid, shard).await?;
     let refreshing = async {
         loop {
             clock::sleep(DRAIN_REFRESH_INTERVAL).await;
-            staged::refresh_copies(services, context, &index, &primary).await.ok();
+            staged::refresh_copies(services, context, &index, &primary)
+                .await
+                .ok();
         }
     };
     tokio::select! {

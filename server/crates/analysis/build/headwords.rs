@@ -1,4 +1,5 @@
-//! The dictionary of the `kstem` filter: the headwords of the Moby thesaurus, without its eleven megabytes of synonyms.
+//! The dictionary of the `kstem` filter: the headwords of the Moby thesaurus, without its eleven
+//! megabytes of synonyms.
 
 use std::collections::HashMap;
 
@@ -23,11 +24,15 @@ pub(crate) fn extract() -> String {
             synonyms.insert(entry, words.count());
         }
     }
-    let entries = synonyms.iter().filter(|&(word, &count)| count >= SYNONYMS_OF_A_PARTICIPLE || !is_participle(word, &synonyms));
+    let entries = synonyms.iter().filter(|&(word, &count)| {
+        count >= SYNONYMS_OF_A_PARTICIPLE || !is_participle(word, &synonyms)
+    });
     let others = mentions.iter().filter(|&(word, &count)| {
         count >= MENTIONS_OF_A_HEADWORD
             && !synonyms.contains_key(word)
-            && !["s", "ed", "ing", "ly"].iter().any(|ending| word.ends_with(ending))
+            && !["s", "ed", "ing", "ly"]
+                .iter()
+                .any(|ending| word.ends_with(ending))
     });
     let mut headwords: Vec<&str> = entries.chain(others).map(|(&word, _)| word).collect();
     headwords.sort_unstable();
@@ -40,12 +45,17 @@ fn is_plain(word: &str) -> bool {
 }
 
 fn is_participle(word: &str, words: &HashMap<&str, usize>) -> bool {
-    ["ed", "ing"].iter().filter_map(|ending| word.strip_suffix(ending)).filter(|stem| stem.len() > 1).any(|stem| {
-        let (shorter, last) = stem.split_at(stem.len() - 1);
-        // "walked" comes from "walk", "hoped" from "hope", "stopped" from "stop", and "carried" from "carry".
-        words.contains_key(stem)
-            || words.contains_key(format!("{stem}e").as_str())
-            || (shorter.ends_with(last) && words.contains_key(shorter))
-            || (last == "i" && words.contains_key(format!("{shorter}y").as_str()))
-    })
+    ["ed", "ing"]
+        .iter()
+        .filter_map(|ending| word.strip_suffix(ending))
+        .filter(|stem| stem.len() > 1)
+        .any(|stem| {
+            let (shorter, last) = stem.split_at(stem.len() - 1);
+            // "walked" comes from "walk", "hoped" from "hope", "stopped" from "stop", and "carried"
+            // from "carry".
+            words.contains_key(stem)
+                || words.contains_key(format!("{stem}e").as_str())
+                || (shorter.ends_with(last) && words.contains_key(shorter))
+                || (last == "i" && words.contains_key(format!("{shorter}y").as_str()))
+        })
 }

@@ -34,7 +34,8 @@ pub enum FieldAnalysis {
     Keyword,
 }
 
-/// An `_analyze` request. The precedence is: `analyzer`, custom components, `normalizer`, `field`, the index's `default` analyzer.
+/// An `_analyze` request. The precedence is: `analyzer`, custom components, `normalizer`, `field`,
+/// the index's `default` analyzer.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct AnalyzeRequest {
     /// The texts. Positions and offsets continue from one text to the next.
@@ -66,7 +67,8 @@ pub struct StageTokens {
     pub name: String,
     /// The tokens, with offsets in UTF-16 code units.
     pub tokens: Vec<Token>,
-    /// Whether this or an earlier stage uses the `keyword` attribute, which protects tokens from stemming.
+    /// Whether this or an earlier stage uses the `keyword` attribute, which protects tokens from
+    /// stemming.
     pub shows_keyword: bool,
 }
 
@@ -109,19 +111,30 @@ impl AnalyzerRegistry {
     /// # Errors
     /// There is no such tokenizer.
     pub fn tokenizer_alone(name: &str) -> Result<Arc<Analyzer>> {
-        let request = AnalyzeRequest { tokenizer: Some(ComponentRef::Name(name.to_owned())), ..AnalyzeRequest::default() };
+        let request = AnalyzeRequest {
+            tokenizer: Some(ComponentRef::Name(name.to_owned())),
+            ..AnalyzeRequest::default()
+        };
         Ok(Self::built_in().resolve_analyzer(&request)?.1)
     }
 
     fn outcome(&self, request: &AnalyzeRequest) -> Result<AnalyzeOutcome> {
-        budget::grant(request.texts.iter().map(String::len).sum(), budget::Per::Byte);
+        budget::grant(
+            request.texts.iter().map(String::len).sum(),
+            budget::Per::Byte,
+        );
         let (name, analyzer, gap) = self.resolve_analyzer(request)?;
         if !request.explain {
             return Ok(AnalyzeOutcome::Tokens(tokens(&analyzer, request, gap)?));
         }
         let Some(parts) = analyzer.parts.clone() else {
-            let shows_keyword = ANALYSIS_LANGUAGES.contains(&name.as_str()) && !matches!(name.as_str(), "cjk" | "thai");
-            let stage = StageTokens { name, tokens: tokens(&analyzer, request, gap)?, shows_keyword };
+            let shows_keyword = ANALYSIS_LANGUAGES.contains(&name.as_str())
+                && !matches!(name.as_str(), "cjk" | "thai");
+            let stage = StageTokens {
+                name,
+                tokens: tokens(&analyzer, request, gap)?,
+                shows_keyword,
+            };
             return Ok(AnalyzeOutcome::Detail(AnalyzeDetail::Analyzer(stage)));
         };
         // With `explain`, an analyzer built for the request has no position increment gap.
@@ -129,15 +142,22 @@ impl AnalyzerRegistry {
         explained(&parts, request, gap).map(AnalyzeOutcome::Detail)
     }
 
-    /// Resolves the request's analyzer. Returns its name, the analyzer and the position increment gap.
+    /// Resolves the request's analyzer. Returns its name, the analyzer and the position increment
+    /// gap.
     fn resolve_analyzer(&self, request: &AnalyzeRequest) -> Result<(String, Arc<Analyzer>, usize)> {
         let global = if request.of_index { "" } else { "global " };
         let named = |name: &str| {
-            self.load_analyzer(name)?.ok_or_else(|| Error::illegal_argument(format!("failed to find {global}analyzer [{name}]")))
+            self.load_analyzer(name)?.ok_or_else(|| {
+                Error::illegal_argument(format!("failed to find {global}analyzer [{name}]"))
+            })
         };
         if let Some(name) = &request.analyzer {
             let analyzer = named(name)?;
-            let gap = if request.of_index { self.position_increment_gap(name) } else { analyzer.position_increment_gap };
+            let gap = if request.of_index {
+                self.position_increment_gap(name)
+            } else {
+                analyzer.position_increment_gap
+            };
             return Ok((name.clone(), analyzer, gap));
         }
         if let Some(tokenizer) = &request.tokenizer {
@@ -150,7 +170,9 @@ impl AnalyzerRegistry {
         }
         let normalizer = |name: &str| {
             let found = self.normalizer(name).cloned();
-            found.ok_or_else(|| Error::illegal_argument(format!("failed to find normalizer under [{name}]")))
+            found.ok_or_else(|| {
+                Error::illegal_argument(format!("failed to find normalizer under [{name}]"))
+            })
         };
         if let Some(name) = &request.normalizer {
             return Ok((name.clone(), normalizer(name)?, 0));
@@ -165,7 +187,11 @@ impl AnalyzerRegistry {
             Some(FieldAnalysis::Keyword) => ("keyword".to_owned(), named("keyword")?, 0),
             None => {
                 let analyzer = named("default")?;
-                let gap = if request.of_index { self.position_increment_gap("default") } else { analyzer.position_increment_gap };
+                let gap = if request.of_index {
+                    self.position_increment_gap("default")
+                } else {
+                    analyzer.position_increment_gap
+                };
                 ("default".to_owned(), analyzer, gap)
             }
         })
@@ -213,30 +239,64 @@ fn tokens(analyzer: &Analyzer, request: &AnalyzeRequest, gap: usize) -> Result<V
     Ok(tokens)
 }
 
-fn explained(parts: &Arc<AnalyzerComponents>, request: &AnalyzeRequest, gap: usize) -> Result<AnalyzeDetail> {
+fn explained(
+    parts: &Arc<AnalyzerComponents>,
+    request: &AnalyzeRequest,
+    gap: usize,
+) -> Result<AnalyzeDetail> {
     let mut texts = request.texts.clone();
     let mut char_filters = Vec::new();
     for (name, filter) in &parts.char_filters {
-        texts = texts.iter().inspect(|text| budget::spend(1 + text.len() / 16)).map(|text| filter.apply(text).text).collect();
-        request.texts.iter().zip(&texts).for_each(|(original, text)| super::passes::check_growth(original.len(), text));
+        texts = texts
+            .iter()
+            .inspect(|text| budget::spend(1 + text.len() / 16))
+            .map(|text| filter.apply(text).text)
+            .collect();
+        request
+            .texts
+            .iter()
+            .zip(&texts)
+            .for_each(|(original, text)| super::passes::check_growth(original.len(), text));
         char_filters.push((name.clone(), texts.clone()));
     }
     let (tokenizer_name, tokenizer, own_filter) = &parts.tokenizer;
     let up_to = |count: usize| -> Result<Vec<Token>> {
         let mut all: Vec<Filter> = own_filter.clone().into_iter().collect();
-        all.extend(parts.filters.iter().take(count).map(|filter| filter.filter.clone()));
+        all.extend(
+            parts
+                .filters
+                .iter()
+                .take(count)
+                .map(|filter| filter.filter.clone()),
+        );
         let mut analyzer = Analyzer::new(Arc::clone(tokenizer), all);
-        analyzer.char_filters = parts.char_filters.iter().map(|(_, filter)| Arc::clone(filter)).collect();
+        analyzer.char_filters = parts
+            .char_filters
+            .iter()
+            .map(|(_, filter)| Arc::clone(filter))
+            .collect();
         tokens(&analyzer, request, gap)
     };
     let mut stages = Vec::new();
     let mut shows_keyword = false;
     for (number, filter) in parts.filters.iter().enumerate() {
         shows_keyword |= filters::knows_keywords(&filter.type_name);
-        stages.push(StageTokens { name: filter.name.clone(), tokens: up_to(number + 1)?, shows_keyword });
+        stages.push(StageTokens {
+            name: filter.name.clone(),
+            tokens: up_to(number + 1)?,
+            shows_keyword,
+        });
     }
-    let tokenizer = StageTokens { name: tokenizer_name.clone(), tokens: up_to(0)?, shows_keyword: false };
-    Ok(AnalyzeDetail::Custom { char_filters, tokenizer, filters: stages })
+    let tokenizer = StageTokens {
+        name: tokenizer_name.clone(),
+        tokens: up_to(0)?,
+        shows_keyword: false,
+    };
+    Ok(AnalyzeDetail::Custom {
+        char_filters,
+        tokenizer,
+        filters: stages,
+    })
 }
 
 /// Builds an analyzer for one request.
@@ -247,10 +307,22 @@ struct RequestAnalyzerBuilder<'a> {
 }
 
 impl<'a> RequestAnalyzerBuilder<'a> {
-    fn new(registry: &'a AnalyzerRegistry, request: &'a AnalyzeRequest) -> RequestAnalyzerBuilder<'a> {
-        // With an index, a bare name means a filter type. Without one, it means a pre-configured filter.
-        let bare = if request.of_index { Bare::Type } else { Bare::PreConfigured };
-        RequestAnalyzerBuilder { request, settings: registry.settings(), bare }
+    fn new(
+        registry: &'a AnalyzerRegistry,
+        request: &'a AnalyzeRequest,
+    ) -> RequestAnalyzerBuilder<'a> {
+        // With an index, a bare name means a filter type. Without one, it means a pre-configured
+        // filter.
+        let bare = if request.of_index {
+            Bare::Type
+        } else {
+            Bare::PreConfigured
+        };
+        RequestAnalyzerBuilder {
+            request,
+            settings: registry.settings(),
+            bare,
+        }
     }
 
     fn missing(&self, kind: &str, name: &str) -> Error {
@@ -261,7 +333,9 @@ impl<'a> RequestAnalyzerBuilder<'a> {
     /// Rejects a named component that needs settings if the request has no index.
     fn refuse_unconfigured(&self, needs: bool) -> Result<()> {
         if needs && !self.request.of_index {
-            return Err(Error::illegal_argument("Analysis settings required - can't instantiate analysis factory"));
+            return Err(Error::illegal_argument(
+                "Analysis settings required - can't instantiate analysis factory",
+            ));
         }
         Ok(())
     }
@@ -272,14 +346,25 @@ impl<'a> RequestAnalyzerBuilder<'a> {
         match settings.text("type") {
             Some(type_name) => Ok((type_name.to_owned(), settings)),
             None => {
-                let shown: Vec<String> = fields.iter().map(|(key, value)| format!("\"{key}\":{value}")).collect();
-                Err(Error::illegal_argument(format!("Missing [type] setting for anonymous {kind}: {{{}}}", shown.join(","))))
+                let shown: Vec<String> = fields
+                    .iter()
+                    .map(|(key, value)| format!("\"{key}\":{value}"))
+                    .collect();
+                Err(Error::illegal_argument(format!(
+                    "Missing [type] setting for anonymous {kind}: {{{}}}",
+                    shown.join(",")
+                )))
             }
         }
     }
 
     fn section<'s>(&self, settings: &'s Settings, type_name: &str) -> Section<'s> {
-        Section::new(settings, String::new(), &anonymous(type_name), Limits::of(self.settings))
+        Section::new(
+            settings,
+            String::new(),
+            &anonymous(type_name),
+            Limits::of(self.settings),
+        )
     }
 
     fn char_filters(&self, parts: &mut AnalyzerComponents) -> Result<()> {
@@ -289,15 +374,21 @@ impl<'a> RequestAnalyzerBuilder<'a> {
                 ComponentRef::Name(name) => {
                     let filter = factory.char_filter(name)?;
                     if filter.is_none() {
-                        self.refuse_unconfigured(matches!(name.as_str(), "mapping" | "pattern_replace"))?;
+                        self.refuse_unconfigured(matches!(
+                            name.as_str(),
+                            "mapping" | "pattern_replace"
+                        ))?;
                     }
                     (name.clone(), filter)
                 }
                 ComponentRef::Definition(fields) => {
                     let (type_name, settings) = self.definition("char_filter", fields)?;
-                    let filter = char_filters::build(&type_name, &self.section(&settings, &type_name))?;
+                    let filter =
+                        char_filters::build(&type_name, &self.section(&settings, &type_name))?;
                     if filter.is_none() {
-                        return Err(Error::illegal_argument(format!("failed to find global char_filter under [{type_name}]")));
+                        return Err(Error::illegal_argument(format!(
+                            "failed to find global char_filter under [{type_name}]"
+                        )));
                     }
                     (anonymous(&type_name), filter)
                 }
@@ -316,24 +407,40 @@ impl<'a> RequestAnalyzerBuilder<'a> {
                 let (type_name, settings) = self.definition("tokenizer", fields)?;
                 let made = tokenizers::build(&type_name, &self.section(&settings, &type_name))?;
                 if made.is_none() {
-                    return Err(Error::illegal_argument(format!("failed to find global tokenizer under [{type_name}]")));
+                    return Err(Error::illegal_argument(format!(
+                        "failed to find global tokenizer under [{type_name}]"
+                    )));
                 }
                 (anonymous(&type_name), made)
             }
         };
         let (tokenizer, own_filter) = made.ok_or_else(|| self.missing("tokenizer", &name))?;
-        let mut parts = AnalyzerComponents { char_filters: Vec::new(), tokenizer: (name, tokenizer, own_filter), filters: Vec::new() };
+        let mut parts = AnalyzerComponents {
+            char_filters: Vec::new(),
+            tokenizer: (name, tokenizer, own_filter),
+            filters: Vec::new(),
+        };
         self.char_filters(&mut parts)?;
         for reference in &self.request.filters {
             let (_, tokenizer, own_filter) = &parts.tokenizer;
-            let before = Before { char_filters: &parts.char_filters, tokenizer, own_filter: own_filter.as_ref(), filters: &parts.filters };
+            let before = Before {
+                char_filters: &parts.char_filters,
+                tokenizer,
+                own_filter: own_filter.as_ref(),
+                filters: &parts.filters,
+            };
             let filter = self.filter(&factory, reference, before)?;
             parts.filters.push(filter);
         }
         Ok(assemble(parts))
     }
 
-    fn filter(&self, factory: &AnalyzerFactory<'_>, reference: &ComponentRef, before: Before<'_>) -> Result<NamedFilter> {
+    fn filter(
+        &self,
+        factory: &AnalyzerFactory<'_>,
+        reference: &ComponentRef,
+        before: Before<'_>,
+    ) -> Result<NamedFilter> {
         match reference {
             ComponentRef::Name(name) => {
                 let filter = factory.filter(name, self.bare, before, 0)?;
@@ -345,25 +452,48 @@ impl<'a> RequestAnalyzerBuilder<'a> {
             ComponentRef::Definition(fields) => {
                 let (type_name, settings) = self.definition("filter", fields)?;
                 let name = anonymous(&type_name);
-                let part: Option<Part> = filters::build(&type_name, &self.section(&settings, &type_name))?;
+                let part: Option<Part> =
+                    filters::build(&type_name, &self.section(&settings, &type_name))?;
                 let Some(part) = part else {
-                    return Err(Error::illegal_argument(format!("failed to find global filter under [{type_name}]")));
+                    return Err(Error::illegal_argument(format!(
+                        "failed to find global filter under [{type_name}]"
+                    )));
                 };
                 let filter = factory.finish(&name, part, before, 0)?;
-                Ok(NamedFilter { name, type_name, filter })
+                Ok(NamedFilter {
+                    name,
+                    type_name,
+                    filter,
+                })
             }
         }
     }
 
     fn normalizer(&self) -> Result<Analyzer> {
         let factory = AnalyzerFactory::new(self.settings);
-        let mut parts = AnalyzerComponents { char_filters: Vec::new(), tokenizer: keyword(), filters: Vec::new() };
+        let mut parts = AnalyzerComponents {
+            char_filters: Vec::new(),
+            tokenizer: keyword(),
+            filters: Vec::new(),
+        };
         self.char_filters(&mut parts)?;
         for reference in &self.request.filters {
             let (_, tokenizer, _) = &parts.tokenizer;
-            let filter = self.filter(&factory, reference, Before { char_filters: &[], tokenizer, own_filter: None, filters: &[] })?;
+            let filter = self.filter(
+                &factory,
+                reference,
+                Before {
+                    char_filters: &[],
+                    tokenizer,
+                    own_filter: None,
+                    filters: &[],
+                },
+            )?;
             if !filters::is_for_normalizers(&filter.type_name) {
-                return Err(Error::illegal_argument(format!("Custom normalizer may not use filter [{}]", filter.name)));
+                return Err(Error::illegal_argument(format!(
+                    "Custom normalizer may not use filter [{}]",
+                    filter.name
+                )));
             }
             parts.filters.push(filter);
         }

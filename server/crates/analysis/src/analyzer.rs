@@ -30,13 +30,26 @@ pub struct Analyzer {
 impl Analyzer {
     pub(crate) fn new(tokenizer: Arc<dyn Tokenizer>, filters: Vec<Filter>) -> Self {
         let cached_filters = term_cache::with_caches(&filters);
-        Analyzer { char_filters: Vec::new(), tokenizer, filters, cached_filters, position_increment_gap: 0, offset_gap: 1, parts: None }
+        Analyzer {
+            char_filters: Vec::new(),
+            tokenizer,
+            filters,
+            cached_filters,
+            position_increment_gap: 0,
+            offset_gap: 1,
+            parts: None,
+        }
     }
 
     /// Returns the tokens of `text`, with byte offsets.
     pub fn tokens(&self, text: &str) -> Vec<Token> {
         let mut chain = Chain::new(self, text, true);
-        let mut bytes = ByteOffsets { text, byte: 0, unit: 0, is_plain: text.is_ascii() };
+        let mut bytes = ByteOffsets {
+            text,
+            byte: 0,
+            unit: 0,
+            is_plain: text.is_ascii(),
+        };
         let mut word = Word::spare();
         let mut tokens = Vec::new();
         let mut next_position = 0;
@@ -59,9 +72,14 @@ impl Analyzer {
         tokens
     }
 
-    /// Calls `visit` with the term, the position and the UTF-16 offsets of each token, without copying it. With `initials`, tokens that
-    /// cannot have one of their terms may be left out.
-    pub fn visit_tokens(&self, text: &str, initials: Option<&Initials>, visit: &mut dyn FnMut(&str, usize, Range<usize>)) {
+    /// Calls `visit` with the term, the position and the UTF-16 offsets of each token, without
+    /// copying it. With `initials`, tokens that cannot have one of their terms may be left out.
+    pub fn visit_tokens(
+        &self,
+        text: &str,
+        initials: Option<&Initials>,
+        visit: &mut dyn FnMut(&str, usize, Range<usize>),
+    ) {
         let mut chain = match initials {
             Some(initials) => Chain::sparse(self, text, initials),
             None => Chain::new(self, text, true),
@@ -71,34 +89,59 @@ impl Analyzer {
         while chain.next(&mut word) {
             budget::spend(1 + word.text.len() / 64);
             next_position += word.increment;
-            visit(&word.text, next_position.saturating_sub(1), word.start..word.end);
+            visit(
+                &word.text,
+                next_position.saturating_sub(1),
+                word.start..word.end,
+            );
         }
         buffers::recycle(word.text);
     }
 
-    /// Returns the positions and position lengths of the tokens that filters such as `stop` have removed from the graph of `text`.
+    /// Returns the positions and position lengths of the tokens that filters such as `stop` have
+    /// removed from the graph of `text`.
     pub fn removed_tokens(&self, text: &str) -> Vec<(usize, usize)> {
         let edges_after = |count: usize| -> BTreeSet<(usize, usize)> {
             let filters = self.filters[..count].to_vec();
-            let analyzer = Analyzer { cached_filters: filters.clone(), filters, ..self.clone() };
-            analyzer.tokens(text).iter().map(|token| (token.position, token.position_length)).collect()
+            let analyzer = Analyzer {
+                cached_filters: filters.clone(),
+                filters,
+                ..self.clone()
+            };
+            analyzer
+                .tokens(text)
+                .iter()
+                .map(|token| (token.position, token.position_length))
+                .collect()
         };
         let kept = edges_after(self.filters.len());
-        // The whole graph is the first that has all remaining edges. A filter of single tokens makes none.
-        let counts = (0..self.filters.len()).filter(|&count| !matches!(self.filters[..count].last(), Some(Filter::Word(_))));
-        let whole = counts.map(edges_after).find(|edges| kept.is_subset(edges)).unwrap_or_default();
+        // The whole graph is the first that has all remaining edges. A filter of single tokens
+        // makes none.
+        let counts = (0..self.filters.len())
+            .filter(|&count| !matches!(self.filters[..count].last(), Some(Filter::Word(_))));
+        let whole = counts
+            .map(edges_after)
+            .find(|edges| kept.is_subset(edges))
+            .unwrap_or_default();
         whole.difference(&kept).copied().collect()
     }
 
-    /// Applies only the filters that map characters, for text that must not be tokenized or stemmed.
+    /// Applies only the filters that map characters, for text that must not be tokenized or
+    /// stemmed.
     pub fn normalize(&self, text: &str) -> String {
-        let text = self.char_filters.iter().fold(text.to_owned(), |before, filter| {
-            budget::spend(1 + before.len() / 16);
-            let after = filter.apply(&before).text;
-            super::passes::check_growth(text.len(), &after);
-            after
-        });
-        let mut word = Word { text, ..Word::default() };
+        let text = self
+            .char_filters
+            .iter()
+            .fold(text.to_owned(), |before, filter| {
+                budget::spend(1 + before.len() / 16);
+                let after = filter.apply(&before).text;
+                super::passes::check_growth(text.len(), &after);
+                after
+            });
+        let mut word = Word {
+            text,
+            ..Word::default()
+        };
         for stage in super::chain::Stage::start(&self.filters) {
             if let super::chain::Stage::Word { filter, .. } = stage
                 && filter.normalizes()
@@ -111,8 +154,19 @@ impl Analyzer {
     }
 
     fn stream<'a>(&'a self, text: &'a str) -> Stream<'a> {
-        let token = IndexToken { text: buffers::take(), offset_from: 0, offset_to: 0, position: 0, position_length: 1 };
-        Stream { chain: Chain::new(self, text, false), word: Word::default(), token, next_position: 0 }
+        let token = IndexToken {
+            text: buffers::take(),
+            offset_from: 0,
+            offset_to: 0,
+            position: 0,
+            position_length: 1,
+        };
+        Stream {
+            chain: Chain::new(self, text, false),
+            word: Word::default(),
+            token,
+            next_position: 0,
+        }
     }
 }
 

@@ -1,4 +1,5 @@
-//! Spare buffers for the texts of tokens, so that filters which add or rewrite tokens allocate nothing. A thread keeps at most 16 KiB.
+//! Spare buffers for the texts of tokens, so that filters which add or rewrite tokens allocate
+//! nothing. A thread keeps at most 16 KiB.
 
 use std::cell::RefCell;
 
@@ -13,7 +14,9 @@ thread_local! {
 /// Returns an empty buffer.
 #[inline]
 pub(crate) fn take() -> String {
-    SPARE.with_borrow_mut(Vec::pop).unwrap_or_else(|| String::with_capacity(NEW_CAPACITY))
+    SPARE
+        .with_borrow_mut(Vec::pop)
+        .unwrap_or_else(|| String::with_capacity(NEW_CAPACITY))
 }
 
 /// Returns a buffer that holds `text`.

@@ -1,5 +1,5 @@
-//! Runs a text through an analyzer's tokenizer and token filters. Tokens stream one at a time, so the tokens of a long text are never all
-//! in memory.
+//! Runs a text through an analyzer's tokenizer and token filters. Tokens stream one at a time, so
+//! the tokens of a long text are never all in memory.
 
 use super::analyzer::Analyzer;
 use super::buffers;
@@ -13,7 +13,8 @@ use tandem_common::budget;
 
 /// A longer token, which no index takes as it is, is weighed before a filter sees it.
 const LONG_TOKEN_BYTES: usize = 32 << 10;
-/// What a filter may allocate for each byte of a token: its characters and their offsets, or a token for each character.
+/// What a filter may allocate for each byte of a token: its characters and their offsets, or a
+/// token for each character.
 const FILTER_BYTES_PER_BYTE: usize = 16;
 const EXPANDER_BYTES_PER_BYTE: usize = 128;
 
@@ -28,12 +29,14 @@ pub(crate) trait Tokenizer: Send + Sync + std::fmt::Debug {
     /// Starts tokenizing a text.
     fn start(&self) -> Box<dyn Cut + '_>;
 
-    /// As [`Self::start`], but may leave a position gap in place of each token that `initials` does not admit.
+    /// As [`Self::start`], but may leave a position gap in place of each token that `initials` does
+    /// not admit.
     fn start_sparse<'t>(&'t self, _initials: &'t Initials) -> Box<dyn Cut + 't> {
         self.start()
     }
 
-    /// An upper bound on the memory of the tokens of a text of this many bytes, as a multiple of that of one token per byte.
+    /// An upper bound on the memory of the tokens of a text of this many bytes, as a multiple of
+    /// that of one token per byte.
     fn growth(&self, _bytes: f64) -> f64 {
         1.0
     }
@@ -46,7 +49,8 @@ pub(crate) enum FilterOutcome {
     Dropped,
 }
 
-/// Whether the results of a filter go into the term cache. Those for tokens with a morpheme never do.
+/// Whether the results of a filter go into the term cache. Those for tokens with a morpheme never
+/// do.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Caching {
     /// The filter reads or changes more of a token than its text and its keyword mark.
@@ -77,7 +81,8 @@ pub(crate) trait WordFilter: Send + Sync + std::fmt::Debug {
         Caching::Allowed
     }
 
-    /// Whether a token that starts with an ASCII letter or digit still starts with it afterwards, in either case.
+    /// Whether a token that starts with an ASCII letter or digit still starts with it afterwards,
+    /// in either case.
     fn keeps_initial(&self) -> bool {
         false
     }
@@ -111,7 +116,8 @@ pub(crate) trait ExpanderFactory: Send + Sync + std::fmt::Debug {
     /// Creates the expander for one text.
     fn start(&self) -> Box<dyn Expander + '_>;
 
-    /// An upper bound on the factor by which the memory of the tokens of a text of this many bytes grows.
+    /// An upper bound on the factor by which the memory of the tokens of a text of this many bytes
+    /// grows.
     fn growth(&self, _bytes: f64) -> f64 {
         4.0
     }
@@ -157,9 +163,16 @@ impl<'t> Stage<'t> {
         let mut stages = Vec::with_capacity(filters.len());
         for filter in filters {
             match filter {
-                Filter::Word(filter) => stages.push(Stage::Word { filter: &**filter, skipped: 0 }),
+                Filter::Word(filter) => stages.push(Stage::Word {
+                    filter: &**filter,
+                    skipped: 0,
+                }),
                 Filter::Expand(factory) => {
-                    stages.push(Stage::Expand { expander: factory.start(), queue: Queue::new(), finished: false });
+                    stages.push(Stage::Expand {
+                        expander: factory.start(),
+                        queue: Queue::new(),
+                        finished: false,
+                    });
                 }
                 Filter::Both(inner) => stages.extend(Stage::start(inner)),
             }
@@ -186,7 +199,8 @@ struct Source<'t> {
 /// Converts byte offsets in the tokenized text to UTF-16 offsets in the original text.
 struct Offsets {
     corrections: Vec<Corrections>,
-    /// The last converted byte offset and its UTF-16 offset. Tokens come nearly in order, so counting resumes from here.
+    /// The last converted byte offset and its UTF-16 offset. Tokens come nearly in order, so
+    /// counting resumes from here.
     byte: usize,
     unit: usize,
 }
@@ -194,23 +208,33 @@ struct Offsets {
 impl Offsets {
     fn unit_of(&mut self, text: &str, byte: usize) -> usize {
         if byte < self.byte {
-            self.unit = self.unit.saturating_sub(utf16_length(text.get(byte..self.byte).unwrap_or_default()));
+            self.unit = self
+                .unit
+                .saturating_sub(utf16_length(text.get(byte..self.byte).unwrap_or_default()));
         } else {
             self.unit += utf16_length(text.get(self.byte..byte).unwrap_or_default());
         }
         self.byte = byte;
         budget::spend(self.corrections.len());
-        self.corrections.iter().rev().fold(self.unit, |unit, corrections| corrections.original(unit))
+        self.corrections
+            .iter()
+            .rev()
+            .fold(self.unit, |unit, corrections| corrections.original(unit))
     }
 }
 
 /// The length of a text in UTF-16 units.
 pub(crate) fn utf16_length(text: &str) -> usize {
-    if text.is_ascii() { text.len() } else { text.chars().count() + text.bytes().filter(|byte| *byte >= 0xF0).count() }
+    if text.is_ascii() {
+        text.len()
+    } else {
+        text.chars().count() + text.bytes().filter(|byte| *byte >= 0xF0).count()
+    }
 }
 
 impl<'t> Chain<'t> {
-    /// Starts analyzing a text. Without `with_offsets`, offsets may stay in bytes if no filter reads them.
+    /// Starts analyzing a text. Without `with_offsets`, offsets may stay in bytes if no filter
+    /// reads them.
     pub(crate) fn new(analyzer: &'t Analyzer, text: &'t str, with_offsets: bool) -> Chain<'t> {
         let passes = Passes::for_bytes(text.len()).and_one_token(analyzer.filters.len());
         let original = text.len();
@@ -224,16 +248,40 @@ impl<'t> Chain<'t> {
             corrections.push(filtered.corrections);
         }
         let stages = Stage::start(&analyzer.cached_filters);
-        let wanted = with_offsets || stages.iter().any(|stage| matches!(stage, Stage::Expand { .. }));
+        let wanted = with_offsets
+            || stages
+                .iter()
+                .any(|stage| matches!(stage, Stage::Expand { .. }));
         let counted = wanted && !(corrections.is_empty() && text.is_ascii());
-        let offsets = counted.then_some(Offsets { corrections, byte: 0, unit: 0 });
-        Chain { source: Source { text, cut: analyzer.tokenizer.start(), offsets }, stages, trailing: 0, passes }
+        let offsets = counted.then_some(Offsets {
+            corrections,
+            byte: 0,
+            unit: 0,
+        });
+        Chain {
+            source: Source {
+                text,
+                cut: analyzer.tokenizer.start(),
+                offsets,
+            },
+            stages,
+            trailing: 0,
+            passes,
+        }
     }
 
     /// As [`Self::new`] with offsets, but may skip the tokens that `initials` does not admit.
-    pub(crate) fn sparse(analyzer: &'t Analyzer, text: &'t str, initials: &'t Initials) -> Chain<'t> {
+    pub(crate) fn sparse(
+        analyzer: &'t Analyzer,
+        text: &'t str,
+        initials: &'t Initials,
+    ) -> Chain<'t> {
         let mut chain = Chain::new(analyzer, text, true);
-        if analyzer.filters.iter().all(|filter| matches!(filter, Filter::Word(filter) if filter.keeps_initial())) {
+        if analyzer
+            .filters
+            .iter()
+            .all(|filter| matches!(filter, Filter::Word(filter) if filter.keeps_initial()))
+        {
             chain.source.cut = analyzer.tokenizer.start_sparse(initials);
         }
         chain
@@ -243,12 +291,15 @@ impl<'t> Chain<'t> {
     #[inline]
     pub(crate) fn next(&mut self, word: &mut Word) -> bool {
         self.passes.count(|| match self.stages.as_mut_slice() {
-            [Stage::Word { filter, .. }] => pull_through(&mut self.source, *filter, word, &mut self.trailing),
+            [Stage::Word { filter, .. }] => {
+                pull_through(&mut self.source, *filter, word, &mut self.trailing)
+            }
             stages => pull(&mut self.source, stages, word, &mut self.trailing),
         })
     }
 
-    /// Returns the trailing position gap and the final offset in UTF-16 units. Call it after the last token.
+    /// Returns the trailing position gap and the final offset in UTF-16 units. Call it after the
+    /// last token.
     pub(crate) fn end(&mut self) -> (usize, usize) {
         (self.trailing, self.source.end())
     }
@@ -280,7 +331,10 @@ impl Feed for Ready {
 
 /// Runs tokens through filters. Returns the resulting tokens and the trailing position gap.
 pub(crate) fn run(filters: &[Filter], words: Vec<Word>) -> (Vec<Word>, usize) {
-    let mut ready = Ready { end: words.last().map_or(0, |word| word.end), words: words.into_iter() };
+    let mut ready = Ready {
+        end: words.last().map_or(0, |word| word.end),
+        words: words.into_iter(),
+    };
     let mut stages = Stage::start(filters);
     let mut trailing = 0;
     let mut out = Vec::new();
@@ -296,7 +350,9 @@ impl Feed for Source<'_> {
     fn end(&mut self) -> usize {
         let Source { text, offsets, .. } = self;
         let end = text.len();
-        offsets.as_mut().map_or(end, |offsets| offsets.unit_of(text, end))
+        offsets
+            .as_mut()
+            .map_or(end, |offsets| offsets.unit_of(text, end))
     }
 
     #[inline]
@@ -315,7 +371,12 @@ impl Feed for Source<'_> {
 
 /// As [`pull`], for the most common chain: one filter, or one cached run of them.
 #[inline]
-fn pull_through(source: &mut Source<'_>, filter: &dyn WordFilter, word: &mut Word, trailing: &mut usize) -> bool {
+fn pull_through(
+    source: &mut Source<'_>,
+    filter: &dyn WordFilter,
+    word: &mut Word,
+    trailing: &mut usize,
+) -> bool {
     let mut skipped = 0;
     while source.next(word) {
         reserve_for_filter(word);
@@ -330,8 +391,14 @@ fn pull_through(source: &mut Source<'_>, filter: &dyn WordFilter, word: &mut Wor
     false
 }
 
-fn pull<F: Feed>(source: &mut F, stages: &mut [Stage<'_>], word: &mut Word, trailing: &mut usize) -> bool {
-    // A loop and not a recursion, because an analyzer may have any number of filters. `at` is the stage that needs a token.
+fn pull<F: Feed>(
+    source: &mut F,
+    stages: &mut [Stage<'_>],
+    word: &mut Word,
+    trailing: &mut usize,
+) -> bool {
+    // A loop and not a recursion, because an analyzer may have any number of filters. `at` is the
+    // stage that needs a token.
     let mut at = stages.len();
     loop {
         let is_found = supply(source, stages, &mut at, word);
@@ -344,7 +411,9 @@ fn pull<F: Feed>(source: &mut F, stages: &mut [Stage<'_>], word: &mut Word, trai
             }
             match stages.get_mut(at) {
                 None => return is_found,
-                Some(Stage::Word { skipped, .. }) if !is_found => *trailing += std::mem::take(skipped),
+                Some(Stage::Word { skipped, .. }) if !is_found => {
+                    *trailing += std::mem::take(skipped)
+                }
                 Some(Stage::Word { filter, skipped }) => match filter.apply(word) {
                     FilterOutcome::Kept => word.increment += std::mem::take(skipped),
                     FilterOutcome::Dropped => {
@@ -352,12 +421,19 @@ fn pull<F: Feed>(source: &mut F, stages: &mut [Stage<'_>], word: &mut Word, trai
                         break;
                     }
                 },
-                Some(Stage::Expand { expander, queue, finished }) => {
+                Some(Stage::Expand {
+                    expander,
+                    queue,
+                    finished,
+                }) => {
                     if is_found {
                         expander.push(std::mem::replace(word, Word::spare()), queue);
                     } else {
                         *finished = true;
-                        let mut end = End { trailing: *trailing, offset: source.end() };
+                        let mut end = End {
+                            trailing: *trailing,
+                            offset: source.end(),
+                        };
                         expander.finish(queue, &mut end);
                         *trailing = end.trailing;
                     }
@@ -387,12 +463,22 @@ fn reserve_for(stage: Option<&Stage<'_>>, word: &Word) {
     }
 }
 
-/// Reads the nearest token that is ready before the stage `at`, and moves `at` back to the first stage that has not seen it. Returns false
-/// if the input of that stage has ended.
+/// Reads the nearest token that is ready before the stage `at`, and moves `at` back to the first
+/// stage that has not seen it. Returns false if the input of that stage has ended.
 #[inline]
-fn supply<F: Feed>(source: &mut F, stages: &mut [Stage<'_>], at: &mut usize, word: &mut Word) -> bool {
+fn supply<F: Feed>(
+    source: &mut F,
+    stages: &mut [Stage<'_>],
+    at: &mut usize,
+    word: &mut Word,
+) -> bool {
     while let Some(before) = at.checked_sub(1) {
-        if let Some(Stage::Expand { expander, queue, finished }) = stages.get_mut(before) {
+        if let Some(Stage::Expand {
+            expander,
+            queue,
+            finished,
+        }) = stages.get_mut(before)
+        {
             budget::tick();
             if let Some(ready) = queue.pop_front() {
                 buffers::recycle(std::mem::replace(word, ready).text);

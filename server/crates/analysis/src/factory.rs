@@ -25,7 +25,8 @@ const NESTING_MAX: usize = 8;
 pub(crate) struct AnalyzerFactory<'s> {
     pub(crate) settings: &'s Settings,
     limits: Limits,
-    /// What was built from the settings already, by name. All analyzers share it, because word lists may be large.
+    /// What was built from the settings already, by name. All analyzers share it, because word
+    /// lists may be large.
     char_filters: RefCell<BTreeMap<String, Arc<dyn CharFilter>>>,
     tokenizers: RefCell<BTreeMap<String, Made>>,
     filters: RefCell<BTreeMap<String, Filter>>,
@@ -66,14 +67,24 @@ impl<'s> AnalyzerFactory<'s> {
     /// The names below `index.analysis.<kind>.`.
     pub(crate) fn names(&self, kind: &str) -> BTreeSet<String> {
         let prefix = format!("index.analysis.{kind}.");
-        let names = self.settings.iter().filter_map(|(key, _)| key.strip_prefix(&prefix)?.split('.').next().map(str::to_owned));
+        let names = self.settings.iter().filter_map(|(key, _)| {
+            key.strip_prefix(&prefix)?
+                .split('.')
+                .next()
+                .map(str::to_owned)
+        });
         names.collect()
     }
 
     /// Returns the settings of one component.
     pub(crate) fn section(&self, kind: &str, name: &str) -> Section<'s> {
         budget::spend(64);
-        Section::new(self.settings, format!("index.analysis.{kind}.{name}."), name, self.limits)
+        Section::new(
+            self.settings,
+            format!("index.analysis.{kind}.{name}."),
+            name,
+            self.limits,
+        )
     }
 
     fn is_defined(&self, kind: &str, name: &str) -> bool {
@@ -85,15 +96,26 @@ impl<'s> AnalyzerFactory<'s> {
     pub(crate) fn char_filter(&self, name: &str) -> Result<Option<Arc<dyn CharFilter>>> {
         let section = self.section("char_filter", name);
         if !self.is_defined("char_filter", name) {
-            return if matches!(name, "mapping" | "pattern_replace") { Ok(None) } else { char_filters::build(name, &section) };
+            return if matches!(name, "mapping" | "pattern_replace") {
+                Ok(None)
+            } else {
+                char_filters::build(name, &section)
+            };
         }
         if let Some(built) = self.char_filters.borrow().get(name) {
             return Ok(Some(Arc::clone(built)));
         }
         let type_name = section.text("type").unwrap_or(name);
         match char_filters::build(type_name, &section)? {
-            Some(filter) => Ok(Some(Arc::clone(self.char_filters.borrow_mut().entry(name.to_owned()).or_insert(filter)))),
-            None => Err(Error::illegal_argument(format!("Unknown char_filter type [{type_name}] for [{name}]"))),
+            Some(filter) => Ok(Some(Arc::clone(
+                self.char_filters
+                    .borrow_mut()
+                    .entry(name.to_owned())
+                    .or_insert(filter),
+            ))),
+            None => Err(Error::illegal_argument(format!(
+                "Unknown char_filter type [{type_name}] for [{name}]"
+            ))),
         }
     }
 
@@ -108,12 +130,21 @@ impl<'s> AnalyzerFactory<'s> {
         }
         let type_name = section.text("type").map_or(name, present_name);
         match tokenizers::build(type_name, &section)? {
-            Some(made) => Ok(Some(self.tokenizers.borrow_mut().entry(name.to_owned()).or_insert(made).clone())),
-            None => Err(Error::illegal_argument(format!("Unknown tokenizer type [{type_name}] for [{name}]"))),
+            Some(made) => Ok(Some(
+                self.tokenizers
+                    .borrow_mut()
+                    .entry(name.to_owned())
+                    .or_insert(made)
+                    .clone(),
+            )),
+            None => Err(Error::illegal_argument(format!(
+                "Unknown tokenizer type [{type_name}] for [{name}]"
+            ))),
         }
     }
 
-    /// Returns the named filter's type and definition, not yet bound to the preceding chain; `None` if the name is unknown.
+    /// Returns the named filter's type and definition, not yet bound to the preceding chain; `None`
+    /// if the name is unknown.
     pub(crate) fn part(&self, name: &str, bare: Bare) -> Result<Option<(String, Part)>> {
         let section = self.section("filter", name);
         if self.is_defined("filter", name) {
@@ -121,10 +152,14 @@ impl<'s> AnalyzerFactory<'s> {
             if let Some(built) = self.filters.borrow().get(name) {
                 return Ok(Some((type_name.to_owned(), Part::Ready(built.clone()))));
             }
-            let unknown = || Error::illegal_argument(format!("Unknown filter type [{type_name}] for [{name}]"));
+            let unknown = || {
+                Error::illegal_argument(format!("Unknown filter type [{type_name}] for [{name}]"))
+            };
             let part = filters::build(type_name, &section)?.ok_or_else(unknown)?;
             if let Part::Ready(filter) = &part {
-                self.filters.borrow_mut().insert(name.to_owned(), filter.clone());
+                self.filters
+                    .borrow_mut()
+                    .insert(name.to_owned(), filter.clone());
             }
             return Ok(Some((type_name.to_owned(), part)));
         }
@@ -140,59 +175,120 @@ impl<'s> AnalyzerFactory<'s> {
     }
 
     /// Builds the named filter to run after `before`; `None` if the name is unknown.
-    pub(crate) fn filter(&self, name: &str, bare: Bare, before: Before<'_>, nesting: usize) -> Result<Option<NamedFilter>> {
-        let Some((type_name, part)) = self.part(name, bare)? else { return Ok(None) };
+    pub(crate) fn filter(
+        &self,
+        name: &str,
+        bare: Bare,
+        before: Before<'_>,
+        nesting: usize,
+    ) -> Result<Option<NamedFilter>> {
+        let Some((type_name, part)) = self.part(name, bare)? else {
+            return Ok(None);
+        };
         let filter = self.finish(name, part, before, nesting)?;
-        Ok(Some(NamedFilter { name: name.to_owned(), type_name, filter }))
+        Ok(Some(NamedFilter {
+            name: name.to_owned(),
+            type_name,
+            filter,
+        }))
     }
 
-    /// Builds a filter from its definition and the preceding chain, which synonym rules are analyzed with.
-    pub(crate) fn finish(&self, name: &str, part: Part, before: Before<'_>, nesting: usize) -> Result<Filter> {
+    /// Builds a filter from its definition and the preceding chain, which synonym rules are
+    /// analyzed with.
+    pub(crate) fn finish(
+        &self,
+        name: &str,
+        part: Part,
+        before: Before<'_>,
+        nesting: usize,
+    ) -> Result<Filter> {
         match part {
             Part::Ready(filter) => Ok(filter),
             Part::Synonyms(settings) => {
                 if settings.is_updateable {
                     self.updateable.borrow_mut().push(name.to_owned());
                 }
-                // Earlier releases ignored the setting, and their indices must open even if this analyzer cannot read the rules.
-                if let Some(reader) = settings.analyzer.as_ref().and_then(|name| AnalyzerRegistry::built_in().analyzers.get(name))
+                // Earlier releases ignored the setting, and their indices must open even if this
+                // analyzer cannot read the rules.
+                if let Some(reader) = settings
+                    .analyzer
+                    .as_ref()
+                    .and_then(|name| AnalyzerRegistry::built_in().analyzers.get(name))
                     && let Ok(filter) = settings.build(|text| words_of(reader, text))
                 {
                     return Ok(filter);
                 }
-                if let Some(bad) = before.filters.iter().find(|filter| filters::is_invalid_before_synonyms(&filter.type_name)) {
-                    return Err(Error::illegal_argument(format!("Token filter [{}] cannot be used to parse synonyms", bad.name)));
+                if let Some(bad) = before
+                    .filters
+                    .iter()
+                    .find(|filter| filters::is_invalid_before_synonyms(&filter.type_name))
+                {
+                    return Err(Error::illegal_argument(format!(
+                        "Token filter [{}] cannot be used to parse synonyms",
+                        bad.name
+                    )));
                 }
-                // Settings are validated without a rule, so what one rule can read must open under the other too.
+                // Settings are validated without a rule, so what one rule can read must open under
+                // the other too.
                 let is_original = self.limits.token_rule == Some(TokenRule::Original);
-                let (own, other) =
-                    if is_original { (TokenRule::Original, TokenRule::Revised) } else { (TokenRule::Revised, TokenRule::Original) };
-                let read = |before| synonyms(&settings, before, own).or_else(|_| synonyms(&settings, before, other));
+                let (own, other) = if is_original {
+                    (TokenRule::Original, TokenRule::Revised)
+                } else {
+                    (TokenRule::Revised, TokenRule::Original)
+                };
+                let read = |before| {
+                    synonyms(&settings, before, own).or_else(|_| synonyms(&settings, before, other))
+                };
                 match read(before) {
-                    Err(_) if self.limits.token_rule == Some(TokenRule::FilteredSynonyms) => read(Before { char_filters: &[], ..before }),
+                    Err(_) if self.limits.token_rule == Some(TokenRule::FilteredSynonyms) => {
+                        read(Before {
+                            char_filters: &[],
+                            ..before
+                        })
+                    }
                     filter => filter,
                 }
             }
-            Part::Multiplexer { chains, preserve_original } => {
+            Part::Multiplexer {
+                chains,
+                preserve_original,
+            } => {
                 if nesting >= NESTING_MAX {
-                    return Err(Error::illegal_argument(format!("Multiplexing filter [{name}] refers to itself")));
+                    return Err(Error::illegal_argument(format!(
+                        "Multiplexing filter [{name}] refers to itself"
+                    )));
                 }
                 let mut made = Vec::new();
                 if preserve_original {
                     made.push(Vec::new());
                 }
                 for chain in chains {
-                    let undefined = |inner: &str| format!("Multiplexing filter [{name}] refers to undefined tokenfilter [{inner}]");
+                    let undefined = |inner: &str| {
+                        format!(
+                            "Multiplexing filter [{name}] refers to undefined tokenfilter [{inner}]"
+                        )
+                    };
                     made.push(self.inner_chain(chain.split(','), before, nesting, undefined)?);
                 }
                 Ok(filters::multiplexer(made, self.limits.token_rule))
             }
             Part::Condition { script, filters } => {
                 if nesting >= NESTING_MAX {
-                    return Err(Error::illegal_argument(format!("ScriptedConditionTokenFilter [{name}] refers to itself")));
+                    return Err(Error::illegal_argument(format!(
+                        "ScriptedConditionTokenFilter [{name}] refers to itself"
+                    )));
                 }
-                let undefined = |inner: &str| format!("ScriptedConditionTokenFilter [{name}] refers to undefined token filter [{inner}]");
-                let filters = self.inner_chain(filters.iter().flat_map(|names| names.split(',')), before, nesting, undefined)?;
+                let undefined = |inner: &str| {
+                    format!(
+                        "ScriptedConditionTokenFilter [{name}] refers to undefined token filter [{inner}]"
+                    )
+                };
+                let filters = self.inner_chain(
+                    filters.iter().flat_map(|names| names.split(',')),
+                    before,
+                    nesting,
+                    undefined,
+                )?;
                 Ok(Filter::expand(Condition { script, filters }))
             }
         }
@@ -208,10 +304,22 @@ impl<'s> AnalyzerFactory<'s> {
     ) -> Result<Vec<Filter>> {
         let mut named: Vec<NamedFilter> = before.filters.to_vec();
         for name in names.map(str::trim).filter(|name| !name.is_empty()) {
-            let found = self.filter(name, Bare::PreConfigured, Before { filters: &named, ..before }, nesting + 1)?;
+            let found = self.filter(
+                name,
+                Bare::PreConfigured,
+                Before {
+                    filters: &named,
+                    ..before
+                },
+                nesting + 1,
+            )?;
             named.push(found.ok_or_else(|| Error::illegal_argument(undefined(name)))?);
         }
-        Ok(named.into_iter().skip(before.filters.len()).map(|filter| filter.filter).collect())
+        Ok(named
+            .into_iter()
+            .skip(before.filters.len())
+            .map(|filter| filter.filter)
+            .collect())
     }
 
     /// Builds the named analyzer.
@@ -221,44 +329,72 @@ impl<'s> AnalyzerFactory<'s> {
     pub(crate) fn analyzer(&self, name: &str) -> Result<Analyzer> {
         let section = self.section("analyzer", name);
         match section.text("type") {
-            None if !section.has("tokenizer") => {
-                Err(Error::illegal_argument(format!("analyzer [{name}] must specify either an analyzer type, or a tokenizer")))
-            }
+            None if !section.has("tokenizer") => Err(Error::illegal_argument(format!(
+                "analyzer [{name}] must specify either an analyzer type, or a tokenizer"
+            ))),
             None | Some("custom") => self.custom(name, &section),
-            Some(type_name) => built_in(type_name, &section)?
-                .ok_or_else(|| Error::illegal_argument(format!("Unknown analyzer type [{type_name}] for [{name}]"))),
+            Some(type_name) => built_in(type_name, &section)?.ok_or_else(|| {
+                Error::illegal_argument(format!("Unknown analyzer type [{type_name}] for [{name}]"))
+            }),
         }
     }
 
     fn custom(&self, name: &str, section: &Section<'_>) -> Result<Analyzer> {
         let Some(tokenizer_name) = section.text("tokenizer") else {
-            return Err(Error::illegal_argument(format!("Custom Analyzer [{name}] must be configured with a tokenizer")));
+            return Err(Error::illegal_argument(format!(
+                "Custom Analyzer [{name}] must be configured with a tokenizer"
+            )));
         };
-        let missing =
-            |what: &str, part: &str| Error::illegal_argument(format!("Custom Analyzer [{name}] failed to find {what} under name [{part}]"));
-        let (tokenizer, own_filter) = self.tokenizer(tokenizer_name)?.ok_or_else(|| missing("tokenizer", tokenizer_name))?;
+        let missing = |what: &str, part: &str| {
+            Error::illegal_argument(format!(
+                "Custom Analyzer [{name}] failed to find {what} under name [{part}]"
+            ))
+        };
+        let (tokenizer, own_filter) = self
+            .tokenizer(tokenizer_name)?
+            .ok_or_else(|| missing("tokenizer", tokenizer_name))?;
         let mut char_filters = Vec::new();
         for part in section.list("char_filter").unwrap_or_default() {
-            let filter = self.char_filter(&part)?.ok_or_else(|| missing("char_filter", &part))?;
+            let filter = self
+                .char_filter(&part)?
+                .ok_or_else(|| missing("char_filter", &part))?;
             char_filters.push((part, filter));
         }
-        // Earlier releases read synonym rules without the char filters, and an index that they could have made must keep its tokens.
+        // Earlier releases read synonym rules without the char filters, and an index that they
+        // could have made must keep its tokens.
         let filters_rules = self.limits.token_rule == Some(TokenRule::FilteredSynonyms);
-        let of_rules = if char_filters.is_empty() || (!filters_rules && plugin_components(self.settings).is_empty()) {
+        let of_rules = if char_filters.is_empty()
+            || (!filters_rules && plugin_components(self.settings).is_empty())
+        {
             &char_filters[..0]
         } else {
             char_filters.as_slice()
         };
         let mut named = Vec::new();
         for part in section.list("filter").unwrap_or_default() {
-            let before = Before { char_filters: of_rules, tokenizer: &tokenizer, own_filter: own_filter.as_ref(), filters: &named };
-            let filter = self.filter(&part, Bare::PreConfigured, before, 0)?.ok_or_else(|| missing("filter", &part))?;
+            let before = Before {
+                char_filters: of_rules,
+                tokenizer: &tokenizer,
+                own_filter: own_filter.as_ref(),
+                filters: &named,
+            };
+            let filter = self
+                .filter(&part, Bare::PreConfigured, before, 0)?
+                .ok_or_else(|| missing("filter", &part))?;
             named.push(filter);
         }
-        let parts = AnalyzerComponents { char_filters, tokenizer: (tokenizer_name.to_owned(), tokenizer, own_filter), filters: named };
+        let parts = AnalyzerComponents {
+            char_filters,
+            tokenizer: (tokenizer_name.to_owned(), tokenizer, own_filter),
+            filters: named,
+        };
         let mut analyzer = assemble(parts);
-        analyzer.position_increment_gap = section.count("position_increment_gap", POSITION_INCREMENT_GAP)?;
-        analyzer.offset_gap = section.text("offset_gap").and_then(|gap| gap.parse::<u16>().ok()).map_or(analyzer.offset_gap, usize::from);
+        analyzer.position_increment_gap =
+            section.count("position_increment_gap", POSITION_INCREMENT_GAP)?;
+        analyzer.offset_gap = section
+            .text("offset_gap")
+            .and_then(|gap| gap.parse::<u16>().ok())
+            .map_or(analyzer.offset_gap, usize::from);
         Ok(analyzer)
     }
 
@@ -271,46 +407,86 @@ impl<'s> AnalyzerFactory<'s> {
         match section.text("type") {
             None | Some("custom") => {}
             Some("lowercase") => return Ok(lowercase_normalizer()),
-            Some(type_name) => return Err(Error::illegal_argument(format!("Unknown normalizer type [{type_name}] for [{name}]"))),
+            Some(type_name) => {
+                return Err(Error::illegal_argument(format!(
+                    "Unknown normalizer type [{type_name}] for [{name}]"
+                )));
+            }
         }
         if section.has("tokenizer") {
-            return Err(Error::illegal_argument(format!("Custom normalizer [{name}] cannot configure a tokenizer")));
+            return Err(Error::illegal_argument(format!(
+                "Custom normalizer [{name}] cannot configure a tokenizer"
+            )));
         }
         let char_filters = section.list("char_filter").unwrap_or_default();
         let names = section.list("filter").unwrap_or_default();
         let shown = format!("Custom normalizer [{name}]");
-        let mut parts = AnalyzerComponents { char_filters: Vec::new(), tokenizer: keyword(), filters: Vec::new() };
+        let mut parts = AnalyzerComponents {
+            char_filters: Vec::new(),
+            tokenizer: keyword(),
+            filters: Vec::new(),
+        };
         for part in char_filters {
             let filter = self.char_filter(&part)?;
-            let filter =
-                filter.ok_or_else(|| Error::illegal_argument(format!("{shown} failed to find char_filter under name [{part}]")))?;
-            if self.section("char_filter", &part).text("type").unwrap_or(&part) == "html_strip" {
-                return Err(Error::illegal_argument(format!("{shown} may not use char filter [{part}]")));
+            let filter = filter.ok_or_else(|| {
+                Error::illegal_argument(format!(
+                    "{shown} failed to find char_filter under name [{part}]"
+                ))
+            })?;
+            if self
+                .section("char_filter", &part)
+                .text("type")
+                .unwrap_or(&part)
+                == "html_strip"
+            {
+                return Err(Error::illegal_argument(format!(
+                    "{shown} may not use char filter [{part}]"
+                )));
             }
             parts.char_filters.push((part, filter));
         }
         for part in names {
             let filter = self.normalizing_filter(&part, Bare::PreConfigured, &shown)?;
-            let filter = filter
-                .ok_or_else(|| Error::illegal_argument(format!("Custom Analyzer [{name}] failed to find filter under name [{part}]")))?;
+            let filter = filter.ok_or_else(|| {
+                Error::illegal_argument(format!(
+                    "Custom Analyzer [{name}] failed to find filter under name [{part}]"
+                ))
+            })?;
             parts.filters.push(filter);
         }
         Ok(assemble(parts))
     }
 
-    /// Builds the named filter and checks that normalizers may use it; `None` if the name is unknown.
-    pub(crate) fn normalizing_filter(&self, name: &str, bare: Bare, shown: &str) -> Result<Option<NamedFilter>> {
+    /// Builds the named filter and checks that normalizers may use it; `None` if the name is
+    /// unknown.
+    pub(crate) fn normalizing_filter(
+        &self,
+        name: &str,
+        bare: Bare,
+        shown: &str,
+    ) -> Result<Option<NamedFilter>> {
         let (_, tokenizer, _) = keyword();
-        let before = Before { char_filters: &[], tokenizer: &tokenizer, own_filter: None, filters: &[] };
+        let before = Before {
+            char_filters: &[],
+            tokenizer: &tokenizer,
+            own_filter: None,
+            filters: &[],
+        };
         let filter = self.filter(name, bare, before, 0)?;
-        if filter.as_ref().is_some_and(|filter| !filters::is_for_normalizers(&filter.type_name)) {
-            return Err(Error::illegal_argument(format!("{shown} may not use filter [{name}]")));
+        if filter
+            .as_ref()
+            .is_some_and(|filter| !filters::is_for_normalizers(&filter.type_name))
+        {
+            return Err(Error::illegal_argument(format!(
+                "{shown} may not use filter [{name}]"
+            )));
         }
         Ok(filter)
     }
 }
 
-/// OpenSearch 3 refuses these types, but applications such as CirrusSearch still have them in their settings.
+/// OpenSearch 3 refuses these types, but applications such as CirrusSearch still have them in their
+/// settings.
 fn present_name(type_name: &str) -> &str {
     match type_name {
         "nGram" => "ngram",
@@ -324,10 +500,19 @@ fn synonyms(settings: &SynonymSettings, before: Before<'_>, rule: TokenRule) -> 
     let mut all: Vec<Filter> = before.own_filter.cloned().into_iter().collect();
     all.extend(before.filters.iter().filter_map(|named| match rule {
         TokenRule::Original => Some(named.filter.clone()),
-        TokenRule::Revised | TokenRule::FilteredSynonyms => filters::for_synonym_rules(&named.type_name, &named.filter),
+        TokenRule::Revised | TokenRule::FilteredSynonyms => {
+            filters::for_synonym_rules(&named.type_name, &named.filter)
+        }
     }));
-    let char_filters = before.char_filters.iter().map(|(_, filter)| Arc::clone(filter)).collect();
-    let reader = Analyzer { char_filters, ..Analyzer::new(Arc::clone(before.tokenizer), all) };
+    let char_filters = before
+        .char_filters
+        .iter()
+        .map(|(_, filter)| Arc::clone(filter))
+        .collect();
+    let reader = Analyzer {
+        char_filters,
+        ..Analyzer::new(Arc::clone(before.tokenizer), all)
+    };
     settings.build(|text| words_of(&reader, text))
 }
 
@@ -343,14 +528,26 @@ fn words_of(analyzer: &Analyzer, text: &str) -> Vec<Word> {
 
 /// Returns the `keyword` tokenizer as a component.
 pub(crate) fn keyword() -> (String, Arc<dyn Tokenizer>, Option<Filter>) {
-    ("keyword".to_owned(), Arc::new(tokenizers::runs::Keyword), None)
+    (
+        "keyword".to_owned(),
+        Arc::new(tokenizers::runs::Keyword),
+        None,
+    )
 }
 
 /// Returns the built-in `lowercase` normalizer.
 pub(crate) fn lowercase_normalizer() -> Analyzer {
     let lowercase = Filter::word(filters::letters::Lowercase::Plain);
-    let named = NamedFilter { name: "lowercase".to_owned(), type_name: "lowercase".to_owned(), filter: lowercase };
-    assemble(AnalyzerComponents { char_filters: Vec::new(), tokenizer: keyword(), filters: vec![named] })
+    let named = NamedFilter {
+        name: "lowercase".to_owned(),
+        type_name: "lowercase".to_owned(),
+        filter: lowercase,
+    };
+    assemble(AnalyzerComponents {
+        char_filters: Vec::new(),
+        tokenizer: keyword(),
+        filters: vec![named],
+    })
 }
 
 /// Builds an analyzer from its components.
@@ -359,7 +556,11 @@ pub(crate) fn assemble(parts: AnalyzerComponents) -> Analyzer {
     let mut all: Vec<Filter> = own_filter.clone().into_iter().collect();
     all.extend(parts.filters.iter().map(|filter| filter.filter.clone()));
     let mut analyzer = Analyzer::new(Arc::clone(tokenizer), all);
-    analyzer.char_filters = parts.char_filters.iter().map(|(_, filter)| Arc::clone(filter)).collect();
+    analyzer.char_filters = parts
+        .char_filters
+        .iter()
+        .map(|(_, filter)| Arc::clone(filter))
+        .collect();
     analyzer.parts = Some(Arc::new(parts));
     analyzer
 }

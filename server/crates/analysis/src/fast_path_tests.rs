@@ -1,4 +1,5 @@
-//! Compares the term cache, the loop for one filter and the skipping of tokens with the general chain, on seeded texts.
+//! Compares the term cache, the loop for one filter and the skipping of tokens with the general
+//! chain, on seeded texts.
 
 use crate::chain::Filter;
 use crate::charset::{COVERED_BYTES_MAX, covering_words, lowercase, lowercase_word};
@@ -15,7 +16,10 @@ const TEXT: &str = "((the|The|of|und|l'|run|Run|tv|new york|Häus|книг|ΟΔ�
 
 fn texts() -> Vec<String> {
     let strategy = proptest::collection::vec(proptest::string::string_regex(TEXT).unwrap(), 12);
-    strategy.new_tree(&mut TestRunner::deterministic()).unwrap().current()
+    strategy
+        .new_tree(&mut TestRunner::deterministic())
+        .unwrap()
+        .current()
 }
 
 fn registry() -> AnalyzerRegistry {
@@ -34,7 +38,8 @@ fn registry() -> AnalyzerRegistry {
             "counted": {"tokenizer": "whitespace", "filter": ["delimited_term_freq", "porter_stem", "reverse"]}
         }
     });
-    AnalyzerRegistry::new(&Settings::from_json(&json!({"index": {"analysis": analysis}})).unwrap()).unwrap()
+    AnalyzerRegistry::new(&Settings::from_json(&json!({"index": {"analysis": analysis}})).unwrap())
+        .unwrap()
 }
 
 #[test]
@@ -46,18 +51,31 @@ fn cached_filters_give_the_tokens_of_the_general_chain() {
         let mut general = Analyzer::clone(analyzer);
         general.cached_filters.clone_from(&analyzer.filters);
         // A second stage rules out the loop for one filter.
-        general.cached_filters.push(Filter::word(Length { min: 0, max: usize::MAX }));
+        general.cached_filters.push(Filter::word(Length {
+            min: 0,
+            max: usize::MAX,
+        }));
         for text in &texts {
             let expected = general.tokens(text);
             assert_eq!(analyzer.tokens(text), expected, "{name}: {text}");
-            assert_eq!(analyzer.tokens(text), expected, "{name}, from the cache: {text}");
+            assert_eq!(
+                analyzer.tokens(text),
+                expected,
+                "{name}, from the cache: {text}"
+            );
         }
     }
 }
 
-fn visited(analyzer: &Analyzer, text: &str, initials: Option<&Initials>) -> Vec<(String, usize, Range<usize>)> {
+fn visited(
+    analyzer: &Analyzer,
+    text: &str,
+    initials: Option<&Initials>,
+) -> Vec<(String, usize, Range<usize>)> {
     let mut tokens = Vec::new();
-    analyzer.visit_tokens(text, initials, &mut |term, position, range| tokens.push((term.to_owned(), position, range)));
+    analyzer.visit_tokens(text, initials, &mut |term, position, range| {
+        tokens.push((term.to_owned(), position, range))
+    });
     tokens
 }
 
@@ -66,13 +84,22 @@ fn skipping_by_initials_keeps_every_occurrence_of_a_term() {
     let registry = registry();
     let mut skipped = 0;
     for text in texts() {
-        for name in ["standard", "english", "snowball", "folded", "french", "synonyms"] {
+        for name in [
+            "standard", "english", "snowball", "folded", "french", "synonyms",
+        ] {
             let all = visited(&registry.analyzers[name], &text, None);
             for (term, ..) in &all {
-                let some = visited(&registry.analyzers[name], &text, Some(&Initials::new(std::iter::once(term.as_str()))));
+                let some = visited(
+                    &registry.analyzers[name],
+                    &text,
+                    Some(&Initials::new(std::iter::once(term.as_str()))),
+                );
                 skipped += all.len() - some.len();
                 let expected = all.iter().filter(|token| token.0 == *term);
-                assert!(some.iter().filter(|token| token.0 == *term).eq(expected), "{name}: {term} in {text}");
+                assert!(
+                    some.iter().filter(|token| token.0 == *term).eq(expected),
+                    "{name}: {term} in {text}"
+                );
             }
         }
     }
@@ -87,7 +114,10 @@ fn no_byte_of_a_short_term_is_overlooked() {
             for other in ["B", "Æ"] {
                 let mut word = plain.clone();
                 word.replace_range(at..=at, other);
-                assert_ne!(covering_words(word.as_bytes()), covering_words(plain.as_bytes()));
+                assert_ne!(
+                    covering_words(word.as_bytes()),
+                    covering_words(plain.as_bytes())
+                );
                 let expected: String = word.chars().map(lowercase).collect();
                 lowercase_word(&mut word);
                 assert_eq!(word, expected);

@@ -1,7 +1,9 @@
-//! Refuses a text whose characters or tokens multiply in the filters, also if a later filter drops them again.
+//! Refuses a text whose characters or tokens multiply in the filters, also if a later filter drops
+//! them again.
 //!
-//! A *pass* is one token in one filter. Only the request of a client is refused: a copy indexes whatever its primary has accepted.
-//! The count is the thread's, because filters such as `multiplexer` run filters of their own.
+//! A *pass* is one token in one filter. Only the request of a client is refused: a copy indexes
+//! whatever its primary has accepted. The count is the thread's, because filters such as
+//! `multiplexer` run filters of their own.
 
 use std::cell::Cell;
 use tandem_common::{Error, budget};
@@ -21,7 +23,11 @@ pub(crate) struct Passes(usize);
 
 impl Passes {
     pub(crate) fn for_bytes(bytes: usize) -> Self {
-        Passes(bytes.saturating_mul(PASSES_PER_BYTE).saturating_add(PASSES_PER_TEXT))
+        Passes(
+            bytes
+                .saturating_mul(PASSES_PER_BYTE)
+                .saturating_add(PASSES_PER_TEXT),
+        )
     }
 
     /// Adds the passes of one token through a chain, which multiplies nothing however long it is.
@@ -52,7 +58,8 @@ pub(crate) fn take_many(passes: usize) {
     LEFT.set(LEFT.get().checked_sub(passes).unwrap_or_else(exceeded));
 }
 
-/// Refuses a text of `original` bytes of which char filters have made more bytes than it has passes.
+/// Refuses a text of `original` bytes of which char filters have made more bytes than it has
+/// passes.
 pub(crate) fn check_growth(original: usize, filtered: &str) {
     if filtered.len() > Passes::for_bytes(original).0 {
         budget::refuse(Error::illegal_argument(format!(
@@ -85,10 +92,17 @@ mod tests {
     #[test]
     fn tokens_that_multiply_are_refused_only_in_a_request() {
         let mut filters = vec![Filter::expand(KeywordRepeat); 17];
-        filters.push(Filter::expand(Unique { only_on_same_position: false }));
+        filters.push(Filter::expand(Unique {
+            only_on_same_position: false,
+        }));
         let analyzer = Analyzer::new(Arc::new(Keyword), filters);
         let tokens = || budget::guarded(|| Ok(analyzer.tokens("a").len()));
-        let request = Budget::new(Limits { request: u64::MAX, total: u64::MAX, resident: u64::MAX, step: None });
+        let request = Budget::new(Limits {
+            request: u64::MAX,
+            total: u64::MAX,
+            resident: u64::MAX,
+            step: None,
+        });
         assert_eq!(request.clone().enter(tokens).unwrap_err().status(), 400);
         assert_eq!(request.enter(|| analyzer.tokens("a").len()), 1);
         assert_eq!(tokens(), Ok(1));
@@ -108,11 +122,25 @@ mod tests {
     #[test]
     fn characters_that_multiply_are_refused_only_in_a_request() {
         let mut analyzer = Analyzer::new(Arc::new(Keyword), Vec::new());
-        analyzer.char_filters = (0..17).map(|_| Arc::new(Twice) as Arc<dyn CharFilter>).collect();
-        let request = Budget::new(Limits { request: u64::MAX, total: u64::MAX, resident: u64::MAX, step: None });
-        let error = request.clone().enter(|| budget::guarded(|| Ok(analyzer.tokens("a").len()))).unwrap_err();
+        analyzer.char_filters = (0..17)
+            .map(|_| Arc::new(Twice) as Arc<dyn CharFilter>)
+            .collect();
+        let request = Budget::new(Limits {
+            request: u64::MAX,
+            total: u64::MAX,
+            resident: u64::MAX,
+            step: None,
+        });
+        let error = request
+            .clone()
+            .enter(|| budget::guarded(|| Ok(analyzer.tokens("a").len())))
+            .unwrap_err();
         assert_eq!(error.status(), 400);
-        assert!(request.enter(|| budget::guarded(|| Ok(analyzer.normalize("a").len()))).is_err());
+        assert!(
+            request
+                .enter(|| budget::guarded(|| Ok(analyzer.normalize("a").len())))
+                .is_err()
+        );
         assert_eq!(analyzer.normalize("a").len(), 1 << 17);
     }
 }

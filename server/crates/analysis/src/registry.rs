@@ -37,7 +37,8 @@ pub struct AnalyzerRegistry {
     similarities: Arc<Similarities>,
     /// The names of the analyzers that read term frequencies.
     pub(crate) with_frequencies: BTreeSet<String>,
-    /// The source settings: `index.analysis.*`, the n-gram and shingle limits, and the rule for tokens.
+    /// The source settings: `index.analysis.*`, the n-gram and shingle limits, and the rule for
+    /// tokens.
     settings: Arc<Settings>,
 }
 
@@ -48,12 +49,18 @@ fn built_ins() -> AnalyzerRegistry {
     let settings = Settings::new();
     let section = Section::new(&settings, String::new(), "", Limits::of(&settings));
     let mut analyzers = BTreeMap::new();
-    for name in ANALYZERS_BUILT_IN.iter().chain(&ANALYZERS_ADDED).chain(&ANALYSIS_LANGUAGES) {
+    for name in ANALYZERS_BUILT_IN
+        .iter()
+        .chain(&ANALYZERS_ADDED)
+        .chain(&ANALYSIS_LANGUAGES)
+    {
         if let Some(analyzer) = built_in(name, &section).ok().flatten() {
             analyzers.insert((*name).to_owned(), Arc::new(analyzer));
         }
     }
-    let standard = Standard { token_length_max: TOKEN_LENGTH_MAX };
+    let standard = Standard {
+        token_length_max: TOKEN_LENGTH_MAX,
+    };
     let standard = Analyzer::new(Arc::new(standard), vec![Filter::word(Lowercase::Plain)]);
     analyzers.insert("default".to_owned(), Arc::new(standard));
     let normalizers = BTreeMap::from([("lowercase".to_owned(), Arc::new(lowercase_normalizer()))]);
@@ -79,9 +86,19 @@ impl Default for AnalyzerRegistry {
 /// # Errors
 /// Bad settings.
 pub(crate) fn built_in(type_name: &str, section: &Section<'_>) -> Result<Option<Analyzer>> {
-    let stop = |default: &str| -> Result<Filter> { Ok(filters::analyzer_stop(section, filters::stop_words(section, default)?)) };
+    let stop = |default: &str| -> Result<Filter> {
+        Ok(filters::analyzer_stop(
+            section,
+            filters::stop_words(section, default)?,
+        ))
+    };
     let lowercase = || Filter::word(Lowercase::Plain);
-    let letters = || Arc::new(Runs { sort: Sort::Letters, length_max: TOKEN_LENGTH_MAX });
+    let letters = || {
+        Arc::new(Runs {
+            sort: Sort::Letters,
+            length_max: TOKEN_LENGTH_MAX,
+        })
+    };
     let standard = || -> Result<Arc<Standard>> {
         let token_length_max = section.count("max_token_length", TOKEN_LENGTH_MAX)?.max(1);
         Ok(Arc::new(Standard { token_length_max }))
@@ -95,11 +112,20 @@ pub(crate) fn built_in(type_name: &str, section: &Section<'_>) -> Result<Option<
             Analyzer::new(standard()?, filters)
         }
         "simple" => Analyzer::new(letters(), vec![lowercase()]),
-        "whitespace" => Analyzer::new(Arc::new(Runs { sort: Sort::NoBlanks, length_max: TOKEN_LENGTH_MAX }), Vec::new()),
+        "whitespace" => Analyzer::new(
+            Arc::new(Runs {
+                sort: Sort::NoBlanks,
+                length_max: TOKEN_LENGTH_MAX,
+            }),
+            Vec::new(),
+        ),
         "keyword" => Analyzer::new(Arc::new(Keyword), Vec::new()),
         "stop" => Analyzer::new(letters(), vec![lowercase(), stop("english")?]),
         "pattern" => {
-            let regex = JavaRegex::new(section.text("pattern").unwrap_or("\\W+"), section.text("flags").unwrap_or_default())?;
+            let regex = JavaRegex::new(
+                section.text("pattern").unwrap_or("\\W+"),
+                section.text("flags").unwrap_or_default(),
+            )?;
             let mut filters = Vec::new();
             if section.flag("lowercase", true)? {
                 filters.push(lowercase());
@@ -119,8 +145,17 @@ pub(crate) fn built_in(type_name: &str, section: &Section<'_>) -> Result<Option<
         }
         "chinese" => Analyzer::new(standard()?, vec![lowercase(), stop("english")?]),
         "classic" => {
-            let tokenizer = Arc::new(longest_match::Classic { token_length_max: TOKEN_LENGTH_MAX });
-            Analyzer::new(tokenizer, vec![Filter::word(letters::Classic), lowercase(), stop("english")?])
+            let tokenizer = Arc::new(longest_match::Classic {
+                token_length_max: TOKEN_LENGTH_MAX,
+            });
+            Analyzer::new(
+                tokenizer,
+                vec![
+                    Filter::word(letters::Classic),
+                    lowercase(),
+                    stop("english")?,
+                ],
+            )
         }
         "snowball" => Analyzer::new(standard()?, languages::snowball_filters(section)?),
         other => match languages::analyzer(other, section)? {
@@ -151,7 +186,8 @@ impl AnalyzerRegistry {
         TokenRule::of(&self.settings)
     }
 
-    /// Reads `index.analysis.*` and `index.similarity.*`. Whatever indexes or searches needs [`Self::with_rule`] instead.
+    /// Reads `index.analysis.*` and `index.similarity.*`. Whatever indexes or searches needs
+    /// [`Self::with_rule`] instead.
     ///
     /// # Errors
     /// An unknown or invalid analyzer or similarity.
@@ -170,7 +206,9 @@ impl AnalyzerRegistry {
         }
         for name in factory.names("analyzer") {
             if name.starts_with('_') {
-                return Err(Error::illegal_argument(format!("analyzer name must not start with '_'. got \"{name}\"")));
+                return Err(Error::illegal_argument(format!(
+                    "analyzer name must not start with '_'. got \"{name}\""
+                )));
             }
             if name == "default_index" {
                 return Err(Error::illegal_argument(
@@ -178,7 +216,12 @@ impl AnalyzerRegistry {
                 ));
             }
             let analyzer = factory.analyzer(&name)?;
-            if analyzer.parts.iter().flat_map(|parts| &parts.filters).any(|filter| filter.type_name == "delimited_term_freq") {
+            if analyzer
+                .parts
+                .iter()
+                .flat_map(|parts| &parts.filters)
+                .any(|filter| filter.type_name == "delimited_term_freq")
+            {
                 registry.with_frequencies.insert(name.clone());
             }
             let filters = factory.updateable.take();
@@ -186,7 +229,13 @@ impl AnalyzerRegistry {
                 registry.analyzers.insert(name, Arc::new(analyzer));
             } else {
                 registry.analyzers.remove(&name);
-                registry.updateable.insert(name, Arc::new(Updateable { current: Arc::new(analyzer).into(), filters }));
+                registry.updateable.insert(
+                    name,
+                    Arc::new(Updateable {
+                        current: Arc::new(analyzer).into(),
+                        filters,
+                    }),
+                );
             }
         }
         for name in factory.names("normalizer") {
@@ -217,14 +266,18 @@ impl AnalyzerRegistry {
         format!("normalizer/{normalizer}")
     }
 
-    /// Registers all analyzers and normalizers with tantivy. The tokenizer manager of an index's doc values needs the same names.
+    /// Registers all analyzers and normalizers with tantivy. The tokenizer manager of an index's
+    /// doc values needs the same names.
     pub fn register(&self, tokenizers: &TokenizerManager) {
         tokenizers.register(VERSION_KEY_TOKENIZER, VersionKeyTokenizer::default());
         for name in self.analyzers.keys().chain(self.updateable.keys()) {
             self.register_analyzer(name, tokenizers);
         }
         for (name, normalizer) in &self.normalizers {
-            tokenizers.register(&Self::normalizer_tokenizer_name(name), fixed(Arc::clone(normalizer)));
+            tokenizers.register(
+                &Self::normalizer_tokenizer_name(name),
+                fixed(Arc::clone(normalizer)),
+            );
         }
     }
 
@@ -234,21 +287,31 @@ impl AnalyzerRegistry {
         }
     }
 
-    /// Registers what is built only if a mapping asks for it: the analyzers of plugins and of `search_as_you_type` sub-fields, and
-    /// collations.
+    /// Registers what is built only if a mapping asks for it: the analyzers of plugins and of
+    /// `search_as_you_type` sub-fields, and collations.
     ///
     /// # Errors
     /// A dictionary is missing, or a collation is invalid.
-    pub fn register_for_mapping(&self, mapping: &Mapping, tokenizers: &TokenizerManager) -> Result<()> {
+    pub fn register_for_mapping(
+        &self,
+        mapping: &Mapping,
+        tokenizers: &TokenizerManager,
+    ) -> Result<()> {
         for leaf in mapping.leaves() {
             let options = leaf.options();
             if let Some(name) = &options.normalizer
                 && let Some(collation) = plugins::field_normalizer(name)?
             {
-                tokenizers.register(&Self::normalizer_tokenizer_name(name), fixed(Arc::new(collation)));
+                tokenizers.register(
+                    &Self::normalizer_tokenizer_name(name),
+                    fixed(Arc::new(collation)),
+                );
             }
-            let Some(base) = index_analyzer_name(leaf) else { continue };
-            let is_of_plugin = !self.analyzers.contains_key(base) && self.load_analyzer(base)?.is_some();
+            let Some(base) = index_analyzer_name(leaf) else {
+                continue;
+            };
+            let is_of_plugin =
+                !self.analyzers.contains_key(base) && self.load_analyzer(base)?.is_some();
             if leaf.field_type.is_implied() {
                 [options.analyzer.as_str(), self.search_analyzer(leaf)]
                     .into_iter()
@@ -274,20 +337,30 @@ impl AnalyzerRegistry {
         let base = typed.map_or(name, |(base, ..)| base);
         let shingles = typed.map(|(_, size, beginnings)| (size, beginnings));
         let complete = move |base: Arc<Analyzer>| match shingles {
-            Some((size, beginnings)) => Arc::new(with_shingles(&base, SearchAsYouTypeShingles { size, beginnings })),
+            Some((size, beginnings)) => Arc::new(with_shingles(
+                &base,
+                SearchAsYouTypeShingles { size, beginnings },
+            )),
             None => base,
         };
-        let mut tokenizer = IndexTokenizer { analyzer: complete(self.analyzer(base)?), latest: None };
+        let mut tokenizer = IndexTokenizer {
+            analyzer: complete(self.analyzer(base)?),
+            latest: None,
+        };
         if let Some(slot) = self.updateable.get(base).cloned() {
             tokenizer.latest = Some(Arc::new(move || complete(slot.current.load_full())));
         }
         Some(TextAnalyzer::builder(tokenizer).build())
     }
 
-    /// Builds the analyzer of a `search_as_you_type` sub-field: the base analyzer plus a filter for shingles and prefixes.
+    /// Builds the analyzer of a `search_as_you_type` sub-field: the base analyzer plus a filter for
+    /// shingles and prefixes.
     pub fn typed(&self, name: &str) -> Option<Analyzer> {
         let (base, size, beginnings) = split_typed_analyzer(name)?;
-        Some(with_shingles(&*self.analyzer(base)?, SearchAsYouTypeShingles { size, beginnings }))
+        Some(with_shingles(
+            &*self.analyzer(base)?,
+            SearchAsYouTypeShingles { size, beginnings },
+        ))
     }
 
     /// The analyzer with this name.
@@ -297,14 +370,28 @@ impl AnalyzerRegistry {
 
     /// As [`Self::analyzer`], but says which dictionary is missing.
     pub fn load_analyzer(&self, name: &str) -> Result<Option<Arc<Analyzer>>> {
-        let own = self.analyzers.get(name).cloned().or_else(|| Some(self.updateable.get(name)?.current.load_full()));
-        if own.is_some() { Ok(own) } else { plugins::named_analyzer(name, self.token_rule()) }
+        let own = self
+            .analyzers
+            .get(name)
+            .cloned()
+            .or_else(|| Some(self.updateable.get(name)?.current.load_full()));
+        if own.is_some() {
+            Ok(own)
+        } else {
+            plugins::named_analyzer(name, self.token_rule())
+        }
     }
 
     /// Whether these index settings define the same analysis components and limits.
     pub fn is_built_from(&self, settings: &Settings) -> bool {
-        let is_kept = |key: &str| key.starts_with(INDEX_ANALYSIS.prefix()) || [MAX_NGRAM_DIFF.key, MAX_SHINGLE_DIFF.key].contains(&key);
-        settings.iter().filter(|(key, _)| is_kept(key)).eq(self.settings.iter().filter(|(key, _)| is_kept(key)))
+        let is_kept = |key: &str| {
+            key.starts_with(INDEX_ANALYSIS.prefix())
+                || [MAX_NGRAM_DIFF.key, MAX_SHINGLE_DIFF.key].contains(&key)
+        };
+        settings
+            .iter()
+            .filter(|(key, _)| is_kept(key))
+            .eq(self.settings.iter().filter(|(key, _)| is_kept(key)))
     }
 
     /// The normalizer with this name.
@@ -329,26 +416,43 @@ impl AnalyzerRegistry {
     pub fn analyze(&self, name: &str, text: &str) -> Result<Vec<Token>> {
         match self.load_analyzer(name)? {
             Some(analyzer) => Ok(analyzer.tokens(text)),
-            None => Err(Error::illegal_argument(format!("failed to find analyzer [{name}]"))),
+            None => Err(Error::illegal_argument(format!(
+                "failed to find analyzer [{name}]"
+            ))),
         }
     }
 
     /// Applies the named normalizer to a keyword.
     pub fn normalize(&self, name: &str, text: &str) -> String {
-        let tokens = self.normalizers.get(name).map(|normalizer| normalizer.tokens(text)).unwrap_or_default();
-        tokens.into_iter().next().map_or_else(|| text.to_owned(), |token| token.text)
+        let tokens = self
+            .normalizers
+            .get(name)
+            .map(|normalizer| normalizer.tokens(text))
+            .unwrap_or_default();
+        tokens
+            .into_iter()
+            .next()
+            .map_or_else(|| text.to_owned(), |token| token.text)
     }
 
     /// Returns the analyzer's position increment gap, which a field mapping may override.
     pub fn position_increment_gap(&self, name: &str) -> usize {
         // Only custom analyzers have their own gap.
-        let custom = self.analyzer(name).filter(|analyzer| analyzer.parts.is_some());
-        custom.map_or(POSITION_INCREMENT_GAP, |analyzer| analyzer.position_increment_gap)
+        let custom = self
+            .analyzer(name)
+            .filter(|analyzer| analyzer.parts.is_some());
+        custom.map_or(POSITION_INCREMENT_GAP, |analyzer| {
+            analyzer.position_increment_gap
+        })
     }
 }
 
 fn fixed(analyzer: Arc<Analyzer>) -> TextAnalyzer {
-    TextAnalyzer::builder(IndexTokenizer { analyzer, latest: None }).build()
+    TextAnalyzer::builder(IndexTokenizer {
+        analyzer,
+        latest: None,
+    })
+    .build()
 }
 
 fn with_shingles(base: &Analyzer, shingles: SearchAsYouTypeShingles) -> Analyzer {

@@ -1,12 +1,14 @@
 //! The scoring formulas of the similarities, as their authors published them.
 //!
-//! Each measures how surprising a term frequency is for a field of this length, given the collection statistics. Where a paper leaves
-//! something open, such as the smoothing that avoids a logarithm of zero, Lucene's conventions apply, so that scores match OpenSearch's.
+//! Each measures how surprising a term frequency is for a field of this length, given the
+//! collection statistics. Where a paper leaves something open, such as the smoothing that avoids a
+//! logarithm of zero, Lucene's conventions apply, so that scores match OpenSearch's.
 
 /// A formula with its parameters.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Model {
-    /// Robertson and others, *Okapi at TREC-3* (1994): `idf · f / (f + k1 · (1 - b + b · length / average))`, times `factor`.
+    /// Robertson and others, *Okapi at TREC-3* (1994):
+    /// `idf · f / (f + k1 · (1 - b + b · length / average))`, times `factor`.
     Bm25 {
         /// Controls term frequency saturation.
         k1: f32,
@@ -15,8 +17,9 @@ pub enum Model {
         /// A constant factor of the score.
         factor: f32,
     },
-    /// Amati and van Rijsbergen, *Probabilistic models of information retrieval based on measuring the divergence from randomness* (2002):
-    /// the information content of the term frequency under a random model, times the after effect.
+    /// Amati and van Rijsbergen, *Probabilistic models of information retrieval based on measuring
+    /// the divergence from randomness* (2002): the information content of the term frequency under
+    /// a random model, times the after effect.
     Dfr {
         /// The model of randomness.
         basic: BasicModel,
@@ -34,19 +37,22 @@ pub enum Model {
         /// The length normalization of the term frequency.
         normalization: Normalization,
     },
-    /// Zhai and Lafferty, *A study of smoothing methods for language models* (2001), with a Dirichlet prior: `ln(1 + f / (mu · p)) + ln(mu
-    /// / (length + mu))`, where `p` is the term's probability in the collection.
+    /// Zhai and Lafferty, *A study of smoothing methods for language models* (2001), with a
+    /// Dirichlet prior: `ln(1 + f / (mu · p)) + ln(mu / (length + mu))`, where `p` is the term's
+    /// probability in the collection.
     LmDirichlet {
         /// The smoothing parameter, in tokens.
         mu: f32,
     },
-    /// The same paper, after Jelinek and Mercer: `ln(1 + (1 - lambda) · f / length / (lambda · p))`.
+    /// The same paper, after Jelinek and Mercer:
+    /// `ln(1 + (1 - lambda) · f / length / (lambda · p))`.
     LmJelinekMercer {
         /// The weight of the collection model against the document model.
         lambda: f32,
     },
-    /// Kocabaş, Dinçer and Karaoğlan, *A nonparametric term weighting method for information retrieval based on measuring the
-    /// divergence from independence* (2014): `log2(1 + distance(f, e))`, where `e` is the frequency to be expected.
+    /// Kocabaş, Dinçer and Karaoğlan, *A nonparametric term weighting method for information
+    /// retrieval based on measuring the divergence from independence* (2014):
+    /// `log2(1 + distance(f, e))`, where `e` is the frequency to be expected.
     Dfi(Independence),
 }
 
@@ -144,12 +150,19 @@ pub struct WordStatistics {
 }
 
 impl WordStatistics {
-    /// Takes the field's document count, the document frequency, the total term frequency and the field's token count.
+    /// Takes the field's document count, the document frequency, the total term frequency and the
+    /// field's token count.
     pub fn new(documents: u64, frequency: u64, occurrences: u64, tokens: u64) -> Self {
         let documents = documents as f64;
         let frequency = frequency as f64;
         let rarity = (1.0 + ((documents - frequency).max(0.0) + 0.5) / (frequency + 0.5)).ln();
-        WordStatistics { documents, frequency, occurrences: (occurrences as f64).max(frequency), tokens: tokens as f64, rarity }
+        WordStatistics {
+            documents,
+            frequency,
+            occurrences: (occurrences as f64).max(frequency),
+            tokens: tokens as f64,
+            rarity,
+        }
     }
 
     /// The IDF of BM25, which is the limit of the score as the term frequency grows.
@@ -159,7 +172,13 @@ impl WordStatistics {
 
     /// The arguments of [`WordStatistics::new`].
     pub fn counts(&self) -> [i64; 4] {
-        [self.documents, self.frequency, self.occurrences, self.tokens].map(|count| count as i64)
+        [
+            self.documents,
+            self.frequency,
+            self.occurrences,
+            self.tokens,
+        ]
+        .map(|count| count as i64)
     }
 
     fn average_length(&self) -> f64 {
@@ -181,9 +200,14 @@ impl Model {
         Model::Bm25 { k1, b, factor: 1.0 }
     }
 
-    /// `LegacyBM25`, which has the constant factor `k1 + 1`. The factor does not affect the ranking.
+    /// `LegacyBM25`, which has the constant factor `k1 + 1`. The factor does not affect the
+    /// ranking.
     pub const fn legacy_bm25(k1: f32, b: f32) -> Model {
-        Model::Bm25 { k1, b, factor: k1 + 1.0 }
+        Model::Bm25 {
+            k1,
+            b,
+            factor: k1 + 1.0,
+        }
     }
 
     /// Whether it needs the total term frequency.
@@ -200,12 +224,22 @@ impl Model {
                 let damping = k1 * (1.0 - b + b * length / word.average_length());
                 f64::from(factor) * word.rarity * frequency / (frequency + damping)
             }
-            Model::Dfr { basic, after, normalization } => {
-                basic.score(word, normalization.frequency(word, frequency, length)) * after.gain(word)
+            Model::Dfr {
+                basic,
+                after,
+                normalization,
+            } => {
+                basic.score(word, normalization.frequency(word, frequency, length))
+                    * after.gain(word)
             }
-            Model::Ib { distribution, lambda, normalization } => {
-                distribution.score(normalization.frequency(word, frequency, length), lambda.of(word))
-            }
+            Model::Ib {
+                distribution,
+                lambda,
+                normalization,
+            } => distribution.score(
+                normalization.frequency(word, frequency, length),
+                lambda.of(word),
+            ),
             Model::LmDirichlet { mu } => {
                 let mu = f64::from(mu);
                 ((1.0 + frequency / (mu * word.share())).ln() + (mu / (length + mu)).ln()).max(0.0)
@@ -220,7 +254,8 @@ impl Model {
 }
 
 impl BasicModel {
-    /// The information content of a frequency, divided by `1 + frequency`, which is the factor that all after effects share.
+    /// The information content of a frequency, divided by `1 + frequency`, which is the factor that
+    /// all after effects share.
     fn score(self, word: &WordStatistics, frequency: f64) -> f64 {
         let documents = word.documents;
         let occurrences = word.occurrences;
@@ -234,7 +269,9 @@ impl BasicModel {
             }
             BasicModel::If => (1.0 + (documents + 1.0) / (occurrences + 0.5)).log2(),
             BasicModel::In => by_texts(word.frequency),
-            BasicModel::Ine => by_texts(documents * (1.0 - ((documents - 1.0) / documents).powf(occurrences))),
+            BasicModel::Ine => {
+                by_texts(documents * (1.0 - ((documents - 1.0) / documents).powf(occurrences)))
+            }
         };
         each * frequency / (1.0 + frequency)
     }
@@ -256,7 +293,10 @@ impl Normalization {
             Normalization::No => frequency,
             Normalization::H1 { c } => frequency * f64::from(c) * brevity,
             Normalization::H2 { c } => frequency * (1.0 + f64::from(c) * brevity).log2(),
-            Normalization::H3 { mu } => (frequency + f64::from(mu) * word.share()) / (length + f64::from(mu)) * f64::from(mu),
+            Normalization::H3 { mu } => {
+                (frequency + f64::from(mu) * word.share()) / (length + f64::from(mu))
+                    * f64::from(mu)
+            }
             Normalization::Z { z } => frequency * brevity.powf(f64::from(z)),
         }
     }

@@ -1,4 +1,5 @@
-//! The settings of one analysis component, such as `index.analysis.filter.my_stop.*`, parsed with OpenSearch's error messages.
+//! The settings of one analysis component, such as `index.analysis.filter.my_stop.*`, parsed with
+//! OpenSearch's error messages.
 
 use super::word_files::parse_lines;
 use tandem_common::settings::catalogue::{MAX_NGRAM_DIFF, MAX_SHINGLE_DIFF};
@@ -13,7 +14,8 @@ pub(crate) struct Limits {
     pub(crate) ngram_diff_max: usize,
     /// `index.max_shingle_diff`.
     pub(crate) shingle_diff_max: usize,
-    /// The rule for tokens; `None` outside an index, where the revised one applies as far as its dictionary is installed.
+    /// The rule for tokens; `None` outside an index, where the revised one applies as far as its
+    /// dictionary is installed.
     pub(crate) token_rule: Option<TokenRule>,
 }
 
@@ -37,8 +39,18 @@ pub(crate) struct Section<'s> {
 
 impl<'s> Section<'s> {
     /// Creates a view of the settings under `prefix` for the component `name`.
-    pub(crate) fn new(settings: &'s Settings, prefix: String, name: &str, limits: Limits) -> Section<'s> {
-        Section { settings, prefix, name: name.to_owned(), limits }
+    pub(crate) fn new(
+        settings: &'s Settings,
+        prefix: String,
+        name: &str,
+        limits: Limits,
+    ) -> Section<'s> {
+        Section {
+            settings,
+            prefix,
+            name: name.to_owned(),
+            limits,
+        }
     }
 
     /// Returns the component's name.
@@ -66,9 +78,9 @@ impl<'s> Section<'s> {
     pub(crate) fn integer(&self, key: &str, default: i32) -> Result<i32> {
         match self.text(key) {
             None => Ok(default),
-            Some(text) => {
-                text.parse().map_err(|_| Error::Settings { reason: format!("Failed to parse int setting [{key}] with value [{text}]") })
-            }
+            Some(text) => text.parse().map_err(|_| Error::Settings {
+                reason: format!("Failed to parse int setting [{key}] with value [{text}]"),
+            }),
         }
     }
 
@@ -80,16 +92,22 @@ impl<'s> Section<'s> {
 
     /// Parses a setting of one character.
     pub(crate) fn letter(&self, key: &str, default: char) -> Result<char> {
-        let Some(text) = self.text(key) else { return Ok(default) };
-        text.parse()
-            .map_err(|_| Error::illegal_argument(format!("Setting [{key}] must be a single, non-null character. [{text}] was provided.")))
+        let Some(text) = self.text(key) else {
+            return Ok(default);
+        };
+        text.parse().map_err(|_| {
+            Error::illegal_argument(format!(
+                "Setting [{key}] must be a single, non-null character. [{text}] was provided."
+            ))
+        })
     }
 
     pub(crate) fn flag(&self, key: &str, default: bool) -> Result<bool> {
         self.text(key).map_or(Ok(default), parse_bool)
     }
 
-    /// Parses the lines of the file under `<key>_path` of which `is_entry` holds, or else the list under `key`. No error quotes a file.
+    /// Parses the lines of the file under `<key>_path` of which `is_entry` holds, or else the list
+    /// under `key`. No error quotes a file.
     pub(crate) fn parse_lines<T>(
         &self,
         key: &str,
@@ -99,17 +117,24 @@ impl<'s> Section<'s> {
         let path_key = format!("{key}_path");
         match self.text(&path_key) {
             Some(path) => parse_lines(&path_key, path, is_entry, parse).map(Some),
-            None if self.has(&path_key) => Err(Error::illegal_argument(format!("[{path_key}] must be one path, not a list"))),
+            None if self.has(&path_key) => Err(Error::illegal_argument(format!(
+                "[{path_key}] must be one path, not a list"
+            ))),
             None => self.list(key).map(|entries| parse(&entries)).transpose(),
         }
     }
 
     /// Like [`Section::parse_lines`], and skips the `#` comment lines of a file.
-    pub(crate) fn parse_words<T>(&self, key: &str, parse: impl Fn(&[String]) -> Result<T>) -> Result<Option<T>> {
+    pub(crate) fn parse_words<T>(
+        &self,
+        key: &str,
+        parse: impl Fn(&[String]) -> Result<T>,
+    ) -> Result<Option<T>> {
         self.parse_lines(key, |line| !line.starts_with('#'), parse)
     }
 
-    /// Returns the entries as [`Section::parse_words`] finds them. The caller must not quote one in an error.
+    /// Returns the entries as [`Section::parse_words`] finds them. The caller must not quote one in
+    /// an error.
     pub(crate) fn words(&self, key: &str) -> Result<Option<Vec<String>>> {
         self.parse_words(key, |words| Ok(words.to_vec()))
     }

@@ -72,7 +72,8 @@ pub struct Token {
     pub position: usize,
     /// How many positions it spans, from 1.
     pub position_length: usize,
-    /// The start offset: in bytes from [`super::AnalyzerRegistry::analyze`], in UTF-16 units in the response of `_analyze`.
+    /// The start offset: in bytes from [`super::AnalyzerRegistry::analyze`], in UTF-16 units in the
+    /// response of `_analyze`.
     pub start_offset: usize,
     /// The end offset, in the same unit.
     pub end_offset: usize,
@@ -80,7 +81,8 @@ pub struct Token {
     pub kind: TokenKind,
     /// Whether stemmers must leave it alone.
     pub keyword: bool,
-    /// How many occurrences it counts as. Only `delimited_term_freq` sets another than 1, which may be invalid.
+    /// How many occurrences it counts as. Only `delimited_term_freq` sets another than 1, which may
+    /// be invalid.
     pub frequency: i32,
     /// The dictionary entry of a Japanese or Korean token.
     pub morpheme: Option<Arc<Morpheme>>,
@@ -94,7 +96,8 @@ pub(crate) struct Word {
     pub(crate) increment: usize,
     /// The position length.
     pub(crate) length: usize,
-    /// The start offset. Tokenizers set it in bytes of their input, and filters see it in UTF-16 units of the original text.
+    /// The start offset. Tokenizers set it in bytes of their input, and filters see it in UTF-16
+    /// units of the original text.
     pub(crate) start: usize,
     pub(crate) end: usize,
     pub(crate) kind: TokenKind,
@@ -133,7 +136,10 @@ impl Word {
     /// The same token with another text.
     pub(crate) fn with_text(&self, text: impl Into<String>) -> Word {
         budget::tick();
-        Word { text: text.into(), ..self.clone_without_text() }
+        Word {
+            text: text.into(),
+            ..self.clone_without_text()
+        }
     }
 
     /// The same token with a copy of another text, in a spare buffer.
@@ -145,7 +151,10 @@ impl Word {
     /// An empty token with a spare buffer.
     #[inline]
     pub(crate) fn spare() -> Word {
-        Word { text: buffers::take(), ..Word::default() }
+        Word {
+            text: buffers::take(),
+            ..Word::default()
+        }
     }
 
     fn clone_without_text(&self) -> Word {

@@ -1,8 +1,9 @@
-//! Reads the files that analysis settings such as `synonyms_path` refer to. They must be inside the configuration folder of the process.
+//! Reads the files that analysis settings such as `synonyms_path` refer to. They must be inside the
+//! configuration folder of the process.
 //!
-//! A standby has copies of its leader's files, and a restore brings those of the archive. They are looked up by the text of the setting,
-//! and never touch the file system.
-//! The folder may be on a mount that hangs, so every access goes through [`bounded_fs`].
+//! A standby has copies of its leader's files, and a restore brings those of the archive. They are
+//! looked up by the text of the setting, and never touch the file system. The folder may be on a
+//! mount that hangs, so every access goes through [`bounded_fs`].
 
 use super::private_files::{PrivateFiles, has_private_key};
 use std::collections::BTreeMap;
@@ -36,7 +37,8 @@ pub struct FileCopy {
     pub outdated_after_millis: i64,
 }
 
-/// Why a file cannot be used. A hang may pass, so it must not be reported as a fault of the settings.
+/// Why a file cannot be used. A hang may pass, so it must not be reported as a fault of the
+/// settings.
 #[derive(Debug)]
 pub(crate) enum Unusable {
     Hangs(String),
@@ -61,7 +63,11 @@ impl From<String> for Unusable {
 
 impl From<io::Error> for Unusable {
     fn from(error: io::Error) -> Self {
-        if bounded_fs::is_hang(&error) { Unusable::Hangs(error.to_string()) } else { Unusable::Invalid(error.to_string()) }
+        if bounded_fs::is_hang(&error) {
+            Unusable::Hangs(error.to_string())
+        } else {
+            Unusable::Invalid(error.to_string())
+        }
     }
 }
 
@@ -80,44 +86,57 @@ pub fn set_config_folder(folder: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Sets which files in the configuration folder are never read. Call it once, before any index is opened.
+/// Sets which files in the configuration folder are never read. Call it once, before any index is
+/// opened.
 pub fn set_private_files(files: PrivateFiles) {
     PRIVATE_FILES.get_or_init(|| files);
 }
 
-/// Whether the path in an analysis setting resolves to a file on this node, or to a copy. A file that hangs is not missing.
+/// Whether the path in an analysis setting resolves to a file on this node, or to a copy. A file
+/// that hangs is not missing.
 pub fn has_word_file(path: &str) -> bool {
-    current_copy(path).is_some() || config_file(path).is_some_and(|file| bounded_fs::exists(&file).unwrap_or(true))
+    current_copy(path).is_some()
+        || config_file(path).is_some_and(|file| bounded_fs::exists(&file).unwrap_or(true))
 }
 
 /// Returns the contents that an index gets for the path in an analysis setting.
 ///
 /// # Errors
-/// A file that is outside of the configuration folder, cannot be read, hangs, is not UTF-8, or has more than `bytes_max` bytes.
+/// A file that is outside of the configuration folder, cannot be read, hangs, is not UTF-8, or has
+/// more than `bytes_max` bytes.
 pub fn read_word_file(path: &str, bytes_max: u64) -> Result<Arc<str>> {
     read(path, path, bytes_max)
 }
 
-/// Returns a number that changes with the contents for the path in an analysis setting; `None` if there are none.
+/// Returns a number that changes with the contents for the path in an analysis setting; `None` if
+/// there are none.
 pub fn word_file_checksum(path: &str) -> Option<u32> {
     read_bytes(path).ok().map(|bytes| crc32fast::hash(&bytes))
 }
 
-/// Returns the copies that stand in for a file of any encoding or, if `path` ends with a slash, for a Hunspell dictionary. The copy of a
-/// folder lists its files.
+/// Returns the copies that stand in for a file of any encoding or, if `path` ends with a slash, for
+/// a Hunspell dictionary. The copy of a folder lists its files.
 ///
 /// # Errors
-/// A file is outside of the configuration folder, cannot be read, or hangs; the copies would have more than `bytes_max` bytes.
+/// A file is outside of the configuration folder, cannot be read, or hangs; the copies would have
+/// more than `bytes_max` bytes.
 pub fn read_copies(path: &str, bytes_max: u64) -> Result<BTreeMap<String, Arc<str>>> {
     let unusable = |unusable: Unusable| unusable.into_error(Error::illegal_argument);
-    let too_large = || Error::illegal_argument(format!("[{path}] has more than [{bytes_max}] bytes"));
+    let too_large =
+        || Error::illegal_argument(format!("[{path}] has more than [{bytes_max}] bytes"));
     let mut copies = BTreeMap::<String, Arc<str>>::new();
     let mut files = vec![path.to_owned()];
     if let Some(folder) = path.strip_suffix('/') {
         let mut names = list_folder(folder).map_err(unusable)?;
-        names.retain(|name| DICTIONARY_ENDINGS.iter().any(|ending| name.ends_with(ending)));
+        names.retain(|name| {
+            DICTIONARY_ENDINGS
+                .iter()
+                .any(|ending| name.ends_with(ending))
+        });
         if names.is_empty() {
-            return Err(Error::illegal_argument(format!("[{path}] has no dictionary")));
+            return Err(Error::illegal_argument(format!(
+                "[{path}] has no dictionary"
+            )));
         }
         names.sort();
         copies.insert(path.to_owned(), names.join("\n").into());
@@ -125,7 +144,9 @@ pub fn read_copies(path: &str, bytes_max: u64) -> Result<BTreeMap<String, Arc<st
     }
     let mut room = bytes_max;
     for file in files {
-        if config_file(&file).is_some_and(|file| bounded_fs::inspect(&file, fs::file_len).is_ok_and(|bytes| bytes > room)) {
+        if config_file(&file).is_some_and(|file| {
+            bounded_fs::inspect(&file, fs::file_len).is_ok_and(|bytes| bytes > room)
+        }) {
             return Err(too_large());
         }
         let text = encode_copy(&read_bytes(&file).map_err(unusable)?);
@@ -138,39 +159,59 @@ pub fn read_copies(path: &str, bytes_max: u64) -> Result<BTreeMap<String, Arc<st
 fn encode_copy(bytes: &[u8]) -> Arc<str> {
     match std::str::from_utf8(bytes) {
         Ok(text) if !text.contains(BINARY_MARKER) => text.into(),
-        _ => std::iter::once(BINARY_MARKER).chain(bytes.iter().copied().map(char::from)).collect::<String>().into(),
+        _ => std::iter::once(BINARY_MARKER)
+            .chain(bytes.iter().copied().map(char::from))
+            .collect::<String>()
+            .into(),
     }
 }
 
 fn decode_copy(text: &str) -> Vec<u8> {
     match text.strip_prefix(BINARY_MARKER) {
-        Some(binary) => binary.chars().filter_map(|letter| u8::try_from(letter).ok()).collect(),
+        Some(binary) => binary
+            .chars()
+            .filter_map(|letter| u8::try_from(letter).ok())
+            .collect(),
         None => text.as_bytes().to_vec(),
     }
 }
 
-/// Parses the trimmed, non-empty lines of the file that the setting `key` names, if `is_entry` holds of them.
+/// Parses the trimmed, non-empty lines of the file that the setting `key` names, if `is_entry`
+/// holds of them.
 ///
 /// # Errors
-/// A file that is outside of the configuration folder, cannot be read, hangs, or is not UTF-8. If `parse` fails, the error has the number of
-/// the line and never its text, because the caller may not be allowed to read the file.
-pub(crate) fn parse_lines<T>(key: &str, path: &str, is_entry: fn(&str) -> bool, parse: impl Fn(&[String]) -> Result<T>) -> Result<T> {
+/// A file that is outside of the configuration folder, cannot be read, hangs, or is not UTF-8. If
+/// `parse` fails, the error has the number of the line and never its text, because the caller may
+/// not be allowed to read the file.
+pub(crate) fn parse_lines<T>(
+    key: &str,
+    path: &str,
+    is_entry: fn(&str) -> bool,
+    parse: impl Fn(&[String]) -> Result<T>,
+) -> Result<T> {
     let text = read(key, path, u64::MAX)?;
     let mut numbers = Vec::new();
     let mut entries = Vec::new();
     for (number, line) in (1_usize..).zip(text.trim_start_matches('\u{feff}').lines()) {
-        for entry in line.split('\r').map(str::trim_ascii).filter(|entry| !entry.is_empty() && is_entry(entry)) {
+        for entry in line
+            .split('\r')
+            .map(str::trim_ascii)
+            .filter(|entry| !entry.is_empty() && is_entry(entry))
+        {
             numbers.push(number);
             entries.push(entry.to_owned());
         }
     }
 
     parse(&entries).map_err(|_| {
-        // A parser stops at its first invalid entry, so that is the end of the shortest beginning that fails.
+        // A parser stops at its first invalid entry, so that is the end of the shortest beginning
+        // that fails.
         let lengths: Vec<usize> = (1..=entries.len()).collect();
         let first_invalid = lengths.partition_point(|length| parse(&entries[..*length]).is_ok());
         let number = numbers.get(first_invalid).copied().unwrap_or(1);
-        Error::illegal_argument(format!("Invalid or repeated entry in line [{number}] of {key} [{path}]"))
+        Error::illegal_argument(format!(
+            "Invalid or repeated entry in line [{number}] of {key} [{path}]"
+        ))
     })
 }
 
@@ -193,8 +234,16 @@ pub(crate) fn list_folder(path: &str) -> Result<Vec<String>, Unusable> {
 /// Reads a file of this node, unless it may hold a secret.
 fn read_public(path: &str) -> Result<Vec<u8>, Unusable> {
     let file = required_file(path)?;
-    let refusal = || Unusable::Invalid(format!("[{path}] may hold secrets or data of the node, so it cannot be used for analysis"));
-    let is_private = |file: &Path| PRIVATE_FILES.get().is_some_and(|private| private.contains(file));
+    let refusal = || {
+        Unusable::Invalid(format!(
+            "[{path}] may hold secrets or data of the node, so it cannot be used for analysis"
+        ))
+    };
+    let is_private = |file: &Path| {
+        PRIVATE_FILES
+            .get()
+            .is_some_and(|private| private.contains(file))
+    };
     if is_private(&file) {
         return Err(refusal());
     }
@@ -219,7 +268,9 @@ fn read(key: &str, path: &str, bytes_max: u64) -> Result<Arc<str>> {
     };
     let file = required_file(path).map_err(unreadable)?;
     if bounded_fs::inspect(&file, fs::file_len).is_ok_and(|bytes| bytes > bytes_max) {
-        return Err(unreadable(format!("[{path}] has more than [{bytes_max}] bytes")));
+        return Err(unreadable(format!(
+            "[{path}] has more than [{bytes_max}] bytes"
+        )));
     }
     let bytes = read_public(path).map_err(|unusable| unusable.into_error(unreadable))?;
     // UTF-16 without a byte order mark may be valid UTF-8, with a zero beside each letter.
@@ -235,7 +286,8 @@ fn current_copy(path: &str) -> Option<Arc<str>> {
         Ok(written) => written > copy.outdated_after_millis,
         Err(error) => bounded_fs::is_hang(&error),
     };
-    let is_outdated = copy.outdated_after_millis < i64::MAX && config_file(path).is_some_and(is_newer);
+    let is_outdated =
+        copy.outdated_after_millis < i64::MAX && config_file(path).is_some_and(is_newer);
     (!is_outdated).then_some(copy.text)
 }
 
@@ -244,7 +296,8 @@ pub fn config_file(path: &str) -> Option<PathBuf> {
     resolve_within(CONFIG_FOLDER.get()?, path)
 }
 
-/// Resolves `path`, unless it leaves `folder`. Symbolic links are trusted and may point anywhere, as those of a mounted ConfigMap do.
+/// Resolves `path`, unless it leaves `folder`. Symbolic links are trusted and may point anywhere,
+/// as those of a mounted ConfigMap do.
 fn resolve_within(folder: &Path, path: &str) -> Option<PathBuf> {
     Some(normalized(&folder.join(path))).filter(|file| file.starts_with(folder))
 }

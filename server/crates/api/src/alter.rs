@@ -19,7 +19,8 @@ pub const NEEDS_NO_CHANGE: &str = "it needs no change";
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct AlterRequest {
-    /// Laid over the present mapping: a field gets the definition that is given here, and `null` removes it.
+    /// Laid over the present mapping: a field gets the definition that is given here, and `null`
+    /// removes it.
     pub mappings: Option<Map<String, Value>>,
     /// Laid over the present settings; `null` removes one.
     pub settings: Option<Map<String, Value>>,
@@ -31,7 +32,8 @@ pub struct AlterRequest {
     pub leave_followers: bool,
     /// Whether the caller has checked that document rules, field rules and masks still hold.
     pub accept_access_changes: bool,
-    /// Whether to run the pipeline on an index that has been through it. A queue stores this from feature level 14 on.
+    /// Whether to run the pipeline on an index that has been through it. A queue stores this from
+    /// feature level 14 on.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub again: bool,
 }
@@ -63,8 +65,8 @@ pub struct AlterPlan {
     /// Why it cannot start.
     pub blockers: Vec<String>,
     pub warnings: Vec<String>,
-    /// For a pattern, an alias or a data stream: the plan of each index that changes, in the order of their turns. The counts above are
-    /// their sums.
+    /// For a pattern, an alias or a data stream: the plan of each index that changes, in the order
+    /// of their turns. The counts above are their sums.
     pub indices: Option<Vec<AlterPlan>>,
     /// The other indices that it names.
     pub skipped: Option<Vec<SkippedIndex>>,

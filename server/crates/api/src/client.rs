@@ -8,12 +8,18 @@ use tandem_common::escape::escaped;
 use tandem_common::{Error, ErrorKind, Result};
 
 /// The characters that are escaped in a path segment. Commas and wildcards are not.
-const SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'*').remove(b',');
+const SEGMENT: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'-')
+    .remove(b'_')
+    .remove(b'.')
+    .remove(b'*')
+    .remove(b',');
 
 /// The REST API of a node.
 #[tandem_common::boxed]
 pub trait Client: Sync {
-    /// Sends a request, and returns the body of the response. A status of 400 or above is an error, made by [`refusal`].
+    /// Sends a request, and returns the body of the response. A status of 400 or above is an error,
+    /// made by [`refusal`].
     async fn fetch(&self, method: &str, path: &str, body: Option<&Value>) -> Result<Vec<u8>>;
 }
 
@@ -21,7 +27,12 @@ pub trait Client: Sync {
 ///
 /// # Errors
 /// The request fails, or as [`decode`].
-pub async fn request<T: DeserializeOwned>(client: &dyn Client, method: &str, path: &str, body: Option<&Value>) -> Result<T> {
+pub async fn request<T: DeserializeOwned>(
+    client: &dyn Client,
+    method: &str,
+    path: &str,
+    body: Option<&Value>,
+) -> Result<T> {
     decode(path, &client.fetch(method, path, body).await?)
 }
 
@@ -38,12 +49,18 @@ pub async fn read<T: DeserializeOwned>(client: &dyn Client, path: &str) -> Resul
 /// # Errors
 /// A field is missing or has another type.
 pub fn decode<T: DeserializeOwned>(path: &str, body: &[u8]) -> Result<T> {
-    serde_json::from_slice(body).map_err(|error| unreadable(&format!("the response to {path} cannot be read: {error}")))
+    serde_json::from_slice(body)
+        .map_err(|error| unreadable(&format!("the response to {path} cannot be read: {error}")))
 }
 
-/// Returns the error for a response that lacks something. Its status is 502, so that no caller takes it for a refusal.
+/// Returns the error for a response that lacks something. Its status is 502, so that no caller
+/// takes it for a refusal.
 pub fn unreadable(reason: &str) -> Error {
-    Error::named("unreadable_response_exception", 502, format!("{}; is the node of another release?", escaped(reason, &[])))
+    Error::named(
+        "unreadable_response_exception",
+        502,
+        format!("{}; is the node of another release?", escaped(reason, &[])),
+    )
 }
 
 /// Turns the refusal for a lacking permission into `None`.
@@ -64,18 +81,35 @@ pub fn segment(name: &str) -> String {
 
 /// Turns a response of status 400 or above into an error that keeps the server's type and status.
 pub fn refusal(status: u16, body: &[u8]) -> Error {
-    /// The maximum length shown of an error response that is not from Tandem, such as a proxy's error page.
+    /// The maximum length shown of an error response that is not from Tandem, such as a proxy's
+    /// error page.
     const SHOWN_MAX: usize = 200;
     let response: Value = serde_json::from_slice(body).unwrap_or_default();
-    let why =
-        [reason(&response["error"]), text(&response["message"]).to_owned()].into_iter().find(|why| !why.is_empty()).unwrap_or_else(|| {
-            format!("status {status}: {}", String::from_utf8_lossy(body).trim().chars().take(SHOWN_MAX).collect::<String>())
-        });
+    let why = [
+        reason(&response["error"]),
+        text(&response["message"]).to_owned(),
+    ]
+    .into_iter()
+    .find(|why| !why.is_empty())
+    .unwrap_or_else(|| {
+        format!(
+            "status {status}: {}",
+            String::from_utf8_lossy(body)
+                .trim()
+                .chars()
+                .take(SHOWN_MAX)
+                .collect::<String>()
+        )
+    });
     // OpenSearch has no type for an unknown route: its error is a string, where others are objects.
     if status == 400 && response["error"].is_string() {
         return ErrorKind::UnknownRoute.because(escaped(&why, &[]));
     }
-    Error::named(response["error"]["type"].as_str().unwrap_or("exception"), status, escaped(&why, &[]))
+    Error::named(
+        response["error"]["type"].as_str().unwrap_or("exception"),
+        status,
+        escaped(&why, &[]),
+    )
 }
 
 #[cfg(test)]
@@ -84,10 +118,29 @@ mod tests {
 
     #[test]
     fn a_refusal_keeps_type_and_status() {
-        let error = refusal(404, br#"{"error": {"type": "index_not_found_exception", "reason": "no\nindex"}}"#);
-        assert_eq!((error.type_name(), error.status(), error.to_string().as_str()), ("index_not_found_exception", 404, "no\\u000aindex"));
-        assert_eq!(refusal(502, b"Bad Gateway\n").to_string(), "status 502: Bad Gateway");
-        assert!(refusal(400, br#"{"error": "no handler found for uri [/_x] and method [GET]"}"#).is(ErrorKind::UnknownRoute));
+        let error = refusal(
+            404,
+            br#"{"error": {"type": "index_not_found_exception", "reason": "no\nindex"}}"#,
+        );
+        assert_eq!(
+            (
+                error.type_name(),
+                error.status(),
+                error.to_string().as_str()
+            ),
+            ("index_not_found_exception", 404, "no\\u000aindex")
+        );
+        assert_eq!(
+            refusal(502, b"Bad Gateway\n").to_string(),
+            "status 502: Bad Gateway"
+        );
+        assert!(
+            refusal(
+                400,
+                br#"{"error": "no handler found for uri [/_x] and method [GET]"}"#
+            )
+            .is(ErrorKind::UnknownRoute)
+        );
         assert!(!refusal(400, b"Bad Request").is(ErrorKind::UnknownRoute));
     }
 

@@ -34,7 +34,8 @@ pub struct DoctorJson {
 pub struct DoctorFindingJson {
     pub severity: FindingSeverity,
     pub check: String,
-    /// The `kind` of the problem that it prints, if it is from the status of a pair, a group or the archive.
+    /// The `kind` of the problem that it prints, if it is from the status of a pair, a group or the
+    /// archive.
     pub kind: Option<String>,
     pub message: String,
     pub advice: Vec<String>,
@@ -56,8 +57,17 @@ state_words! {
 
 impl DoctorJson {
     /// Counts the findings.
-    pub fn new(cluster: String, findings: Vec<DoctorFindingJson>, not_checked: Named<String>) -> Self {
-        let count = |severity| findings.iter().filter(|finding| finding.severity == severity).count();
+    pub fn new(
+        cluster: String,
+        findings: Vec<DoctorFindingJson>,
+        not_checked: Named<String>,
+    ) -> Self {
+        let count = |severity| {
+            findings
+                .iter()
+                .filter(|finding| finding.severity == severity)
+                .count()
+        };
         Self {
             cluster,
             problems: count(FindingSeverity::Problem),
@@ -69,7 +79,8 @@ impl DoctorJson {
     }
 }
 
-/// A node in one of these two conditions may be unable to run the doctor, so the command line needs their wording too.
+/// A node in one of these two conditions may be unable to run the doctor, so the command line needs
+/// their wording too.
 impl DoctorFindingJson {
     /// The node that is asked does not answer.
     pub fn node_unreachable(why: &str) -> Self {
@@ -77,7 +88,11 @@ impl DoctorFindingJson {
             "Check that it runs, and that this is its REST port (http.port, 9200), not its transport port (9300).",
             "If it has ended, its log says why. The other nodes may be well: ask one of them with --url.",
         ];
-        Self::problem("node_unreachable", format!("the node cannot be asked: {why}"), advice)
+        Self::problem(
+            "node_unreachable",
+            format!("the node cannot be asked: {why}"),
+            advice,
+        )
     }
 
     /// The node has never joined a cluster. If it is secured, it knows no users yet.
@@ -86,7 +101,11 @@ impl DoctorFindingJson {
             "This node has not joined a cluster. Start the nodes of cluster.initial_cluster_manager_nodes.",
             "Check that discovery.seed_hosts names their transport ports, and that cluster.name is the same on all.",
         ];
-        Self::problem("no_quorum", format!("there is no cluster manager: {why}"), advice)
+        Self::problem(
+            "no_quorum",
+            format!("there is no cluster manager: {why}"),
+            advice,
+        )
     }
 
     fn problem(check: &str, message: String, advice: [&str; 2]) -> Self {

@@ -7,7 +7,8 @@ use serde_json::Value;
 use std::borrow::Cow;
 use tandem_macros::response;
 
-/// An error inside a response. Its keys depend on its type, so it shares the open schema of the errors of failed requests.
+/// An error inside a response. Its keys depend on its type, so it shares the open schema of the
+/// errors of failed requests.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(try_from = "Value")]
 pub struct ErrorJson(pub Value);
@@ -28,7 +29,11 @@ impl TryFrom<Value> for ErrorJson {
     type Error = &'static str;
 
     fn try_from(error: Value) -> Result<Self, Self::Error> {
-        if error["type"].is_string() && error.get("reason").is_some() { Ok(Self(error)) } else { Err("an error lacks `type` or `reason`") }
+        if error["type"].is_string() && error.get("reason").is_some() {
+            Ok(Self(error))
+        } else {
+            Err("an error lacks `type` or `reason`")
+        }
     }
 }
 

@@ -1,10 +1,14 @@
 //! The responses that the server writes and its command line reads.
 //!
-//! - *What it is*: one type for each response about replication and the archive. It decides nothing. The command line and the doctor
-//!   fetch them through a [`client::Client`], and share the wording in [`overview`] and [`text`].
-//! - *Types to know*: [`protection::ProtectionStatus`], [`problem::Problem`], [`problem::ProblemKind`].
-//! - **Invariants**: a field that a release has offered stays. A field that the release before lacks is an `Option`.
-//! - *How it fails*: a response without a required field cannot be read, which is an error and never an empty value.
+//! - *What it is*: one type for each response about replication and the archive. It decides
+//!   nothing. The command line and the doctor fetch them through a [`client::Client`], and share
+//!   the wording in [`overview`] and [`text`].
+//! - *Types to know*: [`protection::ProtectionStatus`], [`problem::Problem`],
+//!   [`problem::ProblemKind`].
+//! - **Invariants**: a field that a release has offered stays. A field that the release before
+//!   lacks is an `Option`.
+//! - *How it fails*: a response without a required field cannot be read, which is an error and
+//!   never an empty value.
 //! - *How it is tested*: by the tests of the command line against real nodes.
 
 pub mod alter;

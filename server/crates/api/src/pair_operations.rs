@@ -21,11 +21,13 @@ pub struct PairOperation {
     pub must_accept: Vec<Acceptance>,
     /// What is left for the operator to do afterwards.
     pub follow_up: Vec<Remedy>,
-    /// For a failover or a switchover: the UUID of the new leader. Send it back, so that the request does what the plan has shown.
+    /// For a failover or a switchover: the UUID of the new leader. Send it back, so that the
+    /// request does what the plan has shown.
     pub to: Option<String>,
     /// In the plan of a failover: what is lost unless the leader hands it over.
     pub data_loss: Option<DataLoss>,
-    /// The id of a switchover in the new leader. While it is `running`, send it back with `to` to wait further.
+    /// The id of a switchover in the new leader. While it is `running`, send it back with `to` to
+    /// wait further.
     pub operation: Option<String>,
     /// The end of the maintenance window, in ISO 8601.
     pub maintenance_until: Option<String>,

@@ -33,12 +33,15 @@ pub struct ProtectionShareJson {
     pub obstacles: Vec<String>,
     /// What the steps take from the cluster.
     pub warnings: Vec<String>,
-    /// Why the request needs `accept_data_loss`: the standby would retire more data than the leader has.
+    /// Why the request needs `accept_data_loss`: the standby would retire more data than the leader
+    /// has.
     pub needs_acceptance: Option<String>,
 }
 
 /// What a cluster is to the others. The clusters do their shares in this order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "snake_case")]
 pub enum PairRole {
     Witness,

@@ -23,7 +23,9 @@ pub struct Problem {
 }
 
 /// What a problem means for the data, mildest first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "snake_case")]
 #[schemars(rename = "ProblemSeverity")]
 pub enum Severity {
@@ -54,7 +56,8 @@ impl Severity {
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct Remedy {
     pub advice: String,
-    /// The commands that apply the advice, in order. There are none if the cure lies outside Tandem, or is to wait.
+    /// The commands that apply the advice, in order. There are none if the cure lies outside
+    /// Tandem, or is to wait.
     pub commands: Vec<RemedyCommand>,
 }
 

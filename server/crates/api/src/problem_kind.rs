@@ -1,13 +1,16 @@
-//! The kinds of problem, and the one table of their traits. Readiness, the status and the doctor are views of it.
+//! The kinds of problem, and the one table of their traits. Readiness, the status and the doctor
+//! are views of it.
 //!
-//! A kind travels and is stored as a word. [`ProblemKind::parse`] is the only function that reads one; all other code matches the type.
+//! A kind travels and is stored as a word. [`ProblemKind::parse`] is the only function that reads
+//! one; all other code matches the type.
 
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::borrow::Cow;
 use std::fmt;
 
-/// How the doctor grades a kind. Scripts rely on the grades of release 0.11, so they do not always follow the severity.
+/// How the doctor grades a kind. Scripts rely on the grades of release 0.11, so they do not always
+/// follow the severity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DoctorGrade {
     BySeverity,
@@ -41,7 +44,8 @@ pub struct Traits {
     pub subject: Subject,
     /// The word in `_readiness`, if it is a finding of that.
     pub readiness_word: Option<&'static str>,
-    /// Its message names no index, user, file or setting, so anybody who may ask for the status may read it.
+    /// Its message names no index, user, file or setting, so anybody who may ask for the status may
+    /// read it.
     pub is_public: bool,
     /// A healthy pair has it briefly, when an index or a definition is created, changed or deleted.
     pub is_transient: bool,
@@ -80,7 +84,10 @@ impl Traits {
     }
 
     const fn readiness(self, word: &'static str) -> Self {
-        Self { readiness_word: Some(word), ..self }
+        Self {
+            readiness_word: Some(word),
+            ..self
+        }
     }
 
     const fn only_in_readiness(self) -> Self {
@@ -88,19 +95,31 @@ impl Traits {
     }
 
     const fn public(self) -> Self {
-        Self { is_public: true, ..self }
+        Self {
+            is_public: true,
+            ..self
+        }
     }
 
     const fn transient(self) -> Self {
-        Self { is_transient: true, ..self }
+        Self {
+            is_transient: true,
+            ..self
+        }
     }
 
     const fn self_ending(self) -> Self {
-        Self { ends_by_itself: true, ..self }
+        Self {
+            ends_by_itself: true,
+            ..self
+        }
     }
 
     const fn cause(self) -> Self {
-        Self { is_cause: true, ..self }
+        Self {
+            is_cause: true,
+            ..self
+        }
     }
 
     const fn effect(self, effect_of: &'static [ProblemKind]) -> Self {
@@ -112,11 +131,17 @@ impl Traits {
     }
 
     const fn doctor(self, doctor_grade: DoctorGrade) -> Self {
-        Self { doctor_grade, ..self }
+        Self {
+            doctor_grade,
+            ..self
+        }
     }
 
     const fn check(self, name: &'static str) -> Self {
-        Self { doctor_check: Some(name), ..self }
+        Self {
+            doctor_check: Some(name),
+            ..self
+        }
     }
 
     const fn not_ready(self) -> Self {
@@ -131,7 +156,8 @@ macro_rules! table {
         #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum ProblemKind {
             $($(#[$doc])* $kind,)+
-            /// A kind of another release. It is private, permanent, and neither a cause nor an effect.
+            /// A kind of another release. It is private, permanent, and neither a cause nor an
+            /// effect.
             Other(String),
         }
 
@@ -157,7 +183,8 @@ macro_rules! table {
 table! {
     // The pair
     NoStandby = "no_standby".public();
-    /// The checks of the failback call the witness, and the remedy would repair a pair that has ended.
+    /// The checks of the failback call the witness, and the remedy would repair a pair that has
+    /// ended.
     SetupIncomplete = "setup_incomplete".hidden(&[WitnessLost, Revoked]).not_ready();
     RemovalUnfinished = "removal_unfinished".about(Cluster);
     NotPaired = "not_paired".doctor(Warning).check("standby_not_ready");
@@ -207,7 +234,8 @@ table! {
     GroupIncomplete = "group_incomplete";
     PartlyPromoted = "partly_promoted".not_ready();
 
-    // Synchronous replication. In a split brain, the remedies of these would lift the fence of a former leader.
+    // Synchronous replication. In a split brain, the remedies of these would lift the fence of a
+    // former leader.
     /// Writes are refused, because the follower is away.
     SynchronousMissing = "synchronous_missing".transient().effect(&[LeaderChanging]).hidden(&[SplitBrain, Revoked]);
     /// The leader has fallen back to asynchronous replication.
@@ -229,7 +257,8 @@ table! {
     RejoinBlocked = "rejoin".only_in_readiness().about(Failover);
     ForwardingBlocked = "forwarding".only_in_readiness().about(Failover);
     ConnectionBroken = "connection".only_in_readiness().about(Failover);
-    /// In the record of a promotion: the silent leader may have acknowledged writes since the last contact.
+    /// In the record of a promotion: the silent leader may have acknowledged writes since the last
+    /// contact.
     LateWrites = "late_writes".about(Writes);
 
     // Disks and blocks
@@ -259,15 +288,24 @@ table! {
 }
 
 impl ProblemKind {
-    /// Reads a word of the status or of `_readiness`, as another cluster has sent it or the cluster state has stored it.
+    /// Reads a word of the status or of `_readiness`, as another cluster has sent it or the cluster
+    /// state has stored it.
     pub fn parse(word: &str) -> Self {
-        let known = Self::ALL.iter().find(|kind| kind.as_str() == word || kind.readiness_word() == word);
-        known.cloned().unwrap_or_else(|| Self::Other(word.to_owned()))
+        let known = Self::ALL
+            .iter()
+            .find(|kind| kind.as_str() == word || kind.readiness_word() == word);
+        known
+            .cloned()
+            .unwrap_or_else(|| Self::Other(word.to_owned()))
     }
 
     /// Returns the word in the status.
     pub fn as_str(&self) -> &str {
-        if let Self::Other(word) = self { word } else { self.traits().word }
+        if let Self::Other(word) = self {
+            word
+        } else {
+            self.traits().word
+        }
     }
 
     /// Returns the word in `_readiness` and in the records of promotions and drills.
@@ -322,26 +360,41 @@ mod tests {
     #[test]
     fn a_kind_is_read_back_as_itself_and_an_unknown_word_is_kept() {
         // Only readiness has this kind, whose word it shares.
-        for kind in ProblemKind::ALL.iter().filter(|kind| **kind != ProblemKind::MetadataUnchecked) {
+        for kind in ProblemKind::ALL
+            .iter()
+            .filter(|kind| **kind != ProblemKind::MetadataUnchecked)
+        {
             assert_eq!(ProblemKind::parse(kind.as_str()), *kind);
         }
         let later: ProblemKind = serde_json::from_str(r#""of_a_later_release""#).unwrap();
-        assert_eq!(serde_json::to_string(&later).unwrap(), r#""of_a_later_release""#);
+        assert_eq!(
+            serde_json::to_string(&later).unwrap(),
+            r#""of_a_later_release""#
+        );
         assert!(!later.traits().is_public);
     }
 
     #[test]
     fn readiness_has_the_words_of_earlier_releases() {
-        let words: BTreeSet<&str> = ProblemKind::ALL.iter().filter_map(|kind| kind.traits().readiness_word).collect();
+        let words: BTreeSet<&str> = ProblemKind::ALL
+            .iter()
+            .filter_map(|kind| kind.traits().readiness_word)
+            .collect();
         let released = "leader lag not_covered not_followed definitions synchronous takeover rejoin forwarding connection trial";
         assert_eq!(words, released.split(' ').collect());
-        assert_eq!(ProblemKind::parse("definitions"), ProblemKind::MetadataDiffers);
+        assert_eq!(
+            ProblemKind::parse("definitions"),
+            ProblemKind::MetadataDiffers
+        );
         assert_eq!(ProblemKind::parse("leader"), ProblemKind::LeaderUnreachable);
     }
 
     #[test]
     fn no_cause_is_itself_an_effect() {
-        for cause in ProblemKind::ALL.iter().flat_map(|kind| kind.traits().effect_of) {
+        for cause in ProblemKind::ALL
+            .iter()
+            .flat_map(|kind| kind.traits().effect_of)
+        {
             assert!(cause.traits().effect_of.is_empty(), "{cause}");
         }
     }

@@ -102,12 +102,14 @@ words! {
 #[response]
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct Site {
-    /// Its `cluster.name`. If leader and standby have the same, `/` and the start of its UUID follow, as everywhere in this status.
+    /// Its `cluster.name`. If leader and standby have the same, `/` and the start of its UUID
+    /// follow, as everywhere in this status.
     pub name: String,
     pub uuid: String,
     /// Whether it answers; `null` if that is not known.
     pub reachable: Nullable<bool>,
-    /// Whether it acknowledges writes itself, rather than forwarding or refusing them; `null` if that is not known.
+    /// Whether it acknowledges writes itself, rather than forwarding or refusing them; `null` if
+    /// that is not known.
     pub takes_writes: Nullable<bool>,
 }
 
@@ -246,7 +248,8 @@ words! {
         Blocked = "blocked",
         Paused = "paused",
         Failed = "failed",
-        /// Its leader index was deleted, and it is kept for a delay or until its replacement is copied.
+        /// Its leader index was deleted, and it is kept for a delay or until its replacement is
+        /// copied.
         LeaderDeleted = "leader_deleted",
         /// It was promoted without the rest of its group.
         Promoted = "promoted",

@@ -10,13 +10,18 @@ pub(crate) trait Section: DeserializeOwned {
     const KEYS: &'static [&'static str];
 }
 
-/// Reads a flattened `Option`. Serde by itself takes an incomplete section for an absent one, which would hide a missing field.
-pub(crate) fn optional<'de, D: Deserializer<'de>, T: Section>(deserializer: D) -> Result<Option<T>, D::Error> {
+/// Reads a flattened `Option`. Serde by itself takes an incomplete section for an absent one, which
+/// would hide a missing field.
+pub(crate) fn optional<'de, D: Deserializer<'de>, T: Section>(
+    deserializer: D,
+) -> Result<Option<T>, D::Error> {
     let fields = Map::deserialize(deserializer)?;
     if !T::KEYS.iter().any(|key| fields.contains_key(*key)) {
         return Ok(None);
     }
-    T::deserialize(Value::Object(fields)).map(Some).map_err(D::Error::custom)
+    T::deserialize(Value::Object(fields))
+        .map(Some)
+        .map_err(D::Error::custom)
 }
 
 #[cfg(test)]
@@ -34,7 +39,10 @@ mod tests {
                 "last_failure": {"type": "exception", "reason": "refused", "at_millis": 1},
             },
         });
-        assert_eq!(json!(from_value::<StatusJson>(status.clone()).unwrap()), status);
+        assert_eq!(
+            json!(from_value::<StatusJson>(status.clone()).unwrap()),
+            status
+        );
         for pointer in [
             "/status",
             "/leader_alias",
@@ -45,9 +53,25 @@ mod tests {
         ] {
             let (parent, key) = pointer.rsplit_once('/').unwrap();
             let mut lacking = status.clone();
-            lacking.pointer_mut(parent).unwrap().as_object_mut().unwrap().remove(key);
-            assert!(from_value::<StatusJson>(lacking).unwrap_err().to_string().contains(key), "{pointer}");
+            lacking
+                .pointer_mut(parent)
+                .unwrap()
+                .as_object_mut()
+                .unwrap()
+                .remove(key);
+            assert!(
+                from_value::<StatusJson>(lacking)
+                    .unwrap_err()
+                    .to_string()
+                    .contains(key),
+                "{pointer}"
+            );
         }
-        assert!(from_value::<StatusJson>(json!({"status": "LEADING", "of_a_later_release": 1})).unwrap().details.is_none());
+        assert!(
+            from_value::<StatusJson>(json!({"status": "LEADING", "of_a_later_release": 1}))
+                .unwrap()
+                .details
+                .is_none()
+        );
     }
 }

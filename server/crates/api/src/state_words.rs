@@ -1,6 +1,7 @@
 //! Enums for the fields that hold one of a few words.
 
-/// Declares such an enum. Its schema is a plain string, so that a generated client survives a word that a later release adds.
+/// Declares such an enum. Its schema is a plain string, so that a generated client survives a word
+/// that a later release adds.
 macro_rules! state_words {
     ($(#[$doc:meta])* $name:ident { $($(#[$variant_doc:meta])* $variant:ident = $word:literal,)+ }) => {
         $(#[$doc])*

@@ -1,5 +1,6 @@
-//! Deletes from an archive on request: what has expired, or a dead timeline. Any cluster that may delete in the repository can do it, without
-//! the key, so the cluster that writes the archive needs no such permission.
+//! Deletes from an archive on request: what has expired, or a dead timeline. Any cluster that may
+//! delete in the repository can do it, without the key, so the cluster that writes the archive
+//! needs no such permission.
 
 pub use crate::write::removal::Removed;
 
@@ -31,13 +32,19 @@ pub struct CleanupRequest {
     pub dry_run: bool,
 }
 
-/// Deletes what the writers of the archive have declared expired, and what no time within `retention` needs. Ages go by the store's clock,
-/// so a writer cannot hasten it.
+/// Deletes what the writers of the archive have declared expired, and what no time within
+/// `retention` needs. Ages go by the store's clock, so a writer cannot hasten it.
 ///
 /// # Errors
-/// The caller is no full administrator; this cluster may not delete there; a retained timeline cannot be read.
+/// The caller is no full administrator; this cluster may not delete there; a retained timeline
+/// cannot be read.
 #[tandem_common::boxed]
-pub async fn expire(services: &CcrServices, context: &Context, request: &CleanupRequest, retention: Duration) -> Result<Removed> {
+pub async fn expire(
+    services: &CcrServices,
+    context: &Context,
+    request: &CleanupRequest,
+    retention: Duration,
+) -> Result<Removed> {
     let repository = open(services, context, request).await?;
     check_retention(retention)?;
     let mut removal = Removal::new(repository).await?;
@@ -48,7 +55,9 @@ pub async fn expire(services: &CcrServices, context: &Context, request: &Cleanup
         } else if !removal.tombstones.contains(&store.timeline)
             && let Some(floor) = floor_beyond(&store, retention).await?
         {
-            removal.expired.extend(expired_ancestors(&store, floor).await?);
+            removal
+                .expired
+                .extend(expired_ancestors(&store, floor).await?);
             removal.floors.insert(store.timeline, floor);
         }
     }
@@ -64,41 +73,73 @@ pub async fn expire(services: &CcrServices, context: &Context, request: &Cleanup
     Ok(removed)
 }
 
-/// Removes a timeline that nobody writes. Its objects that other timelines need stay until those no longer do.
+/// Removes a timeline that nobody writes. Its objects that other timelines need stay until those no
+/// longer do.
 ///
 /// # Errors
 /// As [`expire`]; there is no such timeline; it may still be written.
 #[tandem_common::boxed]
-pub async fn remove_timeline(services: &CcrServices, context: &Context, request: &CleanupRequest, timeline: &str) -> Result<Removed> {
+pub async fn remove_timeline(
+    services: &CcrServices,
+    context: &Context,
+    request: &CleanupRequest,
+    timeline: &str,
+) -> Result<Removed> {
     let repository = open(services, context, request).await?;
     let mut removal = Removal::new(Arc::clone(&repository)).await?;
     if !removal.timelines.contains(timeline) {
-        return Err(Error::ResourceNotFound { reason: format!("repository [{}] has no timeline [{timeline}]", request.repository) });
+        return Err(Error::ResourceNotFound {
+            reason: format!(
+                "repository [{}] has no timeline [{timeline}]",
+                request.repository
+            ),
+        });
     }
-    let refuse = |why: &str| Error::illegal_argument(format!("timeline [{timeline}] cannot be removed: {why}"));
+    let refuse = |why: &str| {
+        Error::illegal_argument(format!("timeline [{timeline}] cannot be removed: {why}"))
+    };
     let state = services.cluster.state();
     if state.written_archive().is_some() && own_timeline(&state) == Some(timeline) {
         return Err(refuse("this cluster writes it"));
     }
     if !removal.tombstones.contains(timeline) {
         // It may be in another repository.
-        if state.written_archive().is_some() && status::get(services, context).await.progress.restorable_from_millis.is_none() {
-            return Err(refuse("the present timeline of this cluster has no restore point with every index yet"));
+        if state.written_archive().is_some()
+            && status::get(services, context)
+                .await
+                .progress
+                .restorable_from_millis
+                .is_none()
+        {
+            return Err(refuse(
+                "the present timeline of this cluster has no restore point with every index yet",
+            ));
         }
         let survey = Survey::of(&repository).await?;
         let is_recent = |millis: i64| clock::wall_since(millis) < FIRST_MARK_TIMEOUT;
         let is_live = match survey.get(timeline) {
             Some(line) => line.is_live,
-            None => removal.store(timeline).newest().await?.is_some_and(|newest| is_recent(newest.at_millis)),
+            None => removal
+                .store(timeline)
+                .newest()
+                .await?
+                .is_some_and(|newest| is_recent(newest.at_millis)),
         };
         if is_live {
-            return Err(refuse("it has a recent restore point, so its cluster seems to run"));
+            return Err(refuse(
+                "it has a recent restore point, so its cluster seems to run",
+            ));
         }
-        if survey.get(timeline).is_some_and(|line| line.extent.is_none() && is_recent(line.record.began_millis)) {
+        if survey
+            .get(timeline)
+            .is_some_and(|line| line.extent.is_none() && is_recent(line.record.began_millis))
+        {
             return Err(refuse("it has just begun"));
         }
         if let Some(successor) = incomplete_successor(&removal, timeline).await? {
-            return Err(refuse(&format!("its successor [{successor}] has no restore point with every index yet")));
+            return Err(refuse(&format!(
+                "its successor [{successor}] has no restore point with every index yet"
+            )));
         }
     }
     removal.dry_run = request.dry_run;
@@ -110,7 +151,8 @@ pub async fn remove_timeline(services: &CcrServices, context: &Context, request:
     removal.run().await
 }
 
-/// Returns a timeline that has taken the place of `timeline`, if none of those can restore the whole cluster.
+/// Returns a timeline that has taken the place of `timeline`, if none of those can restore the
+/// whole cluster.
 #[tandem_common::boxed]
 async fn incomplete_successor(removal: &Removal, timeline: &str) -> Result<Option<String>> {
     let mut incomplete = None;
@@ -120,7 +162,8 @@ async fn incomplete_successor(removal: &Removal, timeline: &str) -> Result<Optio
         }
         // The first mark with every index is a full one, and the first candidate for the floor.
         if let Some(full) = store.full_marks().await?.pop()
-            && if_intact(store.open(full).await)?.is_some_and(|(_, catalogue)| !catalogue.floors.is_empty())
+            && if_intact(store.open(full).await)?
+                .is_some_and(|(_, catalogue)| !catalogue.floors.is_empty())
         {
             return Ok(None);
         }
@@ -132,18 +175,35 @@ async fn incomplete_successor(removal: &Removal, timeline: &str) -> Result<Optio
 /// Whether a timeline comes after `timeline`, also as that of a cluster which was restored from it.
 async fn descends_from(store: &TimelineStore, timeline: &str) -> Result<bool> {
     let ancestors = if_intact(ancestors_of(store).await)?.unwrap_or_default();
-    let original = ancestors.last().unwrap_or(store).find().await?.and_then(|record| record.parent);
-    Ok(ancestors.iter().any(|ancestor| ancestor.timeline == timeline) || original.is_some_and(|parent| parent.timeline == timeline))
+    let original = ancestors
+        .last()
+        .unwrap_or(store)
+        .find()
+        .await?
+        .and_then(|record| record.parent);
+    Ok(ancestors
+        .iter()
+        .any(|ancestor| ancestor.timeline == timeline)
+        || original.is_some_and(|parent| parent.timeline == timeline))
 }
 
-async fn open(services: &CcrServices, context: &Context, request: &CleanupRequest) -> Result<Arc<Repository>> {
+async fn open(
+    services: &CcrServices,
+    context: &Context,
+    request: &CleanupRequest,
+) -> Result<Arc<Repository>> {
     require_full_admin(services, context, "deleting from the archive")?;
     let state = services.cluster.read_index(context).await?;
     state.refuse_on_standby("the archive")?;
     if !state.snapshots.restores.is_empty() {
-        return Err(Error::illegal_argument("nothing is deleted from an archive while this cluster restores"));
+        return Err(Error::illegal_argument(
+            "nothing is deleted from an archive while this cluster restores",
+        ));
     }
-    let repository = services.repositories.get(&state, &request.repository).await?;
+    let repository = services
+        .repositories
+        .get(&state, &request.repository)
+        .await?;
     if repository.is_readonly() || repository.is_append_only() {
         return Err(Error::illegal_argument(format!(
             "repository [{}] is [readonly] or [append_only]; send this request to a cluster that may delete there",
@@ -153,15 +213,24 @@ async fn open(services: &CcrServices, context: &Context, request: &CleanupReques
     Ok(repository)
 }
 
-/// Returns the newest full mark that has every index, is older than `retention`, and is not above the floor that the writer has announced.
+/// Returns the newest full mark that has every index, is older than `retention`, and is not above
+/// the floor that the writer has announced.
 #[tandem_common::boxed]
 async fn floor_beyond(store: &TimelineStore, retention: Duration) -> Result<Option<MarkId>> {
     let announced_by = clock::wall_millis() - grace_period(retention).as_millis() as i64;
-    let Some(announcement) = store.last_until(announced_by).await? else { return Ok(None) };
-    let Some(floor) = store.mark(announcement).await?.floor else { return Ok(None) };
+    let Some(announcement) = store.last_until(announced_by).await? else {
+        return Ok(None);
+    };
+    let Some(floor) = store.mark(announcement).await?.floor else {
+        return Ok(None);
+    };
     let listed = store.full_marks().await?;
-    // A listed mark may be a failed attempt that nothing builds on, but the one that it names is not.
-    let mut candidate = match listed.iter().find(|id| **id <= floor && clock::wall_since(id.at_millis) < retention) {
+    // A listed mark may be a failed attempt that nothing builds on, but the one that it names is
+    // not.
+    let mut candidate = match listed
+        .iter()
+        .find(|id| **id <= floor && clock::wall_since(id.at_millis) < retention)
+    {
         Some(first_retained) => store.mark(*first_retained).await?.previous_full,
         None => Some(floor),
     };
@@ -173,12 +242,15 @@ async fn floor_beyond(store: &TimelineStore, retention: Duration) -> Result<Opti
         {
             return Ok(Some(id));
         }
-        candidate = mark.previous_full.filter(|previous| previous.number < id.number);
+        candidate = mark
+            .previous_full
+            .filter(|previous| previous.number < id.number);
     }
     Ok(None)
 }
 
-/// Adds what a timeline needs from its first intact full mark on, whatever its writer has declared expired.
+/// Adds what a timeline needs from its first intact full mark on, whatever its writer has declared
+/// expired.
 async fn add_all_needs(needs: &mut Needs, store: &TimelineStore) -> Result<()> {
     for full in store.full_marks().await? {
         if if_intact(needs.add_from(store, full).await)?.is_some() {
@@ -190,10 +262,15 @@ async fn add_all_needs(needs: &mut Needs, store: &TimelineStore) -> Result<()> {
 
 /// Whether an object exists, and has been stored for `age`.
 async fn is_older(store: &TimelineStore, key: &str, age: Duration) -> Result<bool> {
-    Ok(store.repository.written_millis(key).await?.is_some_and(|millis| clock::wall_since(millis) >= age))
+    Ok(store
+        .repository
+        .written_millis(key)
+        .await?
+        .is_some_and(|millis| clock::wall_since(millis) >= age))
 }
 
-/// Turns a missing or damaged object into `None`. An earlier run with a shorter retention may have deleted it.
+/// Turns a missing or damaged object into `None`. An earlier run with a shorter retention may have
+/// deleted it.
 fn if_intact<T>(read: Result<T>) -> Result<Option<T>> {
     match read {
         Err(Error::Corrupt { .. }) => Ok(None),
@@ -212,28 +289,49 @@ mod tests {
     use tandem_state::snapshots::RepositoryMetadata;
 
     #[tokio::test]
-    async fn a_timeline_descends_from_its_ancestors_and_from_the_one_that_its_cluster_was_restored_from() {
+    async fn a_timeline_descends_from_its_ancestors_and_from_the_one_that_its_cluster_was_restored_from()
+     {
         let folder = tempfile::tempdir().unwrap();
         let data = tempfile::tempdir().unwrap();
         let mut node = Settings::new();
         let mut settings = Settings::new();
-        node.set("path.repo", folder.path().to_str().unwrap()).set("path.data", data.path().to_str().unwrap());
+        node.set("path.repo", folder.path().to_str().unwrap())
+            .set("path.data", data.path().to_str().unwrap());
         settings.set("location", "vault");
-        let metadata = RepositoryMetadata { kind: "fs".into(), settings };
-        let repository = Repositories::new(Arc::new(node)).open(&ClusterState::default(), "vault", &metadata).await.unwrap();
+        let metadata = RepositoryMetadata {
+            kind: "fs".into(),
+            settings,
+        };
+        let repository = Repositories::new(Arc::new(node))
+            .open(&ClusterState::default(), "vault", &metadata)
+            .await
+            .unwrap();
         repository.create(None).await.unwrap();
-        let store = |id: &str| TimelineStore { repository: Arc::clone(&repository), timeline: id.into() };
+        let store = |id: &str| TimelineStore {
+            repository: Arc::clone(&repository),
+            timeline: id.into(),
+        };
 
         let copy = Some(("original", Succession::Copy));
         let failover = Some(("restored", Succession::Failover));
-        for (id, parent) in [("original", None), ("unrelated", None), ("restored", copy), ("promoted", failover)] {
+        for (id, parent) in [
+            ("original", None),
+            ("unrelated", None),
+            ("restored", copy),
+            ("promoted", failover),
+        ] {
             let record = Timeline {
                 id: id.into(),
                 cluster_name: String::new(),
                 cluster_uuid: String::new(),
                 began_millis: 0,
                 key_id: String::new(),
-                parent: parent.map(|(id, cause)| Parent { timeline: id.into(), cause, restored_to_millis: None, is_continued: false }),
+                parent: parent.map(|(id, cause)| Parent {
+                    timeline: id.into(),
+                    cause,
+                    restored_to_millis: None,
+                    is_continued: false,
+                }),
                 missing_timeline: None,
                 is_encrypted: false,
             };
@@ -241,7 +339,11 @@ mod tests {
         }
 
         for (earlier, descends) in [("restored", true), ("original", true), ("unrelated", false)] {
-            assert_eq!(descends_from(&store("promoted"), earlier).await.unwrap(), descends, "{earlier}");
+            assert_eq!(
+                descends_from(&store("promoted"), earlier).await.unwrap(),
+                descends,
+                "{earlier}"
+            );
         }
     }
 }

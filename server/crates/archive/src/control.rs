@@ -1,5 +1,5 @@
-//! Starts, flushes and stops the archive. All need a full administrator: the archive takes every document and password hash, and whoever can
-//! delete data must not also be able to end it.
+//! Starts, flushes and stops the archive. All need a full administrator: the archive takes every
+//! document and password hash, and whoever can delete data must not also be able to end it.
 
 use crate::format::{Key, TimelineStore};
 use crate::status::{exact_time, shortening_notice};
@@ -75,20 +75,35 @@ pub struct Flushed {
 /// Starts the archive, or changes its settings.
 ///
 /// # Errors
-/// The caller is no full administrator; this cluster is a standby; a setting is out of range; not every node can write the
-/// repository; the first start has no key.
+/// The caller is no full administrator; this cluster is a standby; a setting is out of range; not
+/// every node can write the repository; the first start has no key.
 #[tandem_common::boxed]
-pub async fn start(services: &CcrServices, context: &Context, request: StartRequest) -> Result<Started> {
+pub async fn start(
+    services: &CcrServices,
+    context: &Context,
+    request: StartRequest,
+) -> Result<Started> {
     require_full_admin(services, context, "starting the archive")?;
     let state = services.cluster.read_index(context).await?;
     state.refuse_on_standby("the archive")?;
-    let known = request.key.as_ref().or(state.archive.config.as_ref().map(|config| &config.key));
+    let known = request
+        .key
+        .as_ref()
+        .or(state.archive.config.as_ref().map(|config| &config.key));
     let key = known.map_or_else(|| Ok(Key::random()), |text| Key::parse(&text.0))?;
     let is_made = known.is_none();
     let settings = settings_of(&state, &request, key.text())?;
-    let was_encrypted = state.archive.config.as_ref().is_some_and(|config| config.encrypt);
-    let repository = services.repositories.get(&state, &settings.repository).await?;
-    // A key that only a response shows is lost with that response, and the archive would run with a key that nobody has.
+    let was_encrypted = state
+        .archive
+        .config
+        .as_ref()
+        .is_some_and(|config| config.encrypt);
+    let repository = services
+        .repositories
+        .get(&state, &settings.repository)
+        .await?;
+    // A key that only a response shows is lost with that response, and the archive would run with a
+    // key that nobody has.
     if is_made && !request.dry_run {
         return Err(Error::illegal_argument(
             "the first start needs a [key] of 32 bytes in base64: [dry_run] makes one. Keep it outside the cluster, and then start with it",
@@ -102,7 +117,9 @@ pub async fn start(services: &CcrServices, context: &Context, request: StartRequ
     for store in TimelineStore::all(&repository).await? {
         timelines += 1;
         // A damaged timeline is no reason to go without an archive.
-        let Ok(record) = store.describe().await else { continue };
+        let Ok(record) = store.describe().await else {
+            continue;
+        };
         has_plain |= !record.is_encrypted;
         other_key_ids.insert(record.key_id);
     }
@@ -111,9 +128,15 @@ pub async fn start(services: &CcrServices, context: &Context, request: StartRequ
     let (config, _) = settings.outcome(&state, now_millis);
     let mut notes = notes(&config, now_millis);
     if settings.encrypt && !was_encrypted {
-        let lasting = |name: &str| format!("The plain timelines in {name} do not expire. `tandem archive remove-timeline` deletes them.");
+        let lasting = |name: &str| {
+            format!(
+                "The plain timelines in {name} do not expire. `tandem archive remove-timeline` deletes them."
+            )
+        };
         match &state.archive.config {
-            Some(before) if before.repository != settings.repository => notes.push(lasting(&before.repository)),
+            Some(before) if before.repository != settings.repository => {
+                notes.push(lasting(&before.repository))
+            }
             Some(_) if has_plain => notes.push(plain_expiry_note(&config, now_millis)),
             None if has_plain => notes.push(lasting(&settings.repository)),
             Some(_) | None => {}
@@ -123,13 +146,25 @@ pub async fn start(services: &CcrServices, context: &Context, request: StartRequ
         notes.push("The repository is append-only: nothing is deleted until another cluster runs `tandem archive expire`.".to_owned());
     }
     if !request.dry_run {
-        if state.archive.config.as_ref().is_some_and(|config| settings.ends_timeline(config)) {
+        if state
+            .archive
+            .config
+            .as_ref()
+            .is_some_and(|config| settings.ends_timeline(config))
+        {
             // The start goes on whatever the outcome: it may be the way out of a damaged timeline.
             flush_if_on(services, context).await?;
         }
         submit(services, context, ArchiveCommand::Start(settings.clone())).await?;
     }
-    Ok(Started { settings, key_id: key.id(), made_key: is_made.then(|| key.text()), timelines, other_key_ids, notes })
+    Ok(Started {
+        settings,
+        key_id: key.id(),
+        made_key: is_made.then(|| key.text()),
+        timelines,
+        other_key_ids,
+        notes,
+    })
 }
 
 fn notes(config: &ArchiveConfig, now_millis: i64) -> Vec<String> {
@@ -140,16 +175,24 @@ fn notes(config: &ArchiveConfig, now_millis: i64) -> Vec<String> {
     };
     let mut notes = vec![secrecy.to_owned()];
     if now_millis < config.kept_until_millis {
-        notes.push(format!("Unless you set it back, {}.", shortening_notice(config.retention, config.kept_until_millis)));
+        notes.push(format!(
+            "Unless you set it back, {}.",
+            shortening_notice(config.retention, config.kept_until_millis)
+        ));
     } else if config.retention < Duration::from_secs(DAY) {
-        notes.push(format!("The retention is only {}.", exact_time(config.retention).1));
+        notes.push(format!(
+            "The retention is only {}.",
+            exact_time(config.retention).1
+        ));
     }
     notes
 }
 
 /// They expire once the first whole encrypted restore point is as old as the retention.
 fn plain_expiry_note(config: &ArchiveConfig, now_millis: i64) -> String {
-    let announced_millis = config.kept_until_millis.max(now_millis + config.retention.as_millis() as i64);
+    let announced_millis = config
+        .kept_until_millis
+        .max(now_millis + config.retention.as_millis() as i64);
     let expiry = iso_time(announced_millis + grace_period(config.retention).as_millis() as i64);
     format!(
         "Every shard is uploaded again. The plain objects of this cluster stay readable until they expire at about {expiry}, plus the time \
@@ -164,18 +207,31 @@ fn plain_expiry_note(config: &ArchiveConfig, now_millis: i64) -> String {
 #[tandem_common::boxed]
 pub async fn flush(services: &CcrServices, context: &Context) -> Result<Flushed> {
     require_full_admin(services, context, "flushing the archive")?;
-    flush_if_on(services, context)
-        .await?
-        .ok_or_else(|| Error::illegal_argument("this cluster writes no archive: it is not started, or this is a standby"))
+    flush_if_on(services, context).await?.ok_or_else(|| {
+        Error::illegal_argument(
+            "this cluster writes no archive: it is not started, or this is a standby",
+        )
+    })
 }
 
 async fn flush_if_on(services: &CcrServices, context: &Context) -> Result<Option<Flushed>> {
-    let is_on = services.cluster.read_index(context).await?.written_archive().is_some();
-    Ok(if is_on { Some(Flushed { problem: write::flush::now(services).await }) } else { None })
+    let is_on = services
+        .cluster
+        .read_index(context)
+        .await?
+        .written_archive()
+        .is_some();
+    Ok(if is_on {
+        Some(Flushed {
+            problem: write::flush::now(services).await,
+        })
+    } else {
+        None
+    })
 }
 
-/// Flushes the archive unless it is stopped already, and stops it whatever the outcome. Nothing is deleted, and a later start goes on in the
-/// same timeline.
+/// Flushes the archive unless it is stopped already, and stops it whatever the outcome. Nothing is
+/// deleted, and a later start goes on in the same timeline.
 ///
 /// # Errors
 /// The caller is no full administrator; this cluster is a standby, or has never had an archive.
@@ -189,27 +245,57 @@ pub async fn stop(services: &CcrServices, context: &Context) -> Result<Option<Fl
 
 /// Commits a command with a fresh timeout, because the repository may have used up the request's.
 async fn submit(services: &CcrServices, context: &Context, command: ArchiveCommand) -> Result<()> {
-    services.cluster.submit(&context.within(context.timeout), Command::Archive(Box::new(command))).await?;
+    services
+        .cluster
+        .submit(
+            &context.within(context.timeout),
+            Command::Archive(Box::new(command)),
+        )
+        .await?;
     Ok(())
 }
 
 fn settings_of(state: &ClusterState, request: &StartRequest, key: KeyText) -> Result<StartArchive> {
     let present = state.archive.config.as_ref();
-    let repository = request.repository.as_ref().or(present.map(|config| &config.repository));
-    let restored_from = state.snapshots.archive_restores.restored_from.as_ref().map(|point| point.timeline.clone());
+    let repository = request
+        .repository
+        .as_ref()
+        .or(present.map(|config| &config.repository));
+    let restored_from = state
+        .snapshots
+        .archive_restores
+        .restored_from
+        .as_ref()
+        .map(|point| point.timeline.clone());
     let settings = StartArchive {
-        repository: repository.ok_or_else(|| Error::illegal_argument("the body lacks [repository]"))?.clone(),
-        interval: request.interval.or(present.map(|config| config.interval)).unwrap_or(DEFAULT_INTERVAL),
-        retention: request.retention.or(present.map(|config| config.retention)).unwrap_or(DEFAULT_RETENTION),
-        check_every: request.check_every.or(present.map(|config| config.check_every)).unwrap_or(Some(DEFAULT_CHECK_EVERY)),
+        repository: repository
+            .ok_or_else(|| Error::illegal_argument("the body lacks [repository]"))?
+            .clone(),
+        interval: request
+            .interval
+            .or(present.map(|config| config.interval))
+            .unwrap_or(DEFAULT_INTERVAL),
+        retention: request
+            .retention
+            .or(present.map(|config| config.retention))
+            .unwrap_or(DEFAULT_RETENTION),
+        check_every: request
+            .check_every
+            .or(present.map(|config| config.check_every))
+            .unwrap_or(Some(DEFAULT_CHECK_EVERY)),
         key,
-        encrypt: request.encrypt.or(present.map(|config| config.encrypt)).unwrap_or(state.snapshots.archive_restores.was_encrypted),
+        encrypt: request
+            .encrypt
+            .or(present.map(|config| config.encrypt))
+            .unwrap_or(state.snapshots.archive_restores.was_encrypted),
         new_timeline: request.new_timeline,
         restored_from,
     };
     check_range("interval", settings.interval, &INTERVALS)?;
     check_retention(settings.retention)?;
-    settings.check_every.map_or(Ok(()), |time| check_range("check_every", time, &PERIODS))?;
+    settings
+        .check_every
+        .map_or(Ok(()), |time| check_range("check_every", time, &PERIODS))?;
     Ok(settings)
 }
 
@@ -223,5 +309,8 @@ fn check_range(name: &str, time: Duration, range: &RangeInclusive<Duration>) -> 
     }
     let least = format_time(*range.start());
     let most = format_time(*range.end());
-    Err(Error::illegal_argument(format!("[{name}] must be between [{least}] and [{most}], but was [{}]", format_time(time))))
+    Err(Error::illegal_argument(format!(
+        "[{name}] must be between [{least}] and [{most}], but was [{}]",
+        format_time(time)
+    )))
 }

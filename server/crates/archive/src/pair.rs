@@ -1,4 +1,5 @@
-//! Keeps the timelines in step with the roles in a pair. The cluster manager acts once for each timeline and peer.
+//! Keeps the timelines in step with the roles in a pair. The cluster manager acts once for each
+//! timeline and peer.
 
 use crate::format::{TimelineEnd, TimelineStore, keys};
 use std::time::Duration;
@@ -27,8 +28,15 @@ struct Pairing {
 fn pairing(state: &ClusterState) -> Option<Pairing> {
     let config = state.archive.config.as_ref()?;
     let group = state.standby_group().filter(|group| group.is_followed())?;
-    let timeline = config.timeline.as_ref().filter(|timeline| timeline.cluster_uuid == group.peer.uuid)?;
-    Some(Pairing { repository: config.repository.clone(), timeline: timeline.id.clone(), peer_uuid: group.peer.uuid.clone() })
+    let timeline = config
+        .timeline
+        .as_ref()
+        .filter(|timeline| timeline.cluster_uuid == group.peer.uuid)?;
+    Some(Pairing {
+        repository: config.repository.clone(),
+        timeline: timeline.id.clone(),
+        peer_uuid: group.peer.uuid.clone(),
+    })
 }
 
 /// Runs until the node stops.
@@ -42,7 +50,12 @@ pub(crate) async fn watch(services: CcrServices) {
             }
             std::future::pending::<()>().await;
         };
-        let changed = async { states.wait_for(|state| pairing(state) != current).await.is_ok() };
+        let changed = async {
+            states
+                .wait_for(|state| pairing(state) != current)
+                .await
+                .is_ok()
+        };
         let is_running = tokio::select! {
             biased;
             is_running = changed => is_running,
@@ -60,7 +73,9 @@ async fn reconcile_until_done(services: &CcrServices, pairing: &Pairing) {
             clock::sleep(MANAGER_INTERVAL).await;
             continue;
         }
-        let Err(error) = reconcile(services, pairing).await else { return };
+        let Err(error) = reconcile(services, pairing).await else {
+            return;
+        };
         log::debug!(%error, "the timelines of the archive were not reconciled with the pair");
         clock::sleep(RETRY_PAUSE).await;
     }
@@ -69,22 +84,34 @@ async fn reconcile_until_done(services: &CcrServices, pairing: &Pairing) {
 #[tandem_common::boxed]
 async fn reconcile(services: &CcrServices, pairing: &Pairing) -> Result<()> {
     let state = services.cluster.state();
-    if !state.standby_group().is_some_and(|group| group.is_followed()) {
+    if !state
+        .standby_group()
+        .is_some_and(|group| group.is_followed())
+    {
         return Ok(());
     }
-    let store =
-        TimelineStore { repository: services.repositories.get(&state, &pairing.repository).await?, timeline: pairing.timeline.clone() };
+    let store = TimelineStore {
+        repository: services
+            .repositories
+            .get(&state, &pairing.repository)
+            .await?,
+        timeline: pairing.timeline.clone(),
+    };
     end_own_timelines(&store, &state.cluster_uuid).await
 }
 
-/// Records that this standby has given up the timelines that it wrote before the `leader`'s. It may have archived more after the
-/// failover, which a restore could not tell from a split brain.
+/// Records that this standby has given up the timelines that it wrote before the `leader`'s. It may
+/// have archived more after the failover, which a restore could not tell from a split brain.
 async fn end_own_timelines(leader: &TimelineStore, cluster_uuid: &str) -> Result<()> {
     let mut parent = leader.describe().await?.parent;
     let mut open = Vec::new();
     for _ in 0..ANCESTORS_MAX {
-        let Some(link) = parent.take().filter(|link| link.cause != Succession::Copy) else { break };
-        let Some(record) = leader.sibling(&link.timeline).find().await? else { break };
+        let Some(link) = parent.take().filter(|link| link.cause != Succession::Copy) else {
+            break;
+        };
+        let Some(record) = leader.sibling(&link.timeline).find().await? else {
+            break;
+        };
         if record.cluster_uuid == cluster_uuid {
             let key = keys::ended(&record.id);
             if leader.repository.get(&key).await?.is_some() {
@@ -96,7 +123,14 @@ async fn end_own_timelines(leader: &TimelineStore, cluster_uuid: &str) -> Result
     }
     // The oldest first, so that a later attempt finds what is left.
     while let Some(key) = open.pop() {
-        leader.write(&key, TimelineEnd { at_millis: clock::wall_millis() }).await?;
+        leader
+            .write(
+                &key,
+                TimelineEnd {
+                    at_millis: clock::wall_millis(),
+                },
+            )
+            .await?;
     }
     Ok(())
 }

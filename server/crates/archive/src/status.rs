@@ -1,4 +1,5 @@
-//! How the archive of this cluster stands. The answer comes from the memory of the cluster manager, never from the repository.
+//! How the archive of this cluster stands. The answer comes from the memory of the cluster manager,
+//! never from the repository.
 
 mod problems;
 
@@ -91,13 +92,20 @@ pub struct QueuedPoints {
 }
 
 impl Status {
-    /// Removes what may name an index that the caller may not see. Call it before [`problems`], whose messages repeat those names.
+    /// Removes what may name an index that the caller may not see. Call it before [`problems`],
+    /// whose messages repeat those names.
     #[must_use]
     pub fn visible_to(mut self, control: &AccessControl, context: &Context) -> Self {
-        self.progress.lacking.retain(|index, _| access::sees(control, context, index));
+        self.progress
+            .lacking
+            .retain(|index, _| access::sees(control, context, index));
         if !access::sees_all(control, context) {
             self.progress.warning = None;
-            if let Some(check) = self.last_check.as_mut().filter(|check| check.problem.is_some()) {
+            if let Some(check) = self
+                .last_check
+                .as_mut()
+                .filter(|check| check.problem.is_some())
+            {
                 check.problem = Some("a user who may see every index is told why".to_owned());
             }
         }
@@ -125,12 +133,19 @@ fn published(services: &CcrServices) -> Progress {
     progress.queued = *services.memory::<Queued>().0.lock();
     let waited = flush::round_duration(services);
     if waited > STALL_TIMEOUT && progress.error.is_none() {
-        progress.error = Some(format!("the repository or a node has not answered for {}", format_time(waited)));
+        progress.error = Some(format!(
+            "the repository or a node has not answered for {}",
+            format_time(waited)
+        ));
     }
-    Progress { now_millis: Some(clock::wall_millis()), ..progress }
+    Progress {
+        now_millis: Some(clock::wall_millis()),
+        ..progress
+    }
 }
 
-/// Returns how the archive stands. A cluster manager that does not answer is reported as a failure of the archive.
+/// Returns how the archive stands. A cluster manager that does not answer is reported as a failure
+/// of the archive.
 #[tandem_common::boxed]
 pub async fn get(services: &CcrServices, context: &Context) -> Status {
     let state = services.cluster.state();
@@ -138,10 +153,21 @@ pub async fn get(services: &CcrServices, context: &Context) -> Status {
     let (phase, progress) = match &config {
         None => (Phase::Off, Progress::default()),
         Some(config) if !config.is_on => (Phase::Stopped, Progress::default()),
-        // Only a leader at the level of the archive gives positions. Under an earlier one, these settings are left from before.
-        Some(_) if state.followed_standby_group().is_some_and(|group| state.position_of_rule(&group.rule).is_none()) => {
+        // Only a leader at the level of the archive gives positions. Under an earlier one, these
+        // settings are left from before.
+        Some(_)
+            if state
+                .followed_standby_group()
+                .is_some_and(|group| state.position_of_rule(&group.rule).is_none()) =>
+        {
             let error = "the leader of this standby runs a release without an archive, or has not answered yet";
-            (Phase::Failing, Progress { error: Some(error.to_owned()), ..Progress::default() })
+            (
+                Phase::Failing,
+                Progress {
+                    error: Some(error.to_owned()),
+                    ..Progress::default()
+                },
+            )
         }
         Some(_) if state.written_archive().is_none() => (Phase::Standby, Progress::default()),
         Some(config) => {
@@ -149,16 +175,33 @@ pub async fn get(services: &CcrServices, context: &Context) -> Status {
                 Some(manager) => ask(services, context, &manager.id, GetProgress, ASK_LIMIT).await,
                 None => Err(Error::unreachable("there is no cluster manager".to_owned())),
             };
-            let mut progress = asked.unwrap_or_else(|error| Progress { error: Some(error.to_string()), ..Progress::default() });
+            let mut progress = asked.unwrap_or_else(|error| Progress {
+                error: Some(error.to_string()),
+                ..Progress::default()
+            });
             // The writer may not have noticed new settings yet.
-            if progress.timeline.as_ref() != config.timeline.as_ref().filter(|current| current.ended.is_none()).map(|current| &current.id) {
-                progress = Progress { error: progress.error, ..Progress::default() };
+            if progress.timeline.as_ref()
+                != config
+                    .timeline
+                    .as_ref()
+                    .filter(|current| current.ended.is_none())
+                    .map(|current| &current.id)
+            {
+                progress = Progress {
+                    error: progress.error,
+                    ..Progress::default()
+                };
             }
             (progress.phase(), progress)
         }
     };
-    let key_id = config.as_ref().and_then(|config| crate::format::Key::parse(&config.key.0).ok()).map(|key| key.id());
-    let leader = state.followed_standby_group().map(|group| group.peer.name.clone());
+    let key_id = config
+        .as_ref()
+        .and_then(|config| crate::format::Key::parse(&config.key.0).ok())
+        .map(|key| key.id());
+    let leader = state
+        .followed_standby_group()
+        .map(|group| group.peer.name.clone());
     Status {
         phase,
         config,
@@ -183,15 +226,25 @@ impl Progress {
 
 /// Returns the archive's part in the status of a protected pair.
 pub(crate) async fn report_for_pair(services: CcrServices) -> ArchiveReport {
-    let status = get(&services, &Context::background(tandem_common::Action("internal:archive/status"))).await;
+    let status = get(
+        &services,
+        &Context::background(tandem_common::Action("internal:archive/status")),
+    )
+    .await;
     let summary = status.config.as_ref().map(|config| ArchiveSummary {
         state: status.phase.as_str().to_owned(),
         repository: config.repository.clone(),
-        restorable_to: status.progress.restorable_to_millis.map(tandem_common::units::iso_time),
+        restorable_to: status
+            .progress
+            .restorable_to_millis
+            .map(tandem_common::units::iso_time),
     });
     let state = services.cluster.state();
     // The leader speaks for the archive.
-    let problems =
-        if state.followed_standby_group().is_some() { Vec::new() } else { problems(&status, &state.cluster_name, clock::wall_millis()) };
+    let problems = if state.followed_standby_group().is_some() {
+        Vec::new()
+    } else {
+        problems(&status, &state.cluster_name, clock::wall_millis())
+    };
     ArchiveReport { summary, problems }
 }

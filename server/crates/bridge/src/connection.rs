@@ -1,7 +1,8 @@
 //! A connection in `rest` mode: the REST API of a cluster that the node's configuration names.
 //!
-//! Its URLs and credentials are node settings, so no request can choose where they go. The files are read again from time to time and
-//! after a refusal, so that a renewed certificate or token needs no restart.
+//! Its URLs and credentials are node settings, so no request can choose where they go. The files
+//! are read again from time to time and after a refusal, so that a renewed certificate or token
+//! needs no restart.
 
 use super::identity::{self, Peer};
 use super::lenient;
@@ -22,8 +23,9 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_common::env::fs;
 use tandem_common::settings::Setting;
 use tandem_common::settings::catalogue::{
-    REST_AUTHORITIES, REST_AWS_CLIENT, REST_AWS_REGION, REST_CERTIFICATE, REST_KEY, REST_PASSWORD_FILE, REST_POLL_INTERVAL,
-    REST_SOCKET_TIMEOUT, REST_TOKEN_FILE, REST_TOKEN_TYPE, REST_URLS, REST_USERNAME,
+    REST_AUTHORITIES, REST_AWS_CLIENT, REST_AWS_REGION, REST_CERTIFICATE, REST_KEY,
+    REST_PASSWORD_FILE, REST_POLL_INTERVAL, REST_SOCKET_TIMEOUT, REST_TOKEN_FILE, REST_TOKEN_TYPE,
+    REST_URLS, REST_USERNAME,
 };
 use tandem_common::{Backoff, Error, ErrorClass, Result, Settings, outside, retry};
 use tandem_following::CcrServices;
@@ -46,14 +48,18 @@ const BRIEF_PAUSES: (Duration, Duration) = (Duration::from_millis(20), Duration:
 /// The maximum number of characters of a refusal that are passed on.
 const REASON_CHARS_MAX: usize = 500;
 /// All but the unreserved characters of RFC 3986.
-const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'-')
+    .remove(b'_')
+    .remove(b'.')
+    .remove(b'~');
 
 /// The connections that this node has used, by alias.
 #[derive(Default)]
 struct Connections(Mutex<BTreeMap<String, Connection>>);
 
-/// A connection in `rest` mode. Cheap to clone. The number is how often it repeats a request for which the server is too busy.
-/// The last part is what a guarded one has to lead to.
+/// A connection in `rest` mode. Cheap to clone. The number is how often it repeats a request for
+/// which the server is too busy. The last part is what a guarded one has to lead to.
 #[derive(Clone)]
 pub struct Connection(Arc<Shared>, u32, Option<Arc<Peer>>);
 
@@ -104,21 +110,36 @@ impl Reply {
     /// Returns the body of a successful response.
     ///
     /// # Errors
-    /// Otherwise the server's error type, status and reason. A missing index is [`Error::IndexNotFound`].
+    /// Otherwise the server's error type, status and reason. A missing index is
+    /// [`Error::IndexNotFound`].
     pub fn success(self) -> Result<Bytes> {
         if (200..300).contains(&self.status) {
             return Ok(self.body);
         }
         let body: Value = serde_json::from_slice(&self.body).unwrap_or_default();
-        let error = body.pointer("/error/root_cause/0").unwrap_or(&body["error"]);
+        let error = body
+            .pointer("/error/root_cause/0")
+            .unwrap_or(&body["error"]);
         let reason = match (error["type"].as_str(), error["index"].as_str()) {
-            (Some("index_not_found_exception"), Some(index)) => return Err(Error::IndexNotFound { index: index.to_owned() }),
+            (Some("index_not_found_exception"), Some(index)) => {
+                return Err(Error::IndexNotFound {
+                    index: index.to_owned(),
+                });
+            }
             (Some(kind), _) => format!("{kind}: {}", error["reason"].as_str().unwrap_or_default()),
             (None, _) => String::from_utf8_lossy(&self.body).into_owned(),
         };
         let reason: String = reason.chars().take(REASON_CHARS_MAX).collect();
-        let status = if (400..600).contains(&self.status) { self.status } else { 502 };
-        Err(Error::named("status_exception", status, format!("the remote cluster answered [{}] {reason}", self.status)))
+        let status = if (400..600).contains(&self.status) {
+            self.status
+        } else {
+            502
+        };
+        Err(Error::named(
+            "status_exception",
+            status,
+            format!("the remote cluster answered [{}] {reason}", self.status),
+        ))
     }
 
     /// Parses the body of a successful response.
@@ -126,8 +147,13 @@ impl Reply {
     /// # Errors
     /// As [`Self::success`], or the body has another shape.
     pub fn json<T: DeserializeOwned>(self) -> Result<T> {
-        let unexpected =
-            |error: String| Error::named("status_exception", 502, format!("the remote cluster's answer is not understood: {error}"));
+        let unexpected = |error: String| {
+            Error::named(
+                "status_exception",
+                502,
+                format!("the remote cluster's answer is not understood: {error}"),
+            )
+        };
         lenient::parse(&self.success()?).map_err(unexpected)
     }
 }
@@ -143,8 +169,13 @@ fn urls(node: &Settings, alias: &str) -> Vec<String> {
 
 /// Returns the aliases of the connections in `rest` mode.
 pub fn aliases(node: &Settings) -> Vec<String> {
-    let named = node.iter().filter_map(|(key, _)| key.strip_prefix(REST_URLS.prefix())?.strip_suffix(".url"));
-    named.filter(|alias| is_rest(node, alias)).map(str::to_owned).collect()
+    let named = node
+        .iter()
+        .filter_map(|(key, _)| key.strip_prefix(REST_URLS.prefix())?.strip_suffix(".url"));
+    named
+        .filter(|alias| is_rest(node, alias))
+        .map(str::to_owned)
+        .collect()
 }
 
 /// A connection as `_remote/info` shows it.
@@ -160,16 +191,27 @@ pub struct ConnectionInfo {
 
 /// Probes every connection in `rest` mode.
 pub async fn connection_info(services: &CcrServices) -> Vec<ConnectionInfo> {
-    let connections = aliases(&services.settings).into_iter().filter_map(|alias| Connection::get(services, &alias).ok());
+    let connections = aliases(&services.settings)
+        .into_iter()
+        .filter_map(|alias| Connection::get(services, &alias).ok());
     let probed = connections.map(|connection| async move {
         let answer = clock::timeout(PROBE_LIMIT, connection.ask_version()).await;
-        let version = answer.unwrap_or_else(|| Err(Error::Timeout { reason: format!("[{}] does not answer", connection.alias()) }));
-        ConnectionInfo { alias: connection.alias().to_owned(), urls: urls(&services.settings, connection.alias()), version }
+        let version = answer.unwrap_or_else(|| {
+            Err(Error::Timeout {
+                reason: format!("[{}] does not answer", connection.alias()),
+            })
+        });
+        ConnectionInfo {
+            alias: connection.alias().to_owned(),
+            urls: urls(&services.settings, connection.alias()),
+            version,
+        }
     });
     tandem_common::join_all(probed.collect::<Vec<_>>()).await
 }
 
-/// Reads the `hits.total` of a search, unless it is only a lower bound. Elasticsearch 6 gives a bare number.
+/// Reads the `hits.total` of a search, unless it is only a lower bound. Elasticsearch 6 gives a
+/// bare number.
 pub(super) fn exact_total(total: &Value) -> Option<u64> {
     if total["relation"] == "eq" {
         return total["value"].as_u64();
@@ -189,7 +231,9 @@ impl Connection {
     /// `no_such_remote_cluster_exception` unless this node has it in `rest` mode.
     pub fn get(services: &CcrServices, alias: &str) -> Result<Self> {
         if !is_rest(&services.settings, alias) {
-            return Err(Error::NoSuchRemoteCluster { alias: alias.to_owned() });
+            return Err(Error::NoSuchRemoteCluster {
+                alias: alias.to_owned(),
+            });
         }
         let new = || {
             Self(
@@ -204,17 +248,24 @@ impl Connection {
                 None,
             )
         };
-        Ok(services.memory::<Connections>().0.lock().entry(alias.to_owned()).or_insert_with(new).clone())
+        Ok(services
+            .memory::<Connections>()
+            .0
+            .lock()
+            .entry(alias.to_owned())
+            .or_insert_with(new)
+            .clone())
     }
 
-    /// Returns the connection for a reader that has no retry of its own. It waits some seconds for a server that answers 429, 502, 503
-    /// or 504.
+    /// Returns the connection for a reader that has no retry of its own. It waits some seconds for
+    /// a server that answers 429, 502, 503 or 504.
     pub(crate) fn patient(self) -> Self {
         Self(self.0, PATIENT_RETRIES, self.2)
     }
 
-    /// As [`Self::get`], but before each request other than a `GET` the connection asks which cluster it leads to. It sends none to this
-    /// cluster, or to another than the old cluster of the migration that is under way.
+    /// As [`Self::get`], but before each request other than a `GET` the connection asks which
+    /// cluster it leads to. It sends none to this cluster, or to another than the old cluster of
+    /// the migration that is under way.
     pub(crate) fn guarded(services: &CcrServices, alias: &str) -> Result<Self> {
         let peer = Peer::of(&services.cluster.state(), alias);
         Ok(Self(Self::get(services, alias)?.0, 0, Some(Arc::new(peer))))
@@ -230,7 +281,9 @@ impl Connection {
     /// Fails if there is a [mismatch](Self::mismatch).
     #[tandem_common::boxed]
     pub(crate) async fn verify(&self) -> Result<()> {
-        self.mismatch().await?.map_or(Ok(()), |reason| Err(identity::wrong_cluster(reason)))
+        self.mismatch()
+            .await?
+            .map_or(Ok(()), |reason| Err(identity::wrong_cluster(reason)))
     }
 
     /// Asks for the UUID of the cluster.
@@ -258,12 +311,19 @@ impl Connection {
         if let Some(version) = open.version.get() {
             return Ok(*version);
         }
-        self.ask_version().await.inspect(|version| _ = open.version.set(*version))
+        self.ask_version()
+            .await
+            .inspect(|version| _ = open.version.set(*version))
     }
 
     async fn ask_version(&self) -> Result<ServerVersion> {
         let version = ServerVersion::from_root(&self.fetch("/").await?);
-        version.ok_or_else(|| Error::illegal_argument(format!("[{}] is neither OpenSearch nor Elasticsearch", self.alias())))
+        version.ok_or_else(|| {
+            Error::illegal_argument(format!(
+                "[{}] is neither OpenSearch nor Elasticsearch",
+                self.alias()
+            ))
+        })
     }
 
     /// Returns the JSON of a successful `GET`. It fails as [`Self::json`] does.
@@ -279,17 +339,29 @@ impl Connection {
     pub async fn json(&self, method: Method, target: &str, body: Option<&Value>) -> Result<Value> {
         let body = body.map_or(Body::None, Body::from);
         let mut retries = 0..self.1;
-        let attempt = || async { self.send(method.clone(), target, body.clone()).await?.json::<Value>() };
+        let attempt = || async {
+            self.send(method.clone(), target, body.clone())
+                .await?
+                .json::<Value>()
+        };
         let is_busy = |error: &Error| {
             error.is_status()
-                && matches!(error.class(), ErrorClass::Overloaded | ErrorClass::Unanswered | ErrorClass::Unavailable)
+                && matches!(
+                    error.class(),
+                    ErrorClass::Overloaded | ErrorClass::Unanswered | ErrorClass::Unavailable
+                )
                 && retries.next().is_some()
         };
-        retry(Backoff::new(PATIENT_PAUSES.0, PATIENT_PAUSES.1, PATIENT_PAUSES.0), attempt, is_busy).await
+        retry(
+            Backoff::new(PATIENT_PAUSES.0, PATIENT_PAUSES.1, PATIENT_PAUSES.0),
+            attempt,
+            is_busy,
+        )
+        .await
     }
 
-    /// Sends a request for `target`, a percent-encoded path with an optional query. It goes to the next URL only if no connection was
-    /// made, so no request is carried out twice.
+    /// Sends a request for `target`, a percent-encoded path with an optional query. It goes to the
+    /// next URL only if no connection was made, so no request is carried out twice.
     ///
     /// # Errors
     /// No complete response arrived, or the node's settings of the connection are not usable.
@@ -298,7 +370,10 @@ impl Connection {
         if method != Method::GET
             && let Some(peer) = self.2.as_ref()
         {
-            let root: Value = self.send_unguarded(Method::GET, "/", Body::None).await?.json()?;
+            let root: Value = self
+                .send_unguarded(Method::GET, "/", Body::None)
+                .await?
+                .json()?;
             if let Some(reason) = peer.mismatch(self.alias(), &root)? {
                 return Err(identity::wrong_cluster(reason));
             }
@@ -306,8 +381,8 @@ impl Connection {
         self.send_unguarded(method, target, body).await
     }
 
-    /// Repeats a `GET`, and any request of a guarded connection, that is rejected with 429. A step of many requests would otherwise
-    /// begin again at each, and never end on a busy server.
+    /// Repeats a `GET`, and any request of a guarded connection, that is rejected with 429. A step
+    /// of many requests would otherwise begin again at each, and never end on a busy server.
     #[tandem_common::boxed]
     async fn send_unguarded(&self, method: Method, target: &str, body: Body) -> Result<Reply> {
         let repeats = self.1 == 0 && (method == Method::GET || self.2.is_some());
@@ -319,7 +394,9 @@ impl Connection {
             }
         };
         let backoff = Backoff::new(BRIEF_PAUSES.0, BRIEF_PAUSES.1, BRIEF_PAUSES.0);
-        retry(backoff, attempt, |_: &Reply| retries.next().is_some()).await.unwrap_or_else(Ok)
+        retry(backoff, attempt, |_: &Reply| retries.next().is_some())
+            .await
+            .unwrap_or_else(Ok)
     }
 
     #[tandem_common::boxed]
@@ -328,10 +405,23 @@ impl Connection {
         let mut untried = open.clients.len();
         loop {
             let current = self.0.current.load(Ordering::Relaxed);
-            let outcome = open.exchange(current, method.clone(), target, body.clone()).await;
-            if outcome.as_ref().map_or(true, |reply| matches!(reply.status, 401 | 403 | 502..=504)) {
-                _ = self.0.current.compare_exchange(current, current.wrapping_add(1), Ordering::Relaxed, Ordering::Relaxed);
-                self.0.open.lock().take_if(|open| open.since.elapsed() >= REOPEN_AFTER_FAILURE);
+            let outcome = open
+                .exchange(current, method.clone(), target, body.clone())
+                .await;
+            if outcome
+                .as_ref()
+                .map_or(true, |reply| matches!(reply.status, 401 | 403 | 502..=504))
+            {
+                _ = self.0.current.compare_exchange(
+                    current,
+                    current.wrapping_add(1),
+                    Ordering::Relaxed,
+                    Ordering::Relaxed,
+                );
+                self.0
+                    .open
+                    .lock()
+                    .take_if(|open| open.since.elapsed() >= REOPEN_AFTER_FAILURE);
             }
             untried -= 1;
             if untried == 0 || !matches!(outcome, Err(Error::Connect { .. })) {
@@ -347,7 +437,12 @@ impl Connection {
         }
         let shared = Arc::clone(&self.0);
         let target = format!("the files of the connection {}", shared.alias);
-        let open = Arc::new(outside::read_files(&target, move || Open::new(&shared.alias, &shared.settings, &shared.folder)).await?);
+        let open = Arc::new(
+            outside::read_files(&target, move || {
+                Open::new(&shared.alias, &shared.settings, &shared.folder)
+            })
+            .await?,
+        );
         *self.0.open.lock() = Some(Arc::clone(&open));
         Ok(open)
     }
@@ -356,13 +451,22 @@ impl Connection {
 impl Open {
     /// Blocking.
     fn new(alias: &str, node: &Settings, folder: &Path) -> Result<Self> {
-        let text = |setting: &Setting<String>| setting.explicit_for(alias, node).filter(|text| !text.is_empty());
-        let read = |path: String| fs::read(&folder.join(path)).map(|bytes| String::from_utf8_lossy(&bytes).trim().to_owned());
+        let text = |setting: &Setting<String>| {
+            setting
+                .explicit_for(alias, node)
+                .filter(|text| !text.is_empty())
+        };
+        let read = |path: String| {
+            fs::read(&folder.join(path))
+                .map(|bytes| String::from_utf8_lossy(&bytes).trim().to_owned())
+        };
         let password = text(&REST_PASSWORD_FILE).map(read).transpose()?;
         let token = text(&REST_TOKEN_FILE).map(read).transpose()?;
         let scheme = text(&REST_TOKEN_TYPE).unwrap_or_else(|| REST_TOKEN_TYPE.default_value());
         let files = TlsFiles {
-            authorities: REST_AUTHORITIES.explicit_for(alias, node).unwrap_or_default(),
+            authorities: REST_AUTHORITIES
+                .explicit_for(alias, node)
+                .unwrap_or_default(),
             certificate: text(&REST_CERTIFICATE),
             key: text(&REST_KEY),
             setting_keys: [REST_CERTIFICATE.key_for(alias), REST_KEY.key_for(alias)],
@@ -371,35 +475,73 @@ impl Open {
         for url in urls(node, alias) {
             let mut remote = Remote::new(http::server_url(&url)?);
             (remote.username, remote.password) = (text(&REST_USERNAME), password.clone());
-            remote.headers.extend(token.iter().map(|token| ("authorization".to_owned(), format!("{scheme} {token}"))));
-            (remote.connect_timeout, remote.socket_timeout) = (CONNECT_TIMEOUT, duration(&REST_SOCKET_TIMEOUT, alias, node));
+            remote.headers.extend(
+                token
+                    .iter()
+                    .map(|token| ("authorization".to_owned(), format!("{scheme} {token}"))),
+            );
+            (remote.connect_timeout, remote.socket_timeout) =
+                (CONNECT_TIMEOUT, duration(&REST_SOCKET_TIMEOUT, alias, node));
             clients.push(Client::open(remote, &files, folder)?);
         }
         let client = text(&REST_AWS_CLIENT).unwrap_or_else(|| REST_AWS_CLIENT.default_value());
-        let signer = text(&REST_AWS_REGION).map(|region| AwsSigner::new(node, &client, "es", &region)).transpose()?;
-        Ok(Self { clients, signer, since: clock::now(), version: OnceLock::new() })
+        let signer = text(&REST_AWS_REGION)
+            .map(|region| AwsSigner::new(node, &client, "es", &region))
+            .transpose()?;
+        Ok(Self {
+            clients,
+            signer,
+            since: clock::now(),
+            version: OnceLock::new(),
+        })
     }
 
-    async fn exchange(&self, url: usize, method: Method, target: &str, body: Body) -> Result<Reply> {
+    async fn exchange(
+        &self,
+        url: usize,
+        method: Method,
+        target: &str,
+        body: Body,
+    ) -> Result<Reply> {
         let client = &self.clients[url % self.clients.len()];
         let request = client.request_encoded(method, target);
         let (request, bytes) = match body {
             Body::None => (request, Bytes::new()),
-            Body::Json(bytes) => (request.header("content-type", "application/json").body(bytes.clone()), bytes),
-            Body::Lines(bytes) => (request.header("content-type", "application/x-ndjson").body(bytes.clone()), bytes),
+            Body::Json(bytes) => (
+                request
+                    .header("content-type", "application/json")
+                    .body(bytes.clone()),
+                bytes,
+            ),
+            Body::Lines(bytes) => (
+                request
+                    .header("content-type", "application/x-ndjson")
+                    .body(bytes.clone()),
+                bytes,
+            ),
         };
         let mut request = client.build(request)?;
         if let Some(signer) = &self.signer {
             signer.sign(&mut request, bytes).await?;
         }
         let (status, body) = client.exchange(request, None).await?;
-        let body = if status < 300 { body.into() } else { client.without_secrets(&String::from_utf8_lossy(&body)).into() };
+        let body = if status < 300 {
+            body.into()
+        } else {
+            client
+                .without_secrets(&String::from_utf8_lossy(&body))
+                .into()
+        };
         Ok(Reply { status, body })
     }
 }
 
 fn duration(setting: &Setting<Option<Duration>>, alias: &str, node: &Settings) -> Duration {
-    setting.explicit_for(alias, node).flatten().or_else(|| setting.default_value()).unwrap_or_default()
+    setting
+        .explicit_for(alias, node)
+        .flatten()
+        .or_else(|| setting.default_value())
+        .unwrap_or_default()
 }
 
 #[cfg(test)]

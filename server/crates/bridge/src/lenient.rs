@@ -1,14 +1,16 @@
 //! Reads answers that quote sources which are not JSON.
 //!
-//! OpenSearch takes a document with comments, a byte order mark, or UTF-8 as Java writes it, and copies its bytes into each answer. Such an
-//! answer is repaired here. A source that is JSON keeps its bytes, and another is repaired alike in every answer.
+//! OpenSearch takes a document with comments, a byte order mark, or UTF-8 as Java writes it, and
+//! copies its bytes into each answer. Such an answer is repaired here. A source that is JSON keeps
+//! its bytes, and another is repaired alike in every answer.
 
 use serde::de::DeserializeOwned;
 
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 const ID: &[u8] = br#""_id":"#;
 const SOURCE: &[u8] = br#""_source":"#;
-/// What a server writes after a source. A `//` comment at the end of a source has no line break that would end it.
+/// What a server writes after a source. A `//` comment at the end of a source has no line break
+/// that would end it.
 const AFTER_SOURCE: [&[u8]; 3] = [br#","sort":["#, br#"},{"_index":"#, b"}]}"];
 
 /// Parses an answer. The error names the document whose source is beyond repair.
@@ -51,11 +53,19 @@ impl Repaired {
                 }
                 [b'/', b'*' | b'/', ..] => {
                     text.push(b' ');
-                    comment_length(rest, if owner == Some(depth) { AFTER_SOURCE.as_slice() } else { &[] })
+                    comment_length(
+                        rest,
+                        if owner == Some(depth) {
+                            AFTER_SOURCE.as_slice()
+                        } else {
+                            &[]
+                        },
+                    )
                 }
                 _ if rest.starts_with(BYTE_ORDER_MARK) => BYTE_ORDER_MARK.len(),
                 _ => {
-                    depth = (depth + usize::from(matches!(first, b'{' | b'['))).saturating_sub(usize::from(matches!(first, b'}' | b']')));
+                    depth = (depth + usize::from(matches!(first, b'{' | b'[')))
+                        .saturating_sub(usize::from(matches!(first, b'}' | b']')));
                     text.push(*first);
                     1
                 }
@@ -66,20 +76,37 @@ impl Repaired {
     }
 
     fn id_before(&self, error: &serde_json::Error) -> Option<String> {
-        let lines = self.text.split_inclusive(|byte| *byte == b'\n').take(error.line().saturating_sub(1));
+        let lines = self
+            .text
+            .split_inclusive(|byte| *byte == b'\n')
+            .take(error.line().saturating_sub(1));
         let offset = lines.map(<[u8]>::len).sum::<usize>() + error.column();
-        let start = self.ids.iter().rfind(|start| error.is_syntax() && **start < offset)?;
-        serde_json::Deserializer::from_slice(self.text.get(*start..)?).into_iter::<String>().next()?.ok()
+        let start = self
+            .ids
+            .iter()
+            .rfind(|start| error.is_syntax() && **start < offset)?;
+        serde_json::Deserializer::from_slice(self.text.get(*start..)?)
+            .into_iter::<String>()
+            .next()?
+            .ok()
     }
 }
 
-/// Returns the length of the comment at the start of `text`. One of a line also ends before each of `ends`, and before the last brace.
+/// Returns the length of the comment at the start of `text`. One of a line also ends before each of
+/// `ends`, and before the last brace.
 fn comment_length(text: &[u8], ends: &[&[u8]]) -> usize {
     if text.starts_with(b"/*") {
-        return (2..text.len()).find(|at| text[*at..].starts_with(b"*/")).map_or(text.len(), |at| at + 2);
+        return (2..text.len())
+            .find(|at| text[*at..].starts_with(b"*/"))
+            .map_or(text.len(), |at| at + 2);
     }
-    let is_end = |at: &usize| matches!(text[*at], b'\n' | b'\r') || ends.iter().any(|end| text[*at..].starts_with(end));
-    (2..text.len()).find(is_end).or_else(|| text.iter().rposition(|byte| *byte == b'}')).unwrap_or(text.len())
+    let is_end = |at: &usize| {
+        matches!(text[*at], b'\n' | b'\r') || ends.iter().any(|end| text[*at..].starts_with(end))
+    };
+    (2..text.len())
+        .find(is_end)
+        .or_else(|| text.iter().rposition(|byte| *byte == b'}'))
+        .unwrap_or(text.len())
 }
 
 /// Appends the string at the start of `text` in valid UTF-8, and returns its length there.
@@ -96,7 +123,11 @@ fn copy_string(text: &[u8], out: &mut Vec<u8>) -> usize {
             at += length;
             continue;
         }
-        let length = if *first == b'\\' { rest.len().min(2) } else { 1 };
+        let length = if *first == b'\\' {
+            rest.len().min(2)
+        } else {
+            1
+        };
         out.extend_from_slice(&rest[..length]);
         at += length;
         if *first == b'"' {
@@ -106,20 +137,36 @@ fn copy_string(text: &[u8], out: &mut Vec<u8>) -> usize {
     at
 }
 
-/// Decodes a character of several bytes as Java's parsers do: it may be longer than it has to be, or a pair of surrogates.
+/// Decodes a character of several bytes as Java's parsers do: it may be longer than it has to be,
+/// or a pair of surrogates.
 fn java_char(text: &[u8]) -> Option<(char, usize)> {
     let (mut code, mut length) = code_point(text)?;
-    if let (0xD800..=0xDBFF, Some((low @ 0xDC00..=0xDFFF, more))) = (code, code_point(&text[length..])) {
-        (code, length) = (0x1_0000 + ((code - 0xD800) << 10) + (low - 0xDC00), length + more);
+    if let (0xD800..=0xDBFF, Some((low @ 0xDC00..=0xDFFF, more))) =
+        (code, code_point(&text[length..]))
+    {
+        (code, length) = (
+            0x1_0000 + ((code - 0xD800) << 10) + (low - 0xDC00),
+            length + more,
+        );
     }
-    Some((char::from_u32(code).unwrap_or(char::REPLACEMENT_CHARACTER), length))
+    Some((
+        char::from_u32(code).unwrap_or(char::REPLACEMENT_CHARACTER),
+        length,
+    ))
 }
 
 fn code_point(text: &[u8]) -> Option<(u32, usize)> {
     let first = *text.first()?;
     let length = Some(first.leading_ones() as usize).filter(|length| (2..=4).contains(length))?;
-    let add = |code: u32, byte: &u8| (byte.leading_ones() == 1).then_some((code << 6) | u32::from(byte & 0x3F));
-    Some((text.get(1..length)?.iter().try_fold(u32::from(first & (0x7F >> length)), add)?, length))
+    let add = |code: u32, byte: &u8| {
+        (byte.leading_ones() == 1).then_some((code << 6) | u32::from(byte & 0x3F))
+    };
+    Some((
+        text.get(1..length)?
+            .iter()
+            .try_fold(u32::from(first & (0x7F >> length)), add)?,
+        length,
+    ))
 }
 
 #[cfg(test)]
@@ -136,11 +183,31 @@ mod tests {
     /// Returns the sources of an answer in which `source` is between two tidy ones.
     fn read(source: &[u8]) -> Result<Vec<String>, String> {
         let hit = |id: &str, source: &[u8]| {
-            [format!(r#"{{"_index":"a","_id":"{id}","_source":"#).as_bytes(), source, br#","sort":[1]}"#.as_slice()].concat()
+            [
+                format!(r#"{{"_index":"a","_id":"{id}","_source":"#).as_bytes(),
+                source,
+                br#","sort":[1]}"#.as_slice(),
+            ]
+            .concat()
         };
-        let hits = [hit("1", TIDY.as_bytes()), hit("odd", source), hit("3", TIDY.as_bytes())].join(&b',');
-        let answer: BTreeMap<String, Vec<Document>> = parse(&[br#"{"hits":["#.as_slice(), hits.as_slice(), b"]}".as_slice()].concat())?;
-        Ok(answer["hits"].iter().map(|hit| hit["_source"].get().to_owned()).collect())
+        let hits = [
+            hit("1", TIDY.as_bytes()),
+            hit("odd", source),
+            hit("3", TIDY.as_bytes()),
+        ]
+        .join(&b',');
+        let answer: BTreeMap<String, Vec<Document>> = parse(
+            &[
+                br#"{"hits":["#.as_slice(),
+                hits.as_slice(),
+                b"]}".as_slice(),
+            ]
+            .concat(),
+        )?;
+        Ok(answer["hits"]
+            .iter()
+            .map(|hit| hit["_source"].get().to_owned())
+            .collect())
     }
 
     #[test]
@@ -149,7 +216,10 @@ mod tests {
             (b"{/* \"} */\"a\":1}", r#"{ "a":1}"#),
             (b"{\"a\":1 // }]} \"\n}", "{\"a\":1  \n}"),
             (b"{\"a\":1} // the end", r#"{"a":1}"#),
-            (b"\xEF\xBB\xBF{\"a\":\"\xEF\xBB\xBF\"}", "{\"a\":\"\u{feff}\"}"),
+            (
+                b"\xEF\xBB\xBF{\"a\":\"\xEF\xBB\xBF\"}",
+                "{\"a\":\"\u{feff}\"}",
+            ),
             (b"{\"a\":\"x\xC0\x80y\"}", r#"{"a":"x\u0000y"}"#),
             (b"{\"a\":\"\xC0\xA2\"}", r#"{"a":"\u0022"}"#),
             (b"{\"a\":\"\xED\xA0\xBD\xED\xB8\x80\"}", r#"{"a":"😀"}"#),
@@ -158,15 +228,25 @@ mod tests {
         for (source, expected) in cases {
             assert_eq!(read(source).unwrap(), [TIDY, expected, TIDY]);
         }
-        assert_eq!(parse::<Value>(br#"{"_id":"1","_source":{"a":1} // the end}"#).unwrap()["_source"]["a"], 1);
+        assert_eq!(
+            parse::<Value>(br#"{"_id":"1","_source":{"a":1} // the end}"#).unwrap()["_source"]["a"],
+            1
+        );
     }
 
     #[test]
     fn a_source_beyond_repair_is_named_by_its_id() {
-        for source in [b"{\0\"\0a\0\"\0:\x001\0}\0".as_slice(), b"{\"o\":{\"_id\":\"inner\"},\n\"a\":\"\xFF\"}".as_slice()] {
+        for source in [
+            b"{\0\"\0a\0\"\0:\x001\0}\0".as_slice(),
+            b"{\"o\":{\"_id\":\"inner\"},\n\"a\":\"\xFF\"}".as_slice(),
+        ] {
             let error = read(source).unwrap_err();
             assert!(error.contains("the document [odd]"), "{error}");
         }
-        assert!(!parse::<Value>(br#"{"_id":"1","_source":{"a""#).unwrap_err().contains("document"));
+        assert!(
+            !parse::<Value>(br#"{"_id":"1","_source":{"a""#)
+                .unwrap_err()
+                .contains("document")
+        );
     }
 }

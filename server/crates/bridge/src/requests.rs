@@ -5,4 +5,5 @@ use tandem_action::ask::Handler;
 use tandem_following::CcrServices;
 
 /// Their handlers, for the gRPC method `AskReplication`.
-pub const ALL: &[&[Handler<CcrServices>]] = &[follower::HANDLERS, push::HANDLERS, migrate::HANDLERS];
+pub const ALL: &[&[Handler<CcrServices>]] =
+    &[follower::HANDLERS, push::HANDLERS, migrate::HANDLERS];

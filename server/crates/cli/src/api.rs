@@ -1,4 +1,5 @@
-//! A JSON client for the REST API of one node. A status of 400 or above becomes an error that keeps the server's type and status.
+//! A JSON client for the REST API of one node. A status of 400 or above becomes an error that keeps
+//! the server's type and status.
 
 use super::client::{Access, Failure, Request, Response, send};
 use super::progress::POLL_INTERVAL;
@@ -23,7 +24,8 @@ pub(crate) struct Api {
     url: String,
     access: Arc<Access>,
     limit: Duration,
-    /// The connection options, each preceded by a space, for the commands that are suggested to the user.
+    /// The connection options, each preceded by a space, for the commands that are suggested to the
+    /// user.
     options: String,
     /// The end of the message if TLS or the sign-in fails.
     sign_in_advice: String,
@@ -31,22 +33,41 @@ pub(crate) struct Api {
 
 impl Api {
     pub(crate) fn new(url: String, access: Access) -> Self {
-        Self { url, access: Arc::new(access), limit: ANSWER_WAIT_MAX, options: String::new(), sign_in_advice: String::new() }
+        Self {
+            url,
+            access: Arc::new(access),
+            limit: ANSWER_WAIT_MAX,
+            options: String::new(),
+            sign_in_advice: String::new(),
+        }
     }
 
     /// Returns this client with an end for the message if TLS or the sign-in fails.
     pub(crate) fn with_sign_in_advice(self, sign_in_advice: String) -> Self {
-        Self { sign_in_advice, ..self }
+        Self {
+            sign_in_advice,
+            ..self
+        }
     }
 
-    /// Returns this client with the given connection options and their values, for suggested commands.
+    /// Returns this client with the given connection options and their values, for suggested
+    /// commands.
     pub(crate) fn reached_by(self, options: &[(&str, String)]) -> Self {
-        Self { options: options.iter().map(|(name, value)| format!(" {name} {}", quoted(value))).collect(), ..self }
+        Self {
+            options: options
+                .iter()
+                .map(|(name, value)| format!(" {name} {}", quoted(value)))
+                .collect(),
+            ..self
+        }
     }
 
     /// Returns a client for the same node with a different response timeout.
     pub(crate) fn within(&self, limit: Duration) -> Self {
-        Self { limit, ..self.clone() }
+        Self {
+            limit,
+            ..self.clone()
+        }
     }
 
     /// The URL of the node.
@@ -54,7 +75,8 @@ impl Api {
         &self.url
     }
 
-    /// The certificate authorities by which the node is verified, in PEM; `None` without TLS, and for those of the system.
+    /// The certificate authorities by which the node is verified, in PEM; `None` without TLS, and
+    /// for those of the system.
     pub(crate) fn authorities(&self) -> Option<&[u8]> {
         if !self.url.starts_with("https://") {
             return None;
@@ -83,23 +105,44 @@ impl Api {
             ..Request::default()
         };
         // A command may call two clusters, so these errors include the URL.
-        let response = Box::pin(send(&request, &self.access, self.limit)).await.map_err(|failure| match failure {
-            Failure::NoConnection(error) => error,
-            Failure::Other(Error::Timeout { reason }) => Error::Timeout { reason: format!("{}: {reason}", self.url) },
-            Failure::Other(other) => Error::unreachable(format!("{}: {other}{}", self.url, self.sign_in_advice)),
-        })?;
+        let response = Box::pin(send(&request, &self.access, self.limit))
+            .await
+            .map_err(|failure| match failure {
+                Failure::NoConnection(error) => error,
+                Failure::Other(Error::Timeout { reason }) => Error::Timeout {
+                    reason: format!("{}: {reason}", self.url),
+                },
+                Failure::Other(other) => {
+                    Error::unreachable(format!("{}: {other}{}", self.url, self.sign_in_advice))
+                }
+            })?;
         if response.status == 401 {
-            let reason =
-                format!("{} wants a user and password that it knows: see --user and --password-file{}", self.url, self.sign_in_advice);
+            let reason = format!(
+                "{} wants a user and password that it knows: see --user and --password-file{}",
+                self.url, self.sign_in_advice
+            );
             return Err(Error::named("security_exception", 401, reason));
         }
-        if response.status < 400 { Ok(response) } else { Err(refusal(response.status, &response.body)) }
+        if response.status < 400 {
+            Ok(response)
+        } else {
+            Err(refusal(response.status, &response.body))
+        }
     }
 
     /// Sends a request with an optional JSON body, and returns the response.
-    pub(crate) async fn call(&self, method: &str, path: &str, body: Option<&Value>) -> Result<Value> {
-        serde_json::from_slice(&self.fetch(method, path, body).await?)
-            .map_err(|_| Error::parse(format!("the answer of {} is not JSON; is it a node?", self.url)))
+    pub(crate) async fn call(
+        &self,
+        method: &str,
+        path: &str,
+        body: Option<&Value>,
+    ) -> Result<Value> {
+        serde_json::from_slice(&self.fetch(method, path, body).await?).map_err(|_| {
+            Error::parse(format!(
+                "the answer of {} is not JSON; is it a node?",
+                self.url
+            ))
+        })
     }
 
     /// `GET`.
@@ -108,7 +151,12 @@ impl Api {
     }
 
     /// Sends a request with an optional JSON body, and reads the response as a `T`.
-    pub(crate) async fn request<T: DeserializeOwned>(&self, method: &str, path: &str, body: Option<&Value>) -> Result<T> {
+    pub(crate) async fn request<T: DeserializeOwned>(
+        &self,
+        method: &str,
+        path: &str,
+        body: Option<&Value>,
+    ) -> Result<T> {
         client::request(self, method, path, body).await
     }
 
@@ -125,8 +173,14 @@ impl Api {
     /// As [`Self::poll`], for a `T`.
     pub(crate) async fn poll_as<T: DeserializeOwned>(&self, path: &str) -> Result<T> {
         let deadline = clock::now() + OUTAGE_MAX;
-        let is_outage = |error: &Error| matches!(error.status(), 429 | 500..) && clock::now() < deadline;
-        let body = retry(Backoff::constant(POLL_INTERVAL), || self.fetch("GET", path, None), is_outage).await?;
+        let is_outage =
+            |error: &Error| matches!(error.status(), 429 | 500..) && clock::now() < deadline;
+        let body = retry(
+            Backoff::constant(POLL_INTERVAL),
+            || self.fetch("GET", path, None),
+            is_outage,
+        )
+        .await?;
         client::decode(path, &body)
     }
 }
@@ -134,7 +188,9 @@ impl Api {
 #[tandem_common::boxed]
 impl Client for Api {
     async fn fetch(&self, method: &str, path: &str, body: Option<&Value>) -> Result<Vec<u8>> {
-        let body = body.map(|body| body.to_string().into_bytes()).unwrap_or_default();
+        let body = body
+            .map(|body| body.to_string().into_bytes())
+            .unwrap_or_default();
         Ok(self.send(method, path, body).await?.body)
     }
 }

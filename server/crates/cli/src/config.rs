@@ -19,7 +19,10 @@ pub(crate) fn run(config: &Config, output: Output) -> ExitCode {
 fn to_json(config: &Config) -> Value {
     let mut settings = Map::new();
     for (key, value, origin) in config.effective() {
-        settings.insert(key, json!({"value": value.to_json(), "origin": origin.to_string()}));
+        settings.insert(
+            key,
+            json!({"value": value.to_json(), "origin": origin.to_string()}),
+        );
     }
     json!({"settings": settings, "warnings": config.warnings})
 }
@@ -32,10 +35,18 @@ fn table(config: &Config) -> String {
             SettingValue::List(items) => format!("[{}]", items.join(", ")),
             SettingValue::Null => String::new(),
         };
-        let (effect, doc) = catalogue::find(&key).map_or((Effect::Obeyed, ""), |setting| (setting.effect, setting.doc));
-        let effect = if effect == Effect::Obeyed { "" } else { "No effect. " };
+        let (effect, doc) = catalogue::find(&key).map_or((Effect::Obeyed, ""), |setting| {
+            (setting.effect, setting.doc)
+        });
+        let effect = if effect == Effect::Obeyed {
+            ""
+        } else {
+            "No effect. "
+        };
         let mark = if origin == Origin::Default { ' ' } else { '*' };
-        text.push_str(&format!("{mark} {key}: {value}\n      {origin}. {effect}{doc}\n"));
+        text.push_str(&format!(
+            "{mark} {key}: {value}\n      {origin}. {effect}{doc}\n"
+        ));
     }
     for warning in &config.warnings {
         text.push_str(&format!("! {warning}\n"));
@@ -50,7 +61,13 @@ mod tests {
     #[test]
     fn explicit_settings_are_marked() {
         let text = table(&Config::of([("cluster.name", "mine")]).unwrap());
-        assert!(text.contains("* cluster.name: mine\n      command line. A node joins only"), "{text}");
-        assert!(text.contains("  http.port: 9200\n      default. "), "{text}");
+        assert!(
+            text.contains("* cluster.name: mine\n      command line. A node joins only"),
+            "{text}"
+        );
+        assert!(
+            text.contains("  http.port: 9200\n      default. "),
+            "{text}"
+        );
     }
 }

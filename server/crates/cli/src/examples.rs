@@ -6,7 +6,8 @@ use clap::{Command, CommandFactory as _};
 /// How many examples a command with subcommands shows.
 const SHOWN_MAX: usize = 4;
 
-/// Each belongs to the commands that it begins with. A test parses them, and finds a command that has none.
+/// Each belongs to the commands that it begins with. A test parses them, and finds a command that
+/// has none.
 const EXAMPLES: &[&str] = &[
     "tandem demo --protected",
     "tandem status --context east",
@@ -132,7 +133,18 @@ pub fn command() -> Command {
 
 fn with_examples(command: Command, parent: &str) -> Command {
     let path = format!("{parent} {}", command.get_name());
-    let belongs = |example: &&str| example.strip_prefix(&path).is_some_and(|rest| rest.is_empty() || rest.starts_with(' '));
-    let examples: Vec<&str> = EXAMPLES.iter().copied().filter(belongs).take(SHOWN_MAX).collect();
-    command.after_help(format!("Examples:\n  {}", examples.join("\n  "))).mut_subcommands(|command| with_examples(command, &path))
+    let belongs = |example: &&str| {
+        example
+            .strip_prefix(&path)
+            .is_some_and(|rest| rest.is_empty() || rest.starts_with(' '))
+    };
+    let examples: Vec<&str> = EXAMPLES
+        .iter()
+        .copied()
+        .filter(belongs)
+        .take(SHOWN_MAX)
+        .collect();
+    command
+        .after_help(format!("Examples:\n  {}", examples.join("\n  ")))
+        .mut_subcommands(|command| with_examples(command, &path))
 }

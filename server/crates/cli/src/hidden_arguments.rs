@@ -1,6 +1,8 @@
-//! Takes the passwords of `--user NAME:PASSWORD` out of the process list, which every user of the machine can read.
+//! Takes the passwords of `--user NAME:PASSWORD` out of the process list, which every user of the
+//! machine can read.
 //!
-//! The process replaces itself with the same command, and passes those arguments in its environment, which only its own user can read.
+//! The process replaces itself with the same command, and passes those arguments in its
+//! environment, which only its own user can read.
 
 use clap::ArgMatches;
 use std::ffi::{OsStr, OsString};
@@ -15,24 +17,33 @@ const MASK: &str = ":******";
 pub(crate) fn typed_arguments() -> Vec<OsString> {
     let typed = |(position, shown): (usize, OsString)| {
         let is_masked = shown.as_bytes().ends_with(MASK.as_bytes());
-        if is_masked { std::env::var_os(variable(position)).unwrap_or(shown) } else { shown }
+        if is_masked {
+            std::env::var_os(variable(position)).unwrap_or(shown)
+        } else {
+            shown
+        }
     };
     std::env::args_os().enumerate().map(typed).collect()
 }
 
-/// Starts the command again if the process list shows a password. Returns if it shows none, or if the program cannot be started.
+/// Starts the command again if the process list shows a password. Returns if it shows none, or if
+/// the program cannot be started.
 pub(crate) fn hide_passwords(matches: &ArgMatches) {
     let passwords = passwords_in(matches);
     if passwords.is_empty() {
         return;
     }
-    let Ok(program) = std::env::current_exe() else { return };
+    let Ok(program) = std::env::current_exe() else {
+        return;
+    };
 
     let mut command = Command::new(program);
     let mut shows_password = false;
     for (position, argument) in std::env::args_os().enumerate() {
         // The value may be joined to its option, as in `--user=NAME:PASSWORD`.
-        let before_password = passwords.iter().find_map(|password| argument.as_bytes().strip_suffix(password.as_bytes()));
+        let before_password = passwords
+            .iter()
+            .find_map(|password| argument.as_bytes().strip_suffix(password.as_bytes()));
         match before_password {
             _ if position == 0 => command.arg0(&argument),
             Some(start) => {
@@ -52,10 +63,22 @@ pub(crate) fn hide_passwords(matches: &ArgMatches) {
 /// Returns the passwords in `--user`, `--leader-user` and the like, each with the colon before it.
 fn passwords_in(matches: &ArgMatches) -> Vec<String> {
     let mut passwords = Vec::new();
-    for level in std::iter::successors(Some(matches), |level| level.subcommand().map(|(_, inner)| inner)) {
-        for id in level.ids().filter(|id| *id == "user" || id.as_str().ends_with("_user")) {
-            let values = level.try_get_raw(id.as_str()).ok().flatten().into_iter().flatten();
-            passwords.extend(values.filter_map(|value| Some(format!(":{}", value.to_str()?.split_once(':')?.1))));
+    for level in std::iter::successors(Some(matches), |level| {
+        level.subcommand().map(|(_, inner)| inner)
+    }) {
+        for id in level
+            .ids()
+            .filter(|id| *id == "user" || id.as_str().ends_with("_user"))
+        {
+            let values = level
+                .try_get_raw(id.as_str())
+                .ok()
+                .flatten()
+                .into_iter()
+                .flatten();
+            passwords.extend(
+                values.filter_map(|value| Some(format!(":{}", value.to_str()?.split_once(':')?.1))),
+            );
         }
     }
     // A password may be the end of another.

@@ -1,11 +1,13 @@
 //! The command line.
 //!
 //! - *What it is*: the options of a node, and the client commands.
-//! - *Types to know*: [`Arguments`], [`Verb`]. Internally, [`api::Api`] calls a node, [`output::Page`] holds text output, and
-//!   [`plan::Plan`] asks for confirmation.
-//! - **Invariants**: a command reaches a running node only through the REST API. Results go to standard output, everything else to
-//!   standard error. Text from a node is escaped before it is printed. A command that can lose data needs its plan confirmed first.
-//! - *How it fails*: a message on standard error and exit code 1; docs/reference/cli.md has the other codes.
+//! - *Types to know*: [`Arguments`], [`Verb`]. Internally, [`api::Api`] calls a node,
+//!   [`output::Page`] holds text output, and [`plan::Plan`] asks for confirmation.
+//! - **Invariants**: a command reaches a running node only through the REST API. Results go to
+//!   standard output, everything else to standard error. Text from a node is escaped before it is
+//!   printed. A command that can lose data needs its plan confirmed first.
+//! - *How it fails*: a message on standard error and exit code 1; docs/reference/cli.md has the
+//!   other codes.
 //! - *How it is tested*: unit tests and process tests.
 #![warn(missing_docs)]
 
@@ -77,7 +79,9 @@ To see it all at work: tandem demo";
 /// The command line arguments.
 #[derive(Debug, Parser)]
 #[command(name = "tandem", version = full_version())]
-#[command(about = "A search cluster with cross-cluster replication. Without a command it runs a node.")]
+#[command(
+    about = "A search cluster with cross-cluster replication. Without a command it runs a node."
+)]
 #[command(after_help = EXIT_CODES)]
 pub struct Arguments {
     #[command(flatten)]
@@ -92,7 +96,8 @@ pub struct Arguments {
 
 #[derive(Debug, Args)]
 struct NodeArguments {
-    /// The configuration file; default: opensearch.yml in $OPENSEARCH_PATH_CONF or in the working directory
+    /// The configuration file; default: opensearch.yml in $OPENSEARCH_PATH_CONF or in the working
+    /// directory
     #[arg(long, value_name = "FILE", help_heading = NODE_HEADING)]
     config: Option<PathBuf>,
     /// Sets one setting; may be given many times
@@ -101,10 +106,12 @@ struct NodeArguments {
     /// Let a node without TLS and authentication listen beyond loopback
     #[arg(long, help_heading = NODE_HEADING)]
     insecure: bool,
-    /// The token that `tandem certs token` printed on a node of the secured cluster to join; also $TANDEM_JOIN_TOKEN
+    /// The token that `tandem certs token` printed on a node of the secured cluster to join; also
+    /// $TANDEM_JOIN_TOKEN
     #[arg(long, value_name = "TOKEN", help_heading = NODE_HEADING)]
     join_token: Option<String>,
-    /// Run a copied data folder as a cluster of its own, without connections, policies or notifications; the same name on each node
+    /// Run a copied data folder as a cluster of its own, without connections, policies or
+    /// notifications; the same name on each node
     #[arg(long, value_name = "NAME", help_heading = NODE_HEADING)]
     #[arg(value_parser = clap::builder::NonEmptyStringValueParser::new())]
     new_identity: Option<String>,
@@ -172,7 +179,8 @@ pub enum Verb {
 impl Arguments {
     /// Parses the arguments of this process. Exits after printing the help or a usage error.
     pub fn from_command_line() -> Self {
-        let (arguments, matches) = Self::from_words(hidden_arguments::typed_arguments()).unwrap_or_else(|error| error.exit());
+        let (arguments, matches) = Self::from_words(hidden_arguments::typed_arguments())
+            .unwrap_or_else(|error| error.exit());
         hidden_arguments::hide_passwords(&matches);
         arguments
     }
@@ -190,20 +198,36 @@ impl Arguments {
     /// As [`Config::load`].
     pub fn config(&self) -> Result<Config> {
         if self.json && self.command_verb().is_none() {
-            return Err(Error::illegal_argument("--json is for commands; a node logs in JSON with -E log.format=json"));
+            return Err(Error::illegal_argument(
+                "--json is for commands; a node logs in JSON with -E log.format=json",
+            ));
         }
         let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
-        let load = if matches!(self.verb, Some(Verb::Witness)) { witness::load } else { Config::load };
+        let load = if matches!(self.verb, Some(Verb::Witness)) {
+            witness::load
+        } else {
+            Config::load
+        };
         let mut config = load(&ConfigSources {
-            file: self.node.config.clone().or_else(|| variable("TANDEM_CONFIG").map(PathBuf::from)),
+            file: self
+                .node
+                .config
+                .clone()
+                .or_else(|| variable("TANDEM_CONFIG").map(PathBuf::from)),
             overrides: self
                 .node
                 .set
                 .iter()
                 .cloned()
-                .chain(self.node.new_identity.iter().map(|name| format!("{NEW_IDENTITY}={name}")))
+                .chain(
+                    self.node
+                        .new_identity
+                        .iter()
+                        .map(|name| format!("{NEW_IDENTITY}={name}")),
+                )
                 .collect(),
-            insecure: self.node.insecure || variable("TANDEM_INSECURE").is_some_and(|value| value == "true" || value == "1"),
+            insecure: self.node.insecure
+                || variable("TANDEM_INSECURE").is_some_and(|value| value == "true" || value == "1"),
             starts_node: self.command_verb().is_none(),
             ..environment()
         })?;
@@ -215,12 +239,18 @@ impl Arguments {
 
     /// The command to run instead of a node, if any.
     pub fn command_verb(&self) -> Option<&Verb> {
-        self.verb.as_ref().filter(|verb| !matches!(verb, Verb::Witness))
+        self.verb
+            .as_ref()
+            .filter(|verb| !matches!(verb, Verb::Witness))
     }
 
     /// Runs a verb.
     pub async fn run(&self, verb: &Verb) -> ExitCode {
-        let output = if self.json { Output::Json } else { Output::Text };
+        let output = if self.json {
+            Output::Json
+        } else {
+            Output::Text
+        };
         let config = || self.config();
         // The futures are boxed, so that this one is not as large as the largest of them.
         let outcome = match verb {
@@ -239,7 +269,9 @@ impl Arguments {
             Verb::Load(arguments) => Box::pin(load::run(arguments, output)).await,
             Verb::Man { folder } => manual::man(folder.as_deref(), output),
             Verb::Migrate(arguments) => Box::pin(migrate::run(arguments, output)).await,
-            Verb::Node(arguments) => config().and_then(|config| node::run(arguments, &config, output)),
+            Verb::Node(arguments) => {
+                config().and_then(|config| node::run(arguments, &config, output))
+            }
             Verb::Protect(arguments) => Box::pin(protect::run(arguments, output)).await,
             Verb::Remote(arguments) => Box::pin(remote::run(arguments, output)).await,
             Verb::Replication(arguments) => Box::pin(replication::run(arguments, output)).await,
@@ -254,7 +286,11 @@ impl Arguments {
             if output == Output::Json {
                 output::print_json(&error_json(&error));
             }
-            if error.is(ErrorKind::NotConfirmed) { ExitCode::from(output::NOT_CONFIRMED) } else { ExitCode::FAILURE }
+            if error.is(ErrorKind::NotConfirmed) {
+                ExitCode::from(output::NOT_CONFIRMED)
+            } else {
+                ExitCode::FAILURE
+            }
         })
     }
 }
@@ -266,11 +302,16 @@ fn error_json(error: &Error) -> serde_json::Value {
 
 /// The environment as the only source of settings.
 fn environment() -> ConfigSources {
-    let variables = std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
-    ConfigSources { environment: variables.collect(), ..ConfigSources::default() }
+    let variables = std::env::vars_os()
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
+    ConfigSources {
+        environment: variables.collect(),
+        ..ConfigSources::default()
+    }
 }
 
-/// Writes to standard output; for a terminal, with control characters escaped. A closed pipe is not an error.
+/// Writes to standard output; for a terminal, with control characters escaped. A closed pipe is not
+/// an error.
 pub fn say(bytes: &[u8]) {
     if std::io::stdout().is_terminal() {
         output::write(escaped(&String::from_utf8_lossy(bytes), &['\n', '\t']).as_bytes());
@@ -281,12 +322,17 @@ pub fn say(bytes: &[u8]) {
 
 /// Writes one line to standard error, with control characters escaped.
 pub fn complain(text: &str) {
-    let _ = writeln!(std::io::stderr().lock(), "tandem: {}", escaped(&wording::plain(text), &['\n', '\t']));
+    let _ = writeln!(
+        std::io::stderr().lock(),
+        "tandem: {}",
+        escaped(&wording::plain(text), &['\n', '\t'])
+    );
 }
 
 /// Returns the version with its commit.
 fn full_version() -> &'static str {
-    static TEXT: LazyLock<String> = LazyLock::new(|| format!("{} ({})", build::VERSION, build::commit()));
+    static TEXT: LazyLock<String> =
+        LazyLock::new(|| format!("{} ({})", build::VERSION, build::commit()));
     &TEXT
 }
 
@@ -298,11 +344,22 @@ mod tests {
     #[test]
     fn the_command_line_is_consistent() {
         Arguments::command().debug_assert();
-        let arguments = Arguments::parse_from(["tandem", "-E", "cluster.name=a", "-E", "http.port=0", "--insecure"]);
+        let arguments = Arguments::parse_from([
+            "tandem",
+            "-E",
+            "cluster.name=a",
+            "-E",
+            "http.port=0",
+            "--insecure",
+        ]);
         assert!(arguments.verb.is_none());
         let config = arguments.config().unwrap();
-        assert_eq!((config.cluster_name().as_str(), config.insecure), ("a", true));
-        let arguments = Arguments::parse_from(["tandem", "req", "POST", "/i/_bulk", "-", "--expect", "200"]);
+        assert_eq!(
+            (config.cluster_name().as_str(), config.insecure),
+            ("a", true)
+        );
+        let arguments =
+            Arguments::parse_from(["tandem", "req", "POST", "/i/_bulk", "-", "--expect", "200"]);
         assert!(matches!(arguments.verb, Some(Verb::Req(_))));
     }
 }

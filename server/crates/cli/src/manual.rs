@@ -11,7 +11,12 @@ use tandem_common::env::fs;
 /// Prints the completion script of a shell.
 pub(crate) fn completions(shell: Shell, output: Output) -> ExitCode {
     let mut script = Vec::new();
-    clap_complete::generate(shell, &mut super::examples::command(), "tandem", &mut script);
+    clap_complete::generate(
+        shell,
+        &mut super::examples::command(),
+        "tandem",
+        &mut script,
+    );
     print("script", &script, output);
     ExitCode::SUCCESS
 }
@@ -28,7 +33,10 @@ pub(crate) fn man(folder: Option<&Path>, output: Output) -> Result<ExitCode> {
     fs::create_folders(folder)?;
     clap_mangen::generate_to(command, folder)?;
     let folder = folder.display().to_string();
-    output.print_line(&json!({"folder": folder}), &format!("the manual pages are in {folder}"));
+    output.print_line(
+        &json!({"folder": folder}),
+        &format!("the manual pages are in {folder}"),
+    );
     Ok(ExitCode::SUCCESS)
 }
 

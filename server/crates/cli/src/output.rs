@@ -1,7 +1,8 @@
 //! What a command prints, as text or as JSON, and its exit code.
 //!
-//! Names and reasons come from the server, and may have been chosen by any of its users. Control characters in them are shown as escapes,
-//! so that they cannot move the cursor, forge a line or send commands to the terminal.
+//! Names and reasons come from the server, and may have been chosen by any of its users. Control
+//! characters in them are shown as escapes, so that they cannot move the cursor, forge a line or
+//! send commands to the terminal.
 
 use tandem_common::escape::escaped;
 use tandem_common::wording::plain;
@@ -19,12 +20,20 @@ pub(crate) const NOT_CONFIRMED: u8 = 4;
 
 /// Exit code 3 or 0.
 pub(crate) fn trouble_if(is_wrong: bool) -> ExitCode {
-    if is_wrong { ExitCode::from(TROUBLE) } else { ExitCode::SUCCESS }
+    if is_wrong {
+        ExitCode::from(TROUBLE)
+    } else {
+        ExitCode::SUCCESS
+    }
 }
 
 /// Exit code 1 or 0.
 pub(crate) fn failure_if(has_failed: bool) -> ExitCode {
-    if has_failed { ExitCode::FAILURE } else { ExitCode::SUCCESS }
+    if has_failed {
+        ExitCode::FAILURE
+    } else {
+        ExitCode::SUCCESS
+    }
 }
 
 /// Writes to standard output without escaping. Returns `false` if the reader has closed it.
@@ -73,7 +82,11 @@ pub(crate) fn to_json(value: &impl Serialize) -> Value {
 
 /// Prints one JSON value.
 pub(crate) fn print_json(json: &Value) {
-    let text = if std::io::stdout().is_terminal() { format!("{json:#}\n") } else { format!("{json}\n") };
+    let text = if std::io::stdout().is_terminal() {
+        format!("{json:#}\n")
+    } else {
+        format!("{json}\n")
+    };
     super::say(text.as_bytes());
 }
 
@@ -139,18 +152,33 @@ impl Page {
         self.lines.extend_from_slice(&other.lines);
     }
 
-    /// Adds a table as a paragraph, with one line for each row, so that `grep` and `awk` work on it. A heading that begins with `>` marks a
-    /// right-aligned column. A table without rows adds nothing.
+    /// Adds a table as a paragraph, with one line for each row, so that `grep` and `awk` work on
+    /// it. A heading that begins with `>` marks a right-aligned column. A table without rows adds
+    /// nothing.
     pub(crate) fn table(&mut self, headings: &[&str], rows: &[(Tone, Vec<String>)]) {
         if rows.is_empty() {
             return;
         }
         let mut table = comfy_table::Table::new();
         table.load_style(presets::NOTHING);
-        table.set_header(headings.iter().map(|heading| escaped(heading.trim_start_matches('>'), &[])).collect::<Vec<String>>());
+        table.set_header(
+            headings
+                .iter()
+                .map(|heading| escaped(heading.trim_start_matches('>'), &[]))
+                .collect::<Vec<String>>(),
+        );
         for (_, cells) in rows {
             table.add_row(
-                cells.iter().map(|cell| if cell.is_empty() { "-".to_owned() } else { escaped(&plain(cell), &[]) }).collect::<Vec<String>>(),
+                cells
+                    .iter()
+                    .map(|cell| {
+                        if cell.is_empty() {
+                            "-".to_owned()
+                        } else {
+                            escaped(&plain(cell), &[])
+                        }
+                    })
+                    .collect::<Vec<String>>(),
             );
         }
         for (column, heading) in table.column_iter_mut().zip(headings) {
@@ -160,22 +188,37 @@ impl Page {
             }
         }
         self.gap();
-        let tones = [Tone::Heading].into_iter().chain(rows.iter().map(|(tone, _)| *tone)).chain(std::iter::repeat(Tone::Plain));
-        self.lines.extend(tones.zip(table.lines()).map(|(tone, line)| (tone, line.trim_end().to_owned())));
+        let tones = [Tone::Heading]
+            .into_iter()
+            .chain(rows.iter().map(|(tone, _)| *tone))
+            .chain(std::iter::repeat(Tone::Plain));
+        self.lines.extend(
+            tones
+                .zip(table.lines())
+                .map(|(tone, line)| (tone, line.trim_end().to_owned())),
+        );
     }
 
     /// The text without colours.
     pub(crate) fn plain(&self) -> String {
-        self.lines.iter().map(|(_, line)| format!("{line}\n")).collect()
+        self.lines
+            .iter()
+            .map(|(_, line)| format!("{line}\n"))
+            .collect()
     }
 
     /// Prints the page.
     pub(crate) fn print(&self) {
-        let text: String = self.lines.iter().map(|(tone, line)| tone.paint(line) + "\n").collect();
+        let text: String = self
+            .lines
+            .iter()
+            .map(|(tone, line)| tone.paint(line) + "\n")
+            .collect();
         write(text.as_bytes());
     }
 
-    /// Returns the coloured lines, truncated to fit the screen without wrapping or scrolling, so that they can be redrawn in place.
+    /// Returns the coloured lines, truncated to fit the screen without wrapping or scrolling, so
+    /// that they can be redrawn in place.
     pub(crate) fn fitted(&self, height: usize, width: usize) -> Vec<String> {
         let mut lines = Vec::new();
         for (tone, line) in &self.lines {
@@ -183,7 +226,11 @@ impl Page {
             if letters.is_empty() {
                 lines.push(String::new());
             }
-            lines.extend(letters.chunks(width.max(1)).map(|part| tone.paint(&part.iter().collect::<String>())));
+            lines.extend(
+                letters
+                    .chunks(width.max(1))
+                    .map(|part| tone.paint(&part.iter().collect::<String>())),
+            );
         }
         let room = height.saturating_sub(2).max(1);
         if lines.len() > room + 1 {
@@ -201,7 +248,10 @@ mod tests {
 
     #[test]
     fn text_from_the_server_cannot_control_a_terminal() {
-        assert_eq!(escaped("a\u{1b}[2J\u{9b}\u{202e}é\n", &[]), "a\\u001b[2J\\u009b\\u202eé\\u000a");
+        assert_eq!(
+            escaped("a\u{1b}[2J\u{9b}\u{202e}é\n", &[]),
+            "a\\u001b[2J\\u009b\\u202eé\\u000a"
+        );
         assert_eq!(escaped("a\r\n\tb", &['\n', '\t']), "a\\u000d\n\tb");
     }
 
@@ -210,7 +260,10 @@ mod tests {
         let mut page = Page::default();
         let row = |name: &str, count: &str| (Tone::Plain, vec![name.to_owned(), count.to_owned()]);
         page.table(&["NAME", ">COUNT"], &[row("a\nb", "1"), row("", "20")]);
-        assert_eq!(page.plain(), "NAME      COUNT\na\\u000ab      1\n-            20\n");
+        assert_eq!(
+            page.plain(),
+            "NAME      COUNT\na\\u000ab      1\n-            20\n"
+        );
     }
 
     #[test]

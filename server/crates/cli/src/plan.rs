@@ -38,7 +38,9 @@ impl Plan {
             self.subject.gap();
             self.subject.toned(Tone::Heading, "Missing");
         }
-        missing.iter().for_each(|one| self.subject.toned(Tone::Bad, &format!("  {one}")));
+        missing
+            .iter()
+            .for_each(|one| self.subject.toned(Tone::Bad, &format!("  {one}")));
     }
 
     fn page(&self) -> Page {
@@ -62,13 +64,16 @@ impl Plan {
 }
 
 impl Consent {
-    /// As [`Self::is_given`], for a command whose option already accepts the cost, and which scripts run without `--yes`. Where there is no
-    /// terminal, it prints the warnings on standard error and goes ahead.
+    /// As [`Self::is_given`], for a command whose option already accepts the cost, and which
+    /// scripts run without `--yes`. Where there is no terminal, it prints the warnings on standard
+    /// error and goes ahead.
     pub(crate) fn is_given_or_unattended(&self, plan: &Plan, output: Output) -> Result<bool> {
         if self.dry_run || (!plan.warnings.is_empty() && std::io::stdin().is_terminal()) {
             return self.is_given(plan, output);
         }
-        plan.warnings.iter().for_each(|warning| crate::complain(warning));
+        plan.warnings
+            .iter()
+            .for_each(|warning| crate::complain(warning));
         Ok(true)
     }
 
@@ -93,13 +98,23 @@ impl Consent {
         }
         let refusal = |reason: &str| ErrorKind::NotConfirmed.because(reason);
         if !std::io::stdin().is_terminal() {
-            return Err(refusal("nothing was changed: there is no terminal to ask on; --yes confirms the plan"));
+            return Err(refusal(
+                "nothing was changed: there is no terminal to ask on; --yes confirms the plan",
+            ));
         }
         // The user must see the plan before confirming it, even if standard output is redirected.
-        let unseen = if output == Output::Text && std::io::stdout().is_terminal() { String::new() } else { page.plain() };
+        let unseen = if output == Output::Text && std::io::stdout().is_terminal() {
+            String::new()
+        } else {
+            page.plain()
+        };
         let _ = write!(std::io::stderr(), "{unseen}Go ahead? [y/N] ");
         let mut answer = String::new();
         std::io::stdin().read_line(&mut answer)?;
-        if matches!(answer.trim().to_lowercase().as_str(), "y" | "yes") { Ok(true) } else { Err(refusal("nothing was changed")) }
+        if matches!(answer.trim().to_lowercase().as_str(), "y" | "yes") {
+            Ok(true)
+        } else {
+            Err(refusal("nothing was changed"))
+        }
     }
 }

@@ -1,4 +1,5 @@
-//! Shows the progress of long operations on standard error: a bar on a terminal, otherwise a periodic line.
+//! Shows the progress of long operations on standard error: a bar on a terminal, otherwise a
+//! periodic line.
 
 use super::complain;
 use super::words::{grouped, seconds};
@@ -40,26 +41,50 @@ impl Progress {
     /// Shows nothing yet.
     pub(crate) fn new(label: &str) -> Self {
         let began = clock::now();
-        Self { label: escaped(label, &[]), bar: ProgressBar::new_spinner(), began, first: None, next_line: began + LINE_INTERVAL }
+        Self {
+            label: escaped(label, &[]),
+            bar: ProgressBar::new_spinner(),
+            began,
+            first: None,
+            next_line: began + LINE_INTERVAL,
+        }
     }
 
     /// Updates the progress. A `total` of 0 means unknown, and shows the elapsed time instead.
     pub(crate) fn update(&mut self, unit: Unit, done: u64, total: u64) {
         let now = clock::now();
         let (template, summary) = if total == 0 {
-            ("{spinner} {wide_msg}", seconds((now - self.began).as_secs() as f64))
+            (
+                "{spinner} {wide_msg}",
+                seconds((now - self.began).as_secs() as f64),
+            )
         } else {
-            let (since, _, first) = self.first.filter(|first| first.1 == unit && first.2 <= done).unwrap_or((now, unit, done));
+            let (since, _, first) = self
+                .first
+                .filter(|first| first.1 == unit && first.2 <= done)
+                .unwrap_or((now, unit, done));
             self.first = Some((since, unit, first));
-            let rate = (done > first && now > since).then(|| (done - first) as f64 / (now - since).as_secs_f64());
+            let rate = (done > first && now > since)
+                .then(|| (done - first) as f64 / (now - since).as_secs_f64());
             (BAR, summary(unit, done, total, rate))
         };
         self.draw(template, &summary, done, total);
     }
 
-    /// Updates the progress of work whose items differ in size, so that the caller knows the time left better.
-    pub(crate) fn update_with_time_left(&mut self, unit: Unit, done: u64, total: u64, left: Duration) {
-        let summary = format!("{}, about {} left", summary(unit, done, total, None), seconds(left.as_secs_f64().ceil()));
+    /// Updates the progress of work whose items differ in size, so that the caller knows the time
+    /// left better.
+    pub(crate) fn update_with_time_left(
+        &mut self,
+        unit: Unit,
+        done: u64,
+        total: u64,
+        left: Duration,
+    ) {
+        let summary = format!(
+            "{}, about {} left",
+            summary(unit, done, total, None),
+            seconds(left.as_secs_f64().ceil())
+        );
         self.draw(BAR, &summary, done, total);
     }
 
@@ -118,10 +143,20 @@ pub(crate) async fn during<T>(label: &str, work: impl Future<Output = T>) -> T {
 
 /// `12mb of 48mb (25%), 4mb/s, 9s left`; the rate is per second.
 pub(crate) fn summary(unit: Unit, done: u64, total: u64, rate: Option<f64>) -> String {
-    let percent = (u128::from(done.min(total)) * 100).checked_div(u128::from(total)).unwrap_or(100);
+    let percent = (u128::from(done.min(total)) * 100)
+        .checked_div(u128::from(total))
+        .unwrap_or(100);
     let mut text = match unit {
-        Unit::Bytes => format!("{} of {} ({percent}%)", format_bytes(done), format_bytes(total)),
-        Unit::Things(name) => format!("{} of {} {name} ({percent}%)", grouped(done), grouped(total)),
+        Unit::Bytes => format!(
+            "{} of {} ({percent}%)",
+            format_bytes(done),
+            format_bytes(total)
+        ),
+        Unit::Things(name) => format!(
+            "{} of {} {name} ({percent}%)",
+            grouped(done),
+            grouped(total)
+        ),
     };
     if let Some(rate) = rate.filter(|rate| *rate > 0.0) {
         let speed = match unit {
@@ -129,7 +164,10 @@ pub(crate) fn summary(unit: Unit, done: u64, total: u64, rate: Option<f64>) -> S
             Unit::Things(_) if rate < 10.0 => format!("{rate:.1}"),
             Unit::Things(_) => grouped(rate as u64),
         };
-        text.push_str(&format!(", {speed}/s, {} left", seconds((total.saturating_sub(done) as f64 / rate).ceil())));
+        text.push_str(&format!(
+            ", {speed}/s, {} left",
+            seconds((total.saturating_sub(done) as f64 / rate).ceil())
+        ));
     }
     text
 }
@@ -140,8 +178,14 @@ mod tests {
 
     #[test]
     fn the_time_left_follows_from_the_rate() {
-        assert_eq!(summary(Unit::Bytes, 12 << 20, 48 << 20, Some(f64::from(4 << 20))), "12mb of 48mb (25%), 4mb/s, 9s left");
-        assert_eq!(summary(Unit::Things("indices"), 1, 4, Some(0.5)), "1 of 4 indices (25%), 0.5/s, 6s left");
+        assert_eq!(
+            summary(Unit::Bytes, 12 << 20, 48 << 20, Some(f64::from(4 << 20))),
+            "12mb of 48mb (25%), 4mb/s, 9s left"
+        );
+        assert_eq!(
+            summary(Unit::Things("indices"), 1, 4, Some(0.5)),
+            "1 of 4 indices (25%), 0.5/s, 6s left"
+        );
         assert_eq!(summary(Unit::Bytes, 0, 0, Some(0.0)), "0b of 0b (100%)");
     }
 }

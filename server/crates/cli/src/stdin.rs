@@ -1,4 +1,5 @@
-//! Peeks at standard input without consuming it, because in `… | while read name; do tandem req …` the input belongs to the loop.
+//! Peeks at standard input without consuming it, because in `… | while read name; do tandem req …`
+//! the input belongs to the loop.
 
 use nix::fcntl::{SpliceFFlags, tee};
 use std::fs::File;
@@ -13,7 +14,8 @@ const PEEK_BYTES: usize = 512;
 /// The programs that stand in a pipeline for the one command that they run.
 const WRAPPERS: [&str; 3] = ["sudo", "time", "timeout"];
 
-/// Returns the first bytes of a pipe or a redirected file, and nothing for a terminal. Blocks until a pipe has data or is closed.
+/// Returns the first bytes of a pipe or a redirected file, and nothing for a terminal. Blocks until
+/// a pipe has data or is closed.
 pub(crate) fn peek() -> io::Result<Vec<u8>> {
     let mut input = File::from(io::stdin().as_fd().try_clone_to_owned()?);
     let kind = input.metadata()?.file_type();
@@ -40,16 +42,23 @@ pub(crate) enum Origin {
     SharedPipe,
     /// It is the output of the running command before this one in a shell's pipeline.
     Producer,
-    /// It is a pipe for this command alone. Its producer has ended, or it is that of `ssh` or of another program that starts commands.
+    /// It is a pipe for this command alone. Its producer has ended, or it is that of `ssh` or of
+    /// another program that starts commands.
     OwnPipe,
 }
 
 /// Finds out where standard input comes from.
 pub(crate) fn origin() -> Origin {
-    let Some(pipe) = pipe_of(Path::new("/proc/self"), "fd/0") else { return Origin::NoPipe };
+    let Some(pipe) = pipe_of(Path::new("/proc/self"), "fd/0") else {
+        return Origin::NoPipe;
+    };
 
     let mut shell = parent_id();
-    let is_wrapper = |name: Vec<u8>| WRAPPERS.iter().any(|wrapper| wrapper.as_bytes() == name.trim_ascii_end());
+    let is_wrapper = |name: Vec<u8>| {
+        WRAPPERS
+            .iter()
+            .any(|wrapper| wrapper.as_bytes() == name.trim_ascii_end())
+    };
     if fs::read(&folder_of(shell).join("comm")).is_ok_and(is_wrapper) {
         shell = parent_of(&folder_of(shell)).unwrap_or(shell);
     }
@@ -79,5 +88,10 @@ fn pipe_of(process: &Path, descriptor: &str) -> Option<PathBuf> {
 
 fn parent_of(process: &Path) -> Option<u32> {
     let status = fs::read(&process.join("status")).ok()?;
-    String::from_utf8_lossy(&status).lines().find_map(|line| line.strip_prefix("PPid:"))?.trim().parse().ok()
+    String::from_utf8_lossy(&status)
+        .lines()
+        .find_map(|line| line.strip_prefix("PPid:"))?
+        .trim()
+        .parse()
+        .ok()
 }

@@ -15,14 +15,26 @@ const NAME: &str = "witness";
 /// As [`Config::load`]; other roles are configured.
 pub(crate) fn load(sources: &ConfigSources) -> Result<Config> {
     let given = Config::load(sources)?;
-    let is_set = |key: &str| given.effective().iter().any(|(name, _, origin)| name == key && *origin != Origin::Default);
+    let is_set = |key: &str| {
+        given
+            .effective()
+            .iter()
+            .any(|(name, _, origin)| name == key && *origin != Origin::Default)
+    };
     if is_set(NODE_ROLES.key) && given.node_roles() != [ROLE] {
-        let reason = format!("a witness has only the role [{ROLE}]; remove [{}], or run an ordinary node, which votes too", NODE_ROLES.key);
+        let reason = format!(
+            "a witness has only the role [{ROLE}]; remove [{}], or run an ordinary node, which votes too",
+            NODE_ROLES.key
+        );
         return Err(Error::Settings { reason });
     }
-    let defaults = [(NODE_ROLES.key, ROLE), (CLUSTER_NAME.key, NAME)].into_iter().filter(|(key, _)| !is_set(key));
+    let defaults = [(NODE_ROLES.key, ROLE), (CLUSTER_NAME.key, NAME)]
+        .into_iter()
+        .filter(|(key, _)| !is_set(key));
     let mut sources = sources.clone();
-    sources.overrides.extend(defaults.map(|(key, value)| format!("{key}={value}")));
+    sources
+        .overrides
+        .extend(defaults.map(|(key, value)| format!("{key}={value}")));
     Config::load(&sources)
 }
 
@@ -32,11 +44,21 @@ mod tests {
 
     #[test]
     fn a_witness_has_no_data_and_may_be_renamed() {
-        let with =
-            |set: &[&str]| load(&ConfigSources { overrides: set.iter().map(|one| (*one).to_owned()).collect(), ..Default::default() });
+        let with = |set: &[&str]| {
+            load(&ConfigSources {
+                overrides: set.iter().map(|one| (*one).to_owned()).collect(),
+                ..Default::default()
+            })
+        };
         let plain = with(&[]).unwrap();
-        assert_eq!((plain.cluster_name(), plain.node_roles()), (NAME.to_owned(), vec![ROLE.to_owned()]));
-        assert_eq!(with(&["cluster.name=north"]).unwrap().cluster_name(), "north");
+        assert_eq!(
+            (plain.cluster_name(), plain.node_roles()),
+            (NAME.to_owned(), vec![ROLE.to_owned()])
+        );
+        assert_eq!(
+            with(&["cluster.name=north"]).unwrap().cluster_name(),
+            "north"
+        );
         assert!(with(&["node.roles=data"]).is_err());
     }
 }

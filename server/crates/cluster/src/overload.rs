@@ -1,6 +1,7 @@
 //! Measures how long the tasks of this node wait for a processor, by how late a timer fires.
 //!
-//! Nodes send their lateness with their heartbeats, because an idle node must allow for a busy one that it checks.
+//! Nodes send their lateness with their heartbeats, because an idle node must allow for a busy one
+//! that it checks.
 
 use crate::ClusterService;
 use parking_lot::Mutex;
@@ -29,7 +30,8 @@ const PEAK_LIFETIME: Duration = Duration::from_secs(20);
 pub(crate) struct Lateness {
     /// The moving average of this node.
     average: Mutex<Duration>,
-    /// The recent averages of this node and of those that it checks which no later one has reached, oldest first. Each tick prunes them.
+    /// The recent averages of this node and of those that it checks which no later one has reached,
+    /// oldest first. Each tick prunes them.
     peaks: Mutex<Vec<(Duration, Instant)>>,
 }
 
@@ -45,7 +47,8 @@ impl Lateness {
         self.record(*average);
     }
 
-    /// Returns the average of this node, for its heartbeat. With the peak, two nodes would keep each other's alive.
+    /// Returns the average of this node, for its heartbeat. With the peak, two nodes would keep
+    /// each other's alive.
     pub(crate) fn own_millis(&self) -> u32 {
         u32::try_from(self.average.lock().as_millis()).unwrap_or(u32::MAX)
     }
@@ -59,10 +62,14 @@ impl Lateness {
     }
 
     fn peak(&self) -> Duration {
-        self.peaks.lock().first().map_or(Duration::ZERO, |(peak, _)| *peak)
+        self.peaks
+            .lock()
+            .first()
+            .map_or(Duration::ZERO, |(peak, _)| *peak)
     }
 
-    /// Returns how much longer a probe of another node may take. Removing a node that is only busy adds recoveries to the load.
+    /// Returns how much longer a probe of another node may take. Removing a node that is only busy
+    /// adds recoveries to the load.
     pub(crate) fn probe_allowance(&self) -> Duration {
         (self.peak().saturating_sub(LATENESS_MIN / 2) * PROBE_FACTOR).min(PROBE_ALLOWANCE_MAX)
     }
@@ -74,7 +81,8 @@ impl Lateness {
 }
 
 impl ClusterService {
-    /// Whether the tasks of this node, or of one that it checks, have lately had long waits for a processor.
+    /// Whether the tasks of this node, or of one that it checks, have lately had long waits for a
+    /// processor.
     pub fn is_overloaded(&self) -> bool {
         self.lateness.peak() >= LATENESS_MIN
     }

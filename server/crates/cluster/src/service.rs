@@ -27,7 +27,9 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
 use tandem_common::settings::catalogue::NO_CLUSTER_MANAGER_BLOCK;
-use tandem_common::{Action, Backoff, Context, Error, NodeId, Result, Settings, Tasks, planted, retry};
+use tandem_common::{
+    Action, Backoff, Context, Error, NodeId, Result, Settings, Tasks, planted, retry,
+};
 use tandem_proto::cluster as wire;
 use tandem_state::settings::{check_cluster, decided_by_manager};
 use tandem_state::{ClusterState, DiscoveryNode};
@@ -40,7 +42,8 @@ pub use pending::PendingChange;
 
 /// How long a write waits for the lease of its node.
 const LEASE_WAIT: Duration = Duration::from_secs(3);
-/// A search sees the writes that were acknowledged this long before it, so the state that routes it may be no older.
+/// A search sees the writes that were acknowledged this long before it, so the state that routes it
+/// may be no older.
 const SEARCH_STATE_AGE_MAX: Duration = Duration::from_secs(2);
 /// The pause before the cluster manager is asked again.
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
@@ -56,8 +59,8 @@ pub struct ClusterConfig {
     pub folder: PathBuf,
     /// The discovery configuration.
     pub discovery: DiscoveryConfig,
-    /// The node's full configuration. While the node is the cluster manager, the cluster settings in it apply unless a persistent or
-    /// transient setting overrides them.
+    /// The node's full configuration. While the node is the cluster manager, the cluster settings
+    /// in it apply unless a persistent or transient setting overrides them.
     pub settings: Settings,
 }
 
@@ -74,12 +77,14 @@ pub struct ClusterService {
     pub(crate) lateness: Arc<crate::overload::Lateness>,
     leads: Arc<lead::LeadLeases>,
     pub(crate) contacts: Arc<Contacts>,
-    /// The settings from this node's configuration that apply cluster-wide while it is the cluster manager.
+    /// The settings from this node's configuration that apply cluster-wide while it is the cluster
+    /// manager.
     pub(crate) configured: Arc<Settings>,
     origin: Arc<copies::Origin>,
     queue: mpsc::Sender<Waiting>,
     pending: Arc<PendingChanges>,
-    /// Held during Raft membership changes, so that a joining node is not mistaken for a non-member.
+    /// Held during Raft membership changes, so that a joining node is not mistaken for a
+    /// non-member.
     pub(crate) membership_turn: Arc<tokio::sync::Mutex<()>>,
     /// Set when the node leaves its cluster on purpose, and so must not rejoin.
     pub(crate) is_leaving: Arc<AtomicBool>,
@@ -109,13 +114,20 @@ impl ClusterService {
     /// # Errors
     /// As [`Self::open`].
     #[tandem_common::boxed]
-    pub async fn open_with(config: ClusterConfig, tls: Option<Arc<Tls>>, tasks: &Tasks) -> Result<Self> {
+    pub async fn open_with(
+        config: ClusterConfig,
+        tls: Option<Arc<Tls>>,
+        tasks: &Tasks,
+    ) -> Result<Self> {
         let configured = decided_by_manager(&config.settings);
         check_cluster(&configured, "node")?;
-        let peers = Peers::new(&config.cluster_name).with_tls(tls.clone()).with_compression(&config.settings);
+        let peers = Peers::new(&config.cluster_name)
+            .with_tls(tls.clone())
+            .with_compression(&config.settings);
         let disks = Arc::new(Disks::new(&config.folder));
         let (raft, origin) = copies::open_raft(&config, &peers).await?;
-        // The folders of a running cluster are copied one after another, so some are older than the others know them.
+        // The folders of a running cluster are copied one after another, so some are older than the
+        // others know them.
         let accept_old_metadata = config.discovery.accept_old_metadata || origin.is_taking_identity;
         peers.follow(raft.state().clone());
         let (queue, waiting) = mpsc::channel(QUEUE_MAX);
@@ -137,10 +149,22 @@ impl ClusterService {
             membership_turn: Arc::default(),
             is_leaving: Arc::default(),
         };
-        service.peers.set_cluster_uuid(&service.state().membership_id());
-        tasks.spawn("cluster-state-changes", run_batches(service.clone(), waiting, tasks.clone()));
+        service
+            .peers
+            .set_cluster_uuid(&service.state().membership_id());
+        tasks.spawn(
+            "cluster-state-changes",
+            run_batches(service.clone(), waiting, tasks.clone()),
+        );
         rejoin::start(&service, config.discovery.clone(), tasks);
-        discovery::start(&service, DiscoveryConfig { accept_old_metadata, ..config.discovery }, tasks);
+        discovery::start(
+            &service,
+            DiscoveryConfig {
+                accept_old_metadata,
+                ..config.discovery
+            },
+            tasks,
+        );
         disk_health::start(&service, config.folder.clone(), config.settings, tasks);
         copies::start(&service, config.folder, tasks);
         fault_detection::start(&service, tasks);
@@ -156,7 +180,10 @@ impl ClusterService {
     /// The node has not joined by the context's deadline.
     #[tandem_common::boxed]
     pub async fn joined(&self, context: &Context) -> Result<()> {
-        if !self.wait_until(context, |state| discovery::is_member(state, &self.node)).await {
+        if !self
+            .wait_until(context, |state| discovery::is_member(state, &self.node))
+            .await
+        {
             return Err(self.contacts.not_discovered());
         }
         Ok(())
@@ -187,7 +214,11 @@ impl ClusterService {
     #[tandem_common::boxed]
     pub async fn start(config: ClusterConfig, tasks: &Tasks) -> Result<Self> {
         let service = Self::open(config, tasks).await?;
-        service.joined(&Context::background(Action("internal:cluster/coordination/join"))).await?;
+        service
+            .joined(&Context::background(Action(
+                "internal:cluster/coordination/join",
+            )))
+            .await?;
         Ok(service)
     }
 
@@ -216,7 +247,8 @@ impl ClusterService {
         self.tls.as_ref()
     }
 
-    /// Whether this process is a member according to its local state. Before it joins, that state is left over from an earlier process.
+    /// Whether this process is a member according to its local state. Before it joins, that state
+    /// is left over from an earlier process.
     pub fn is_member(&self) -> bool {
         discovery::is_member(&self.state(), &self.node)
     }
@@ -228,21 +260,29 @@ impl ClusterService {
 
     /// Whether a cluster manager is known.
     pub fn manager_known(&self) -> bool {
-        self.raft.leader().is_some_and(|leader| !leader.is_me || self.is_manager())
+        self.raft
+            .leader()
+            .is_some_and(|leader| !leader.is_me || self.is_manager())
     }
 
-    /// Whether a cluster manager is known, or has renewed this node's lease so recently that only an election can lie in between.
+    /// Whether a cluster manager is known, or has renewed this node's lease so recently that only
+    /// an election can lie in between.
     pub fn has_manager_or_lease(&self) -> bool {
         self.manager_known() || self.lease.is_fresh()
     }
 
-    /// Returns for how long this node may have been removed from its cluster without knowing it, so that its copies may lack writes.
+    /// Returns for how long this node may have been removed from its cluster without knowing it, so
+    /// that its copies may lack writes.
     pub fn out_of_touch_for(&self) -> Option<Duration> {
         // A slow disk delays a renewal, but not the fault detection that removes a node.
-        self.lease.overdue_for(self.lateness.probe_allowance() + self.slow_disk_allowance().min(Duration::from_secs(1)))
+        self.lease.overdue_for(
+            self.lateness.probe_allowance()
+                + self.slow_disk_allowance().min(Duration::from_secs(1)),
+        )
     }
 
-    /// Returns within a few seconds if this node has long been out of touch, and otherwise once it is.
+    /// Returns within a few seconds if this node has long been out of touch, and otherwise once it
+    /// is.
     pub async fn until_long_out_of_touch(&self) {
         self.lease.overdue.notified().await;
     }
@@ -250,7 +290,11 @@ impl ClusterService {
     /// Returns the cluster manager, if one is known.
     pub fn manager(&self) -> Option<DiscoveryNode> {
         let leader = self.raft.leader()?;
-        self.state().nodes.values().find(|node| node.id.raft_id() == leader.id).cloned()
+        self.state()
+            .nodes
+            .values()
+            .find(|node| node.id.raft_id() == leader.id)
+            .cloned()
     }
 
     /// Returns the cluster state changes that are queued or being committed on this node, in order.
@@ -261,10 +305,21 @@ impl ClusterService {
     /// Returns this node's view of the Raft term and the voters.
     pub fn coordination(&self) -> Coordination {
         let state = self.state();
-        let named: BTreeMap<u64, &str> = state.nodes.keys().map(|id| (id.raft_id(), id.as_str())).collect();
+        let named: BTreeMap<u64, &str> = state
+            .nodes
+            .keys()
+            .map(|id| (id.raft_id(), id.as_str()))
+            .collect();
         let (voters, _) = self.raft.members();
-        let name = |id: u64| named.get(&id).map_or_else(|| format!("{id:016x}"), |id| (*id).to_owned());
-        Coordination { raft_term: self.raft.raft_term(), voters: voters.into_iter().map(name).collect() }
+        let name = |id: u64| {
+            named
+                .get(&id)
+                .map_or_else(|| format!("{id:016x}"), |id| (*id).to_owned())
+        };
+        Coordination {
+            raft_term: self.raft.raft_term(),
+            voters: voters.into_iter().map(name).collect(),
+        }
     }
 
     /// Waits until none of `nodes` is a voter.
@@ -278,22 +333,31 @@ impl ClusterService {
             loop {
                 changes.borrow_and_update();
                 let (voters, _) = self.raft.members();
-                if !nodes.iter().any(|node| voters.contains(&node.raft_id())) || changes.changed().await.is_err() {
+                if !nodes.iter().any(|node| voters.contains(&node.raft_id()))
+                    || changes.changed().await.is_err()
+                {
                     return;
                 }
             }
         };
         let waited = clock::timeout(context.remaining(), gone).await;
-        waited.ok_or_else(|| Error::Timeout { reason: "timed out waiting for voting config exclusions to take effect".into() })
+        waited.ok_or_else(|| Error::Timeout {
+            reason: "timed out waiting for voting config exclusions to take effect".into(),
+        })
     }
 
-    /// Checks that this node may serve reads. Under `cluster.no_cluster_manager_block: all`, reads need a valid node lease.
+    /// Checks that this node may serve reads. Under `cluster.no_cluster_manager_block: all`, reads
+    /// need a valid node lease.
     ///
     /// # Errors
     /// The no-cluster-manager block; the node has withdrawn because of its disk.
     pub fn check_reads(&self) -> Result<()> {
         self.check_disk_for_reads()?;
-        if NO_CLUSTER_MANAGER_BLOCK.text(&self.state()) == "all" { self.check_lease() } else { Ok(()) }
+        if NO_CLUSTER_MANAGER_BLOCK.text(&self.state()) == "all" {
+            self.check_lease()
+        } else {
+            Ok(())
+        }
     }
 
     /// Checks that this node has a valid node lease, and so may accept writes.
@@ -302,26 +366,39 @@ impl ClusterService {
     /// The no-cluster-manager block.
     pub fn check_lease(&self) -> Result<()> {
         planted!(LeaseIgnored, return Ok(()));
-        if self.lease.runs() { Ok(()) } else { Err(no_manager_block()) }
+        if self.lease.runs() {
+            Ok(())
+        } else {
+            Err(no_manager_block())
+        }
     }
 
-    /// Like `check_lease`, but waits briefly: a node that has just started or found a new cluster manager gets its lease soon.
+    /// Like `check_lease`, but waits briefly: a node that has just started or found a new cluster
+    /// manager gets its lease soon.
     ///
     /// # Errors
     /// The no-cluster-manager block.
     #[tandem_common::boxed]
     pub async fn wait_for_lease(&self, context: &Context) -> Result<()> {
         match self.check_lease() {
-            Err(_) if self.lease.wait((LEASE_WAIT + self.slow_disk_allowance()).min(context.remaining())).await => Ok(()),
+            Err(_)
+                if self
+                    .lease
+                    .wait((LEASE_WAIT + self.slow_disk_allowance()).min(context.remaining()))
+                    .await =>
+            {
+                Ok(())
+            }
             checked => checked,
         }
     }
 
-    /// Waits briefly until this node has applied all that was committed two seconds ago. Otherwise the copies that it knows may have been
-    /// dropped or replaced, and lack the writes since then.
+    /// Waits briefly until this node has applied all that was committed two seconds ago. Otherwise
+    /// the copies that it knows may have been dropped or replaced, and lack the writes since then.
     ///
     /// # Errors
-    /// [`Error::ClusterManagerNotDiscovered`], if the node has lost its cluster, or that has no quorum.
+    /// [`Error::ClusterManagerNotDiscovered`], if the node has lost its cluster, or that has no
+    /// quorum.
     pub async fn wait_for_recent_state(&self, context: &Context) -> Result<()> {
         // The only node of a cluster misses nothing, however late it grants itself a lease.
         if self.is_member() && self.state().nodes.len() == 1 && self.is_manager() {
@@ -329,7 +406,11 @@ impl ClusterService {
         }
 
         let limit = (LEASE_WAIT + self.slow_disk_allowance()).min(context.remaining());
-        if self.lease.wait_for_renewal(SEARCH_STATE_AGE_MAX, limit).await {
+        if self
+            .lease
+            .wait_for_renewal(SEARCH_STATE_AGE_MAX, limit)
+            .await
+        {
             return Ok(());
         }
         let reason = format!(
@@ -340,13 +421,18 @@ impl ClusterService {
         Err(Error::ClusterManagerNotDiscovered { reason })
     }
 
-    /// Waits up to `limit` for a valid node lease, which implies that the local cluster state is recent.
+    /// Waits up to `limit` for a valid node lease, which implies that the local cluster state is
+    /// recent.
     ///
     /// # Errors
     /// [`Error::ClusterManagerNotDiscovered`] on timeout.
     #[tandem_common::boxed]
     pub async fn wait_for_manager(&self, limit: Duration) -> Result<()> {
-        if self.lease.wait(limit).await { Ok(()) } else { Err(not_discovered()) }
+        if self.lease.wait(limit).await {
+            Ok(())
+        } else {
+            Err(not_discovered())
+        }
     }
 
     /// Returns the cluster manager's address, or `None` if this node is the cluster manager.
@@ -358,17 +444,22 @@ impl ClusterService {
         if leader.is_me {
             return Ok(None);
         }
-        self.address_of(leader.id).map(Some).ok_or_else(not_discovered)
+        self.address_of(leader.id)
+            .map(Some)
+            .ok_or_else(not_discovered)
     }
 
     /// Returns the address that a node announced, or else its address in the Raft membership.
     pub(crate) fn address_of(&self, raft_id: u64) -> Option<String> {
-        self.peers.address_or_stored(raft_id, self.raft.members().1.get(&raft_id))
+        self.peers
+            .address_or_stored(raft_id, self.raft.members().1.get(&raft_id))
     }
 
     pub(crate) fn join_request(&self) -> Result<wire::JoinRequest> {
         if let Some(fault) = self.disk_fault().filter(|fault| fault.is_outage()) {
-            return Err(Error::ClusterManagerNotDiscovered { reason: format!("the disk of this node {fault}") });
+            return Err(Error::ClusterManagerNotDiscovered {
+                reason: format!("the disk of this node {fault}"),
+            });
         }
         Ok(wire::JoinRequest {
             node: to_bytes(&*self.node)?,
@@ -377,8 +468,13 @@ impl ClusterService {
         })
     }
 
-    /// Waits until `done` returns `Some` for a cluster state. Returns `None` at the context's deadline.
-    pub async fn wait_for<T>(&self, context: &Context, mut done: impl FnMut(&ClusterState) -> Option<T>) -> Option<T> {
+    /// Waits until `done` returns `Some` for a cluster state. Returns `None` at the context's
+    /// deadline.
+    pub async fn wait_for<T>(
+        &self,
+        context: &Context,
+        mut done: impl FnMut(&ClusterState) -> Option<T>,
+    ) -> Option<T> {
         let mut states = self.watch();
         let search = async {
             loop {
@@ -396,14 +492,22 @@ impl ClusterService {
         clock::timeout(context.remaining(), search).await.flatten()
     }
 
-    /// Waits until `condition` holds for a cluster state. Returns `false` if the request's time ran out first.
-    pub async fn wait_until(&self, context: &Context, mut condition: impl FnMut(&ClusterState) -> bool) -> bool {
-        let found = self.wait_for(context, move |state| if condition(state) { Some(()) } else { None });
+    /// Waits until `condition` holds for a cluster state. Returns `false` if the request's time ran
+    /// out first.
+    pub async fn wait_until(
+        &self,
+        context: &Context,
+        mut condition: impl FnMut(&ClusterState) -> bool,
+    ) -> bool {
+        let found = self.wait_for(
+            context,
+            move |state| if condition(state) { Some(()) } else { None },
+        );
         found.await.is_some()
     }
 
-    /// Calls `look` with each new cluster state, and after the time that it returns: a node can become the cluster manager without a
-    /// change of the state. Returns when the node stops.
+    /// Calls `look` with each new cluster state, and after the time that it returns: a node can
+    /// become the cluster manager without a change of the state. Returns when the node stops.
     pub async fn for_each_state(&self, mut look: impl FnMut(&ClusterState) -> Duration) {
         let mut states = self.watch();
         loop {
@@ -414,12 +518,22 @@ impl ClusterService {
         }
     }
 
-    /// Runs a call to another node, and cancels it if that node leaves the cluster, since a hung process never responds.
+    /// Runs a call to another node, and cancels it if that node leaves the cluster, since a hung
+    /// process never responds.
     ///
     /// # Errors
     /// The call's error; `connect_transport_exception` if the node has left.
-    pub async fn while_member<T>(&self, address: &str, call: impl Future<Output = Result<T>>) -> Result<T> {
-        let member = |state: &ClusterState| state.nodes.values().any(|node| node.transport_address == address);
+    pub async fn while_member<T>(
+        &self,
+        address: &str,
+        call: impl Future<Output = Result<T>>,
+    ) -> Result<T> {
+        let member = |state: &ClusterState| {
+            state
+                .nodes
+                .values()
+                .any(|node| node.transport_address == address)
+        };
         let left = || Error::unreachable(format!("[{address}] the node has left"));
         self.while_holds(call, member, left).await
     }
@@ -442,18 +556,26 @@ impl ClusterService {
         }
     }
 
-    /// Reads the cluster state linearizably. A quorum confirms the cluster manager after this call begins, so the result includes every
-    /// change committed before the call.
+    /// Reads the cluster state linearizably. A quorum confirms the cluster manager after this call
+    /// begins, so the result includes every change committed before the call.
     ///
     /// # Errors
     /// No cluster manager is confirmed before the deadline.
     #[tandem_common::boxed]
     pub async fn read_index(&self, context: &Context) -> Result<Arc<ClusterState>> {
-        let renewed = retry(Backoff::constant(RETRY_PAUSE), || lease::renew(self), |_| true);
-        clock::timeout(context.remaining(), renewed).await.map(|_| self.state()).ok_or_else(timed_out)
+        let renewed = retry(
+            Backoff::constant(RETRY_PAUSE),
+            || lease::renew(self),
+            |_| true,
+        );
+        clock::timeout(context.remaining(), renewed)
+            .await
+            .map(|_| self.state())
+            .ok_or_else(timed_out)
     }
 
-    /// Waits until Raft has failed for good, as when an entry cannot be applied. The process must then exit.
+    /// Waits until Raft has failed for good, as when an entry cannot be applied. The process must
+    /// then exit.
     #[tandem_common::boxed]
     pub async fn failed(&self) -> Error {
         self.raft.failed().await
@@ -467,11 +589,15 @@ impl ClusterService {
 }
 
 pub(crate) fn read_node(bytes: &[u8]) -> Result<DiscoveryNode> {
-    serde_json::from_slice(bytes).map_err(|error| Error::illegal_argument(format!("the description of a node cannot be read: {error}")))
+    serde_json::from_slice(bytes).map_err(|error| {
+        Error::illegal_argument(format!("the description of a node cannot be read: {error}"))
+    })
 }
 
 fn timed_out() -> Error {
-    Error::ClusterManagerNotDiscovered { reason: "the cluster manager did not answer in time".into() }
+    Error::ClusterManagerNotDiscovered {
+        reason: "the cluster manager did not answer in time".into(),
+    }
 }
 
 /// Returns the block error of a node without a cluster manager.
@@ -482,5 +608,9 @@ fn no_manager_block() -> Error {
         status_name: "SERVICE_UNAVAILABLE".into(),
         leader: None,
     };
-    Error::ClusterBlock { index: None, blocks: vec![block], status: 503 }
+    Error::ClusterBlock {
+        index: None,
+        blocks: vec![block],
+        status: 503,
+    }
 }

@@ -1,10 +1,12 @@
-//! What the audit log will say about a request. The code that resolves its names adds to it, wherever the request's context goes.
+//! What the audit log will say about a request. The code that resolves its names adds to it,
+//! wherever the request's context goes.
 
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// The details of one audited request, shared by the clones of its context. The default is that of an unaudited one, and keeps nothing.
+/// The details of one audited request, shared by the clones of its context. The default is that of
+/// an unaudited one, and keeps nothing.
 #[derive(Clone, Debug, Default)]
 pub struct AuditTrail(Option<Arc<Mutex<AuditDetails>>>);
 

@@ -8,7 +8,8 @@ use std::time::Duration;
 pub struct Backoff {
     first: Duration,
     longest: Duration,
-    /// The maximum jitter added to each delay, in milliseconds, so that callers that failed together do not retry together.
+    /// The maximum jitter added to each delay, in milliseconds, so that callers that failed
+    /// together do not retry together.
     spread_millis: u64,
     next: Duration,
 }
@@ -16,7 +17,12 @@ pub struct Backoff {
 impl Backoff {
     /// Creates a backoff that grows from `first` to `longest`, with up to `spread` of jitter.
     pub fn new(first: Duration, longest: Duration, spread: Duration) -> Self {
-        Self { first, longest, spread_millis: u64::try_from(spread.as_millis()).unwrap_or(u64::MAX), next: first }
+        Self {
+            first,
+            longest,
+            spread_millis: u64::try_from(spread.as_millis()).unwrap_or(u64::MAX),
+            next: first,
+        }
     }
 
     /// Creates a backoff whose delay is always `pause`.
@@ -52,8 +58,8 @@ pub async fn retry<T, E, F: Future<Output = Result<T, E>>>(
     }
 }
 
-/// Calls `observe` every `interval` until `is_done` accepts the result or `limit` has passed, and returns the last result. A call is never
-/// interrupted. `Duration::MAX` is no limit.
+/// Calls `observe` every `interval` until `is_done` accepts the result or `limit` has passed, and
+/// returns the last result. A call is never interrupted. `Duration::MAX` is no limit.
 pub async fn poll_until<T, F: Future<Output = T>>(
     interval: Duration,
     limit: Duration,
@@ -71,8 +77,18 @@ pub async fn poll_until<T, F: Future<Output = T>>(
 }
 
 /// Checks `condition` every `interval` for at most `limit`, and returns whether it came true.
-pub async fn wait_until(interval: Duration, limit: Duration, mut condition: impl FnMut() -> bool) -> bool {
-    poll_until(interval, limit, || std::future::ready(condition()), |holds| *holds).await
+pub async fn wait_until(
+    interval: Duration,
+    limit: Duration,
+    mut condition: impl FnMut() -> bool,
+) -> bool {
+    poll_until(
+        interval,
+        limit,
+        || std::future::ready(condition()),
+        |holds| *holds,
+    )
+    .await
 }
 
 #[cfg(test)]
@@ -82,17 +98,37 @@ mod tests {
 
     #[tokio::test]
     async fn retry_ends_at_a_success_or_a_declined_error() {
-        for (outcomes, last) in [([Err(1), Err(1), Ok(7)], Ok(7)), ([Err(1), Err(2), Ok(7)], Err(2))] {
+        for (outcomes, last) in [
+            ([Err(1), Err(1), Ok(7)], Ok(7)),
+            ([Err(1), Err(2), Ok(7)], Err(2)),
+        ] {
             let backoff = Backoff::constant(Duration::ZERO);
             let mut outcomes = outcomes.into_iter();
-            assert_eq!(retry(backoff, || ready(outcomes.next().unwrap()), |error| *error == 1).await, last);
+            assert_eq!(
+                retry(
+                    backoff,
+                    || ready(outcomes.next().unwrap()),
+                    |error| *error == 1
+                )
+                .await,
+                last
+            );
         }
     }
 
     #[tokio::test]
     async fn polling_ends_at_the_condition_or_the_limit() {
         let mut numbers = 0..;
-        assert_eq!(poll_until(Duration::ZERO, Duration::MAX, || ready(numbers.next()), |seen| *seen == Some(3)).await, Some(3));
+        assert_eq!(
+            poll_until(
+                Duration::ZERO,
+                Duration::MAX,
+                || ready(numbers.next()),
+                |seen| *seen == Some(3)
+            )
+            .await,
+            Some(3)
+        );
         assert!(wait_until(Duration::MAX, Duration::ZERO, || true).await);
         assert!(!wait_until(Duration::MAX, Duration::ZERO, || false).await);
     }

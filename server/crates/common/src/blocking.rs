@@ -1,8 +1,9 @@
 //! The blocking pool: file and index work runs here, never on the threads that serve the network.
 //!
-//! The pool has a fixed size, so that the threads of a node do not grow with its shards. Each [`Lane`] may use only a part of it: slow work
-//! of one kind cannot hold up the others, and some threads are always left for the translogs and Raft. Work that waits for
-//! something outside the node does not belong here, but in [`crate::outside`].
+//! The pool has a fixed size, so that the threads of a node do not grow with its shards. Each
+//! [`Lane`] may use only a part of it: slow work of one kind cannot hold up the others, and some
+//! threads are always left for the translogs and Raft. Work that waits for something outside the
+//! node does not belong here, but in [`crate::outside`].
 
 use crate::budget::{self, Budget};
 use crate::env::simulation;
@@ -20,12 +21,14 @@ use tokio::task::{JoinError, JoinHandle};
 /// A boxed task, so that tokio's generic code is compiled once rather than for each caller.
 type Work = Box<dyn FnOnce() + Send>;
 
-/// A kind of blocking work. It waits, in order of arrival, while its kind has all the threads that it may use.
+/// A kind of blocking work. It waits, in order of arrival, while its kind has all the threads that
+/// it may use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lane {
     /// Work that ends soon.
     Short,
-    /// Searches and scripts, which take as long as a client makes them. All of this work is stoppable: see [`run_stoppable`].
+    /// Searches and scripts, which take as long as a client makes them. All of this work is
+    /// stoppable: see [`run_stoppable`].
     Requests,
     /// Work on the whole store of a shard.
     Stores,
@@ -33,7 +36,8 @@ pub enum Lane {
     Express,
 }
 
-/// The permits of the lanes before [`Lane::Express`]. Unset in a process that has not called [`divide_pool`].
+/// The permits of the lanes before [`Lane::Express`]. Unset in a process that has not called
+/// [`divide_pool`].
 static LANES: OnceLock<[Semaphore; 3]> = OnceLock::new();
 
 /// The threads that only [`Lane::Express`] may use, besides [`index_threads`].
@@ -57,9 +61,14 @@ pub fn allocated_processors() -> usize {
     *ALLOCATED.get_or_init(available_processors)
 }
 
-/// Returns the number of processors that limits are derived from: at least two, and in a simulation the same on every machine.
+/// Returns the number of processors that limits are derived from: at least two, and in a simulation
+/// the same on every machine.
 pub fn processors() -> usize {
-    if simulation::is_active() { 2 } else { allocated_processors().max(2) }
+    if simulation::is_active() {
+        2
+    } else {
+        allocated_processors().max(2)
+    }
 }
 
 /// Returns how many indices of a node may be worked on at a time.
@@ -67,7 +76,8 @@ pub fn index_threads() -> usize {
     2 * processors() + 3
 }
 
-/// Puts the limits of the lanes in force for this process, and returns the size that the pool must have.
+/// Puts the limits of the lanes in force for this process, and returns the size that the pool must
+/// have.
 pub fn divide_pool() -> usize {
     let lanes = [processors() + 6, 2 * processors() + 2, processors() + 4];
     LANES.get_or_init(|| lanes.map(Semaphore::new));
@@ -95,7 +105,8 @@ where
     run_for(lane, (lane == Lane::Requests).then(Waiting::default), work)
 }
 
-/// Like [`run_in`], for work that changes nothing. It stops when the future is dropped, or when its request exceeds its budget.
+/// Like [`run_in`], for work that changes nothing. It stops when the future is dropped, or when its
+/// request exceeds its budget.
 pub fn run_stoppable<T, F>(lane: Lane, work: F) -> impl Future<Output = Result<T>>
 where
     T: Send + 'static,
@@ -111,7 +122,16 @@ where
 {
     let outcome = Arc::new(Mutex::new(None));
     let slot = Arc::clone(&outcome);
-    let ended = start(lane, waiting.as_ref(), budgeted(lane, waiting.as_ref(), Box::new(move || *slot.lock() = Some(work())))).await;
+    let ended = start(
+        lane,
+        waiting.as_ref(),
+        budgeted(
+            lane,
+            waiting.as_ref(),
+            Box::new(move || *slot.lock() = Some(work())),
+        ),
+    )
+    .await;
     let outcome = outcome.lock().take();
     match outcome {
         Some(outcome) => outcome,
@@ -133,11 +153,16 @@ impl Drop for Waiting {
     }
 }
 
-/// Charges `work` to the current request. What long work on a store allocates belongs to the shard, whoever has caused it.
+/// Charges `work` to the current request. What long work on a store allocates belongs to the shard,
+/// whoever has caused it.
 fn budgeted(lane: Lane, waiting: Option<&Waiting>, work: Work) -> Work {
     budget::commit();
     let Some(waiting) = waiting else {
-        let budget = if lane == Lane::Short { Budget::for_pool(None) } else { Budget::default() };
+        let budget = if lane == Lane::Short {
+            Budget::for_pool(None)
+        } else {
+            Budget::default()
+        };
         return Box::new(move || budget.enter(work));
     };
     let budget = Budget::for_pool(Some(Arc::clone(&waiting.abandoned)));
@@ -153,8 +178,8 @@ fn budgeted(lane: Lane, waiting: Option<&Waiting>, work: Work) -> Work {
     })
 }
 
-/// Runs `work` inline, even on a network thread. It is only for work that takes no longer than a hand-off to another thread. A panic
-/// becomes an error of this call.
+/// Runs `work` inline, even on a network thread. It is only for work that takes no longer than a
+/// hand-off to another thread. A panic becomes an error of this call.
 ///
 /// # Errors
 /// `work` fails.
@@ -169,10 +194,16 @@ pub fn here<T>(work: impl FnOnce() -> Result<T>) -> Result<T> {
 #[allow(clippy::disallowed_methods, reason = "this is the one place that may")]
 fn start(lane: Lane, waiting: Option<&Waiting>, work: Work) -> JoinHandle<()> {
     if let Some(world) = simulation::world() {
-        let scan = if lane == Lane::Stores && waiting.is_some() { world.scan_wait() } else { Duration::ZERO };
+        let scan = if lane == Lane::Stores && waiting.is_some() {
+            world.scan_wait()
+        } else {
+            Duration::ZERO
+        };
         return simulated(world.work_wait() + scan, work);
     }
-    let Some(permits) = LANES.get().and_then(|lanes| lanes.get(lane as usize)) else { return tokio::task::spawn_blocking(work) };
+    let Some(permits) = LANES.get().and_then(|lanes| lanes.get(lane as usize)) else {
+        return tokio::task::spawn_blocking(work);
+    };
     let spawn = move |permit: Option<SemaphorePermit<'static>>| {
         tokio::task::spawn_blocking(move || {
             work();
@@ -202,8 +233,8 @@ fn without_outcome(waiting: Option<Waiting>, ended: std::result::Result<(), Join
     Error::internal("the operation failed unexpectedly")
 }
 
-/// A simulation has one thread, so the work runs there in one step, after a delay. As on a real thread, it runs even if its caller is
-/// cancelled.
+/// A simulation has one thread, so the work runs there in one step, after a delay. As on a real
+/// thread, it runs even if its caller is cancelled.
 #[allow(clippy::disallowed_methods, reason = "this is the one place that may")]
 fn simulated(wait: Duration, work: Work) -> JoinHandle<()> {
     tokio::spawn(async move {
@@ -216,9 +247,12 @@ fn simulated(wait: Duration, work: Work) -> JoinHandle<()> {
     })
 }
 
-/// Runs file work that cannot be awaited, as in a destructor. A network thread first hands its other tasks to another thread.
+/// Runs file work that cannot be awaited, as in a destructor. A network thread first hands its
+/// other tasks to another thread.
 pub fn in_place(work: impl FnOnce()) {
-    if Handle::try_current().is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::MultiThread) {
+    if Handle::try_current()
+        .is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::MultiThread)
+    {
         tokio::task::block_in_place(work);
     } else {
         work();
@@ -227,16 +261,24 @@ pub fn in_place(work: impl FnOnce()) {
 
 /// Spawns a named thread. The caller controls its lifetime.
 #[allow(clippy::disallowed_methods, reason = "this is the one place that may")]
-pub fn thread(name: &str, work: impl FnOnce() + Send + 'static) -> std::io::Result<std::thread::JoinHandle<()>> {
-    std::thread::Builder::new().name(name.to_owned()).spawn(work)
+pub fn thread(
+    name: &str,
+    work: impl FnOnce() + Send + 'static,
+) -> std::io::Result<std::thread::JoinHandle<()>> {
+    std::thread::Builder::new()
+        .name(name.to_owned())
+        .spawn(work)
 }
 
-/// The nice level of background threads, at which one gets about a third of the CPU time of a normal thread.
+/// The nice level of background threads, at which one gets about a third of the CPU time of a
+/// normal thread.
 const NICE_IN_BACKGROUND: i32 = 5;
 
 /// Lowers the scheduling priority of this thread.
 pub fn lower_thread_priority() {
-    if let Err(error) = rustix::process::setpriority_process(Some(rustix::thread::gettid()), NICE_IN_BACKGROUND) {
+    if let Err(error) =
+        rustix::process::setpriority_process(Some(rustix::thread::gettid()), NICE_IN_BACKGROUND)
+    {
         log::debug!(%error, "a thread keeps its priority");
     }
 }

@@ -31,13 +31,19 @@ pub struct Build {
 impl Build {
     /// Returns the build of this program.
     pub fn current() -> Self {
-        Self { version: VERSION.to_owned(), hash: commit().to_owned() }
+        Self {
+            version: VERSION.to_owned(),
+            hash: commit().to_owned(),
+        }
     }
 }
 
 /// Nodes before 0.9.0 do not send their build. Each of them reports 0.1.0 for both.
 impl Default for Build {
     fn default() -> Self {
-        Self { version: "0.1.0".to_owned(), hash: "0.1.0".to_owned() }
+        Self {
+            version: "0.1.0".to_owned(),
+            hash: "0.1.0".to_owned(),
+        }
     }
 }

@@ -1,4 +1,5 @@
-//! Finds the encoding of a text file that does not name it. `chardetng` decides alone, and a caller shows its guess to the user.
+//! Finds the encoding of a text file that does not name it. `chardetng` decides alone, and a caller
+//! shows its guess to the user.
 
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use encoding_rs::Encoding;
@@ -16,10 +17,14 @@ pub fn of_head(bytes: &[u8]) -> Option<&'static Encoding> {
 /// Whether a file for which [`of_head`] finds nothing has too many control characters to be text.
 pub fn is_binary(bytes: &[u8]) -> bool {
     let head = &bytes[..bytes.len().min(HEAD_BYTES)];
-    head.iter().filter(|byte| matches!(byte, 0..=8 | 14..=26 | 28..=31)).count() > 2 + head.len() / 25
+    head.iter()
+        .filter(|byte| matches!(byte, 0..=8 | 14..=26 | 28..=31))
+        .count()
+        > 2 + head.len() / 25
 }
 
-/// Guesses the encoding from the first bytes beyond ASCII; `None` if there are none. `bytes` must not end within a character.
+/// Guesses the encoding from the first bytes beyond ASCII; `None` if there are none. `bytes` must
+/// not end within a character.
 pub fn guess(bytes: &[u8]) -> Option<&'static Encoding> {
     let ascii_length = Encoding::ascii_valid_up_to(bytes);
     if ascii_length == bytes.len() {

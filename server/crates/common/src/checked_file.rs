@@ -28,11 +28,18 @@ pub fn seal(body: &[u8]) -> Vec<u8> {
 /// [`Error::Corrupt`] when it is damaged.
 pub fn unseal(path: &Path, bytes: &[u8]) -> Result<Vec<u8>> {
     let line = MARK.len() + 9;
-    let at = bytes.len().checked_sub(line).ok_or_else(|| damaged(path, "too short"))?;
+    let at = bytes
+        .len()
+        .checked_sub(line)
+        .ok_or_else(|| damaged(path, "too short"))?;
     let (body, end) = bytes.split_at(at);
-    let expected =
-        end.strip_prefix(MARK.as_bytes()).and_then(|rest| rest.strip_suffix(b"\n")).ok_or_else(|| damaged(path, "no checksum"))?;
-    let expected = std::str::from_utf8(expected).ok().and_then(|text| u32::from_str_radix(text, 16).ok());
+    let expected = end
+        .strip_prefix(MARK.as_bytes())
+        .and_then(|rest| rest.strip_suffix(b"\n"))
+        .ok_or_else(|| damaged(path, "no checksum"))?;
+    let expected = std::str::from_utf8(expected)
+        .ok()
+        .and_then(|text| u32::from_str_radix(text, 16).ok());
     if expected != Some(crc32fast::hash(body)) {
         return Err(damaged(path, "the checksum does not match"));
     }
@@ -41,7 +48,9 @@ pub fn unseal(path: &Path, bytes: &[u8]) -> Result<Vec<u8>> {
 
 /// Returns the error for a file that fails its check.
 pub fn damaged(path: &Path, detail: &str) -> Error {
-    Error::Corrupt { reason: format!("[{}] is damaged: {detail}", path.display()) }
+    Error::Corrupt {
+        reason: format!("[{}] is damaged: {detail}", path.display()),
+    }
 }
 
 /// Replaces the file durably.
@@ -49,7 +58,8 @@ pub fn damaged(path: &Path, detail: &str) -> Error {
 /// # Errors
 /// An I/O error.
 pub fn write<T: Serialize>(path: &Path, value: &T) -> Result<()> {
-    let body = serde_json::to_vec(value).map_err(|error| Error::internal(format!("cannot write [{}]: {error}", path.display())))?;
+    let body = serde_json::to_vec(value)
+        .map_err(|error| Error::internal(format!("cannot write [{}]: {error}", path.display())))?;
     Ok(fs::write_durably(path, &seal(&body))?)
 }
 
@@ -58,10 +68,13 @@ pub fn write<T: Serialize>(path: &Path, value: &T) -> Result<()> {
 /// # Errors
 /// [`Error::Corrupt`] when it is damaged.
 pub fn read<T: DeserializeOwned>(path: &Path) -> Result<Option<T>> {
-    let Some(bytes) = fs::read_if_exists(path)? else { return Ok(None) };
+    let Some(bytes) = fs::read_if_exists(path)? else {
+        return Ok(None);
+    };
     let body = unseal(path, &bytes)?;
-    let value = serde_json::from_slice(&body)
-        .map_err(|error| Error::Corrupt { reason: format!("[{}] cannot be read: {error}", path.display()) })?;
+    let value = serde_json::from_slice(&body).map_err(|error| Error::Corrupt {
+        reason: format!("[{}] cannot be read: {error}", path.display()),
+    })?;
     Ok(Some(value))
 }
 
@@ -81,7 +94,10 @@ mod tests {
             bad[at] ^= 4;
             fs::write_durably(&path, &bad).unwrap();
             let error = read::<Vec<u32>>(&path).unwrap_err();
-            assert!(matches!(&error, Error::Corrupt { reason } if reason.contains("state")), "{at}: {error}");
+            assert!(
+                matches!(&error, Error::Corrupt { reason } if reason.contains("state")),
+                "{at}: {error}"
+            );
         }
     }
 

@@ -9,7 +9,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// An OpenSearch action name, such as `indices:data/write/bulk`. Every REST route and RPC declares one.
+/// An OpenSearch action name, such as `indices:data/write/bulk`. Every REST route and RPC declares
+/// one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Action(pub &'static str);
 
@@ -53,7 +54,8 @@ pub struct Context {
     pub opaque_id: Option<String>,
     /// Warnings to return with the response.
     pub warnings: Warnings,
-    /// The follower clusters that the request waits for, in addition to those that its indices require.
+    /// The follower clusters that the request waits for, in addition to those that its indices
+    /// require.
     pub followers: FollowerWaits,
     /// Whether no client would repeat the call if it failed, as for a batch of a reindex.
     pub is_unattended: bool,
@@ -61,7 +63,8 @@ pub struct Context {
     pub audit: AuditTrail,
 }
 
-/// The parameters `wait_for_followers` and `consistency=replicated`. They apply to every write and read that a request causes.
+/// The parameters `wait_for_followers` and `consistency=replicated`. They apply to every write and
+/// read that a request causes.
 #[derive(Clone, Debug, Default)]
 pub struct FollowerWaits {
     /// The clusters, by name or UUID, that must confirm a write before it is acknowledged.
@@ -90,7 +93,10 @@ impl Warnings {
 
     /// Clears the warnings and returns at most `MAX` of them.
     pub fn take(&self) -> Vec<String> {
-        std::mem::take(&mut *self.0.lock()).into_iter().take(Self::MAX).collect()
+        std::mem::take(&mut *self.0.lock())
+            .into_iter()
+            .take(Self::MAX)
+            .collect()
     }
 }
 
@@ -124,7 +130,10 @@ impl Context {
 
     /// Creates a context for the same subject and action that expires after `limit`.
     pub fn within(&self, limit: Duration) -> Self {
-        Self { audit: self.audit.clone(), ..Self::with_timeout(self.subject.clone(), self.action, limit) }
+        Self {
+            audit: self.audit.clone(),
+            ..Self::with_timeout(self.subject.clone(), self.action, limit)
+        }
     }
 
     /// The time left until the deadline; zero when it has passed.

@@ -1,7 +1,9 @@
-//! The class of an error: what went wrong, as far as a background task needs to know in order to retry, pause or abort.
+//! The class of an error: what went wrong, as far as a background task needs to know in order to
+//! retry, pause or abort.
 //!
-//! A variant has its class here, and its HTTP status follows from that. An error that carries only a status, such as the answer of an
-//! OpenSearch cluster, gets its class in [`ErrorClass::from_status`].
+//! A variant has its class here, and its HTTP status follows from that. An error that carries only
+//! a status, such as the answer of an OpenSearch cluster, gets its class in
+//! [`ErrorClass::from_status`].
 
 use crate::Error;
 
@@ -20,7 +22,8 @@ pub enum ErrorClass {
     Unsupported,
     /// The request is too large.
     TooLarge,
-    /// The request conflicts with the present state, or is refused for a reason that has no class of its own.
+    /// The request conflicts with the present state, or is refused for a reason that has no class
+    /// of its own.
     Conflict,
     /// Memory, a queue or a disk is full.
     Overloaded,
@@ -33,7 +36,8 @@ pub enum ErrorClass {
 }
 
 impl ErrorClass {
-    /// Returns the class of an HTTP status. This is the boundary to other servers, and to errors that are sent by name.
+    /// Returns the class of an HTTP status. This is the boundary to other servers, and to errors
+    /// that are sent by name.
     pub fn from_status(status: u16) -> Self {
         match status {
             400 => Self::Invalid,
@@ -50,9 +54,13 @@ impl ErrorClass {
         }
     }
 
-    /// Whether the request was refused for a reason other than load, so that it is refused again until something is changed.
+    /// Whether the request was refused for a reason other than load, so that it is refused again
+    /// until something is changed.
     pub fn is_refusal(self) -> bool {
-        !matches!(self, Self::Overloaded | Self::Unavailable | Self::Unanswered | Self::Internal)
+        !matches!(
+            self,
+            Self::Overloaded | Self::Unavailable | Self::Unanswered | Self::Internal
+        )
     }
 
     pub(crate) fn status(self) -> u16 {
@@ -125,7 +133,9 @@ impl Error {
             | Error::RetentionLeaseNotFound { .. } => ErrorClass::NotFound,
             Error::VersionConflict { .. } => ErrorClass::Conflict,
             Error::ContentTooLong { .. } => ErrorClass::TooLarge,
-            Error::Rejected { .. } | Error::CircuitBreaking { .. } | Error::DiskFull { .. } => ErrorClass::Overloaded,
+            Error::Rejected { .. } | Error::CircuitBreaking { .. } | Error::DiskFull { .. } => {
+                ErrorClass::Overloaded
+            }
             // These carry a status, or wrap errors that may.
             Error::ClusterBlock { .. }
             | Error::Named { .. }
@@ -161,9 +171,14 @@ impl Error {
         }
     }
 
-    /// Whether a retry cannot help: the request is refused for a reason other than load, or two histories have diverged.
+    /// Whether a retry cannot help: the request is refused for a reason other than load, or two
+    /// histories have diverged.
     pub fn is_permanent(&self) -> bool {
-        self.class().is_refusal() || matches!(self, Error::HistoryMismatch { .. } | Error::HistoryNotAvailable { .. })
+        self.class().is_refusal()
+            || matches!(
+                self,
+                Error::HistoryMismatch { .. } | Error::HistoryNotAvailable { .. }
+            )
     }
 }
 
@@ -175,20 +190,69 @@ mod tests {
     #[test]
     fn only_refusals_and_diverged_histories_are_permanent() {
         let answered = |status| Error::named("status_exception", status, "");
-        let wrapped = |error| Error::Several { first: Box::new(error), suppressed: Vec::new() };
+        let wrapped = |error| Error::Several {
+            first: Box::new(error),
+            suppressed: Vec::new(),
+        };
         for (error, class, status, is_permanent) in [
             (Error::illegal_argument(""), ErrorClass::Invalid, 400, true),
-            (Error::IndexNotFound { index: "i".into() }, ErrorClass::NotFound, 404, true),
-            (Error::HistoryMismatch { seq_no: 1, detail: String::new() }, ErrorClass::Internal, 500, true),
-            (ErrorKind::ChangesGone.because(""), ErrorClass::Conflict, 410, true),
-            (wrapped(answered(401)), ErrorClass::Unauthenticated, 401, true),
-            (Error::DiskFull { reason: String::new() }, ErrorClass::Overloaded, 429, false),
-            (Error::disk_full_block("i"), ErrorClass::Overloaded, 429, false),
-            (Error::Timeout { reason: String::new() }, ErrorClass::Unanswered, 504, false),
+            (
+                Error::IndexNotFound { index: "i".into() },
+                ErrorClass::NotFound,
+                404,
+                true,
+            ),
+            (
+                Error::HistoryMismatch {
+                    seq_no: 1,
+                    detail: String::new(),
+                },
+                ErrorClass::Internal,
+                500,
+                true,
+            ),
+            (
+                ErrorKind::ChangesGone.because(""),
+                ErrorClass::Conflict,
+                410,
+                true,
+            ),
+            (
+                wrapped(answered(401)),
+                ErrorClass::Unauthenticated,
+                401,
+                true,
+            ),
+            (
+                Error::DiskFull {
+                    reason: String::new(),
+                },
+                ErrorClass::Overloaded,
+                429,
+                false,
+            ),
+            (
+                Error::disk_full_block("i"),
+                ErrorClass::Overloaded,
+                429,
+                false,
+            ),
+            (
+                Error::Timeout {
+                    reason: String::new(),
+                },
+                ErrorClass::Unanswered,
+                504,
+                false,
+            ),
             (answered(502), ErrorClass::Unanswered, 502, false),
             (Error::unreachable(""), ErrorClass::Internal, 500, false),
         ] {
-            assert_eq!((error.class(), error.status(), error.is_permanent()), (class, status, is_permanent), "{error:?}");
+            assert_eq!(
+                (error.class(), error.status(), error.is_permanent()),
+                (class, status, is_permanent),
+                "{error:?}"
+            );
         }
     }
 }

@@ -1,9 +1,10 @@
-//! Tests for the kind of an error. They go by OpenSearch's name, because one kind can arrive as its own variant or as
-//! [`Error::Named`], from another node or over REST.
+//! Tests for the kind of an error. They go by OpenSearch's name, because one kind can arrive as its
+//! own variant or as [`Error::Named`], from another node or over REST.
 
 use crate::Error;
 
-/// The errors of Tandem's own that code tells apart. They are an [`Error::Named`], which earlier releases can read.
+/// The errors of Tandem's own that code tells apart. They are an [`Error::Named`], which earlier
+/// releases can read.
 #[derive(Clone, Copy, Debug)]
 pub enum ErrorKind {
     /// The cluster manager does not count the caller as a member.
@@ -28,13 +29,15 @@ pub enum ErrorKind {
     IndexAltered,
     /// A leader cluster has lost a state that its follower has taken metadata from.
     LeaderRolledBack,
-    /// A shard task has found that its leader index was restored from a snapshot. It pauses the index.
+    /// A shard task has found that its leader index was restored from a snapshot. It pauses the
+    /// index.
     LeaderRestored,
     /// A step of a migration cannot succeed. It aborts a phase that can be undone.
     MigrationFailed,
     /// The new index of an online reindex refuses too many documents. It aborts the run.
     TooManyRefused,
-    /// A write was retried, and its answer is not known. The status is one that the official clients do not retry by themselves.
+    /// A write was retried, and its answer is not known. The status is one that the official
+    /// clients do not retry by themselves.
     OutcomeUnknown,
 }
 
@@ -48,7 +51,12 @@ impl ErrorKind {
     /// Creates an error of this kind with a cause.
     pub fn caused_by(self, reason: String, cause: Option<Error>) -> Error {
         let (name, status) = self.name_and_status();
-        Error::Named { name: name.to_owned(), status, reason, cause: cause.map(Box::new) }
+        Error::Named {
+            name: name.to_owned(),
+            status,
+            reason,
+            cause: cause.map(Box::new),
+        }
     }
 
     fn name_and_status(self) -> (&'static str, u16) {
@@ -85,12 +93,16 @@ impl Error {
 
     /// Returns the reason with which `cluster` refuses a revoked one.
     pub fn revocation_reason(cluster: &str) -> String {
-        format!("cluster [{cluster}] has revoked the caller, which was replaced or removed from its pair")
+        format!(
+            "cluster [{cluster}] has revoked the caller, which was replaced or removed from its pair"
+        )
     }
 
-    /// Whether `cluster` has revoked the caller. This goes by the reason, because earlier releases pause only on a `security_exception`.
+    /// Whether `cluster` has revoked the caller. This goes by the reason, because earlier releases
+    /// pause only on a `security_exception`.
     pub fn is_revocation_by(&self, cluster: &str) -> bool {
-        self.to_string().ends_with(&Self::revocation_reason(cluster))
+        self.to_string()
+            .ends_with(&Self::revocation_reason(cluster))
     }
 
     /// Whether time ran out, whether or not a retry is allowed.
@@ -103,7 +115,8 @@ impl Error {
         self.type_name() == "version_conflict_engine_exception"
     }
 
-    /// Whether the error is little more than a status, such as one that another server has answered with.
+    /// Whether the error is little more than a status, such as one that another server has answered
+    /// with.
     pub fn is_status(&self) -> bool {
         self.type_name() == "status_exception"
     }

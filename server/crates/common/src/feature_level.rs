@@ -1,6 +1,7 @@
 //! The feature levels, named by what they brought. A cluster is at the level of its oldest node.
 //!
-//! Code compares the level of a cluster or a node with one of these, never with a number. A released value never changes.
+//! Code compares the level of a cluster or a node with one of these, never with a number. A
+//! released value never changes.
 
 /// The lowest level of a node or cluster that this release works with.
 pub const OLDEST_PEER: u32 = 13;
@@ -13,7 +14,8 @@ pub fn too_old(peer: &str) -> String {
     )
 }
 
-// Only `apply` compares with the levels up to `OLDEST_PEER`, so that an old Raft log replays as it did.
+// Only `apply` compares with the levels up to `OLDEST_PEER`, so that an old Raft log replays as it
+// did.
 
 /// The shards of closed indices are allocated.
 pub const CLOSED_INDEX_ALLOCATION: u32 = 2;
@@ -57,11 +59,13 @@ pub const STANDBY_PATTERN: u32 = 11;
 pub const GROUP_ALONE_AFTER: u32 = 11;
 /// Putting a group restarts only the replications that it changes.
 pub const UNDISTURBED_MEMBERS: u32 = 11;
-/// Allocation filters that name nodes or are overridden stay with their cluster, and overrides apply without a running shard.
+/// Allocation filters that name nodes or are overridden stay with their cluster, and overrides
+/// apply without a running shard.
 pub const FOLLOWER_PLACEMENT: u32 = 11;
 /// Incarnations, by which voters tell a cluster from its copies; a new identity for a copy.
 pub const INCARNATIONS: u32 = 11;
-/// A migration takes deletions and alias swaps in one step, fences new names here, and keeps a ledger.
+/// A migration takes deletions and alias swaps in one step, fences new names here, and keeps a
+/// ledger.
 pub const MIGRATION_PATTERN: u32 = 11;
 /// A mapping holds its rule for tokens.
 pub const TOKEN_RULE: u32 = 11;
@@ -93,15 +97,18 @@ pub const ALTER: u32 = 12;
 pub const RESYNC_IN_PLACE: u32 = 13;
 /// A primary that was being bootstrapped or restored waits for its node, and returns to it.
 pub const RESUMED_COPIES: u32 = 13;
-/// The indices of a restore from the archive start in order, and each serves as soon as it is whole.
+/// The indices of a restore from the archive start in order, and each serves as soon as it is
+/// whole.
 pub const ORDERED_RESTORE: u32 = 13;
 /// The overrides of a group's settings stay with the cluster that they were set for.
 pub const OVERRIDES_BY_CLUSTER: u32 = 13;
-/// The cluster state holds the usage of disks and the sizes of shards, and the default watermarks grow with a node's data.
+/// The cluster state holds the usage of disks and the sizes of shards, and the default watermarks
+/// grow with a node's data.
 pub const DISK_USAGE: u32 = 13;
 /// An online reindex of several indices, one after the other, and the time since which one waits.
 pub const ALTER_QUEUES: u32 = 13;
-/// The option `refuse_writes_if_replaced`, and what a leader stores about the promotion of its standby.
+/// The option `refuse_writes_if_replaced`, and what a leader stores about the promotion of its
+/// standby.
 pub const REPLACED_LEADERS: u32 = 13;
 
 // What waits for the last node of a rolling upgrade.
@@ -114,15 +121,19 @@ pub const DISCOVERED_ISSUERS: u32 = 14;
 pub const INHERITED_RULES: u32 = 14;
 /// Snapshots that are encrypted with the key of the archive.
 pub const ENCRYPTED_SNAPSHOTS: u32 = 14;
-/// A deleted index is kept until the archive has all of it, and the stores of a closed one stay open for that.
+/// A deleted index is kept until the archive has all of it, and the stores of a closed one stay
+/// open for that.
 pub const DELETIONS_AWAIT_ARCHIVE: u32 = 14;
 /// A closed index is kept until the restore that replaces it is whole.
 pub const KEPT_UNTIL_RESTORED: u32 = 14;
-/// A base of the archive counts its deleted documents, and is renewed after a merge has dropped some.
+/// A base of the archive counts its deleted documents, and is renewed after a merge has dropped
+/// some.
 pub const BASES_AFTER_MERGES: u32 = 14;
-/// A restore of deleted documents skips the ids that were written since to another index of their alias or data stream.
+/// A restore of deleted documents skips the ids that were written since to another index of their
+/// alias or data stream.
 pub const IDS_REWRITTEN_ELSEWHERE: u32 = 14;
-/// A cutover gives each index the age and the position in its policy that it has in the old cluster.
+/// A cutover gives each index the age and the position in its policy that it has in the old
+/// cluster.
 pub const MIGRATED_AGES: u32 = 14;
 /// A push notices that its target was restored from a snapshot, or rolled over.
 pub const WATCHED_PUSH_TARGETS: u32 = 14;

@@ -30,11 +30,14 @@ pub fn murmur3(bytes: &[u8]) -> u64 {
     murmur3_128(bytes).1
 }
 
-/// MurmurHash3 x64 128 with the seed 0, high half first. The algorithm is Austin Appleby's, in the public domain.
+/// MurmurHash3 x64 128 with the seed 0, high half first. The algorithm is Austin Appleby's, in the
+/// public domain.
 pub fn murmur3_128(bytes: &[u8]) -> (u64, u64) {
     let word = |bytes: &[u8]| {
         let mut word = [0; 8];
-        word.iter_mut().zip(bytes).for_each(|(to, from)| *to = *from);
+        word.iter_mut()
+            .zip(bytes)
+            .for_each(|(to, from)| *to = *from);
         u64::from_le_bytes(word)
     };
     let mut first = 0_u64;
@@ -43,9 +46,17 @@ pub fn murmur3_128(bytes: &[u8]) -> (u64, u64) {
     for block in blocks {
         let (low, high) = block.split_at(8);
         first ^= mix_first(word(low));
-        first = first.rotate_left(27).wrapping_add(second).wrapping_mul(5).wrapping_add(0x52dc_e729);
+        first = first
+            .rotate_left(27)
+            .wrapping_add(second)
+            .wrapping_mul(5)
+            .wrapping_add(0x52dc_e729);
         second ^= mix_second(word(high));
-        second = second.rotate_left(31).wrapping_add(first).wrapping_mul(5).wrapping_add(0x3849_5ab5);
+        second = second
+            .rotate_left(31)
+            .wrapping_add(first)
+            .wrapping_mul(5)
+            .wrapping_add(0x3849_5ab5);
     }
     if rest.len() > 8 {
         second ^= mix_second(word(rest.get(8..).unwrap_or_default()));
@@ -64,11 +75,18 @@ pub fn murmur3_128(bytes: &[u8]) -> (u64, u64) {
 
 /// MurmurHash3 x86 32.
 pub fn murmur3_32(bytes: &[u8], seed: u32) -> u32 {
-    let mixed = |word: u32| word.wrapping_mul(0xcc9e_2d51).rotate_left(15).wrapping_mul(0x1b87_3593);
+    let mixed = |word: u32| {
+        word.wrapping_mul(0xcc9e_2d51)
+            .rotate_left(15)
+            .wrapping_mul(0x1b87_3593)
+    };
     let (blocks, rest) = bytes.as_chunks::<4>();
     let mut hash = seed;
     for block in blocks {
-        hash = (hash ^ mixed(u32::from_le_bytes(*block))).rotate_left(13).wrapping_mul(5).wrapping_add(0xe654_6b64);
+        hash = (hash ^ mixed(u32::from_le_bytes(*block)))
+            .rotate_left(13)
+            .wrapping_mul(5)
+            .wrapping_add(0xe654_6b64);
     }
     if !rest.is_empty() {
         let mut last = [0; 4];
@@ -83,7 +101,9 @@ pub fn murmur3_32(bytes: &[u8], seed: u32) -> u32 {
 
 /// Java's `String.hashCode`.
 pub fn java_hash(text: &str) -> i32 {
-    text.encode_utf16().fold(0, |hash: i32, unit| hash.wrapping_mul(31).wrapping_add(unit.into()))
+    text.encode_utf16().fold(0, |hash: i32, unit| {
+        hash.wrapping_mul(31).wrapping_add(unit.into())
+    })
 }
 
 #[cfg(test)]
@@ -92,10 +112,20 @@ mod tests {
 
     #[test]
     fn texts_hash_as_the_reference_does() {
-        for (text, hash) in [("", 0), ("hello", 0xcbd8_a7b3_41bd_9b02), ("hello, world", 0x342f_ac62_3a5e_bc8e)] {
+        for (text, hash) in [
+            ("", 0),
+            ("hello", 0xcbd8_a7b3_41bd_9b02),
+            ("hello, world", 0x342f_ac62_3a5e_bc8e),
+        ] {
             assert_eq!(murmur3(text.as_bytes()), hash, "{text}");
         }
-        assert_eq!((murmur3_32(b"", 0), murmur3_32(b"hello", 0)), (0, 0x248b_fa47));
-        assert_eq!((murmur3_128(b"hello").0, java_hash("hello")), (0x5b1e_906a_48ae_1d19, 99_162_322));
+        assert_eq!(
+            (murmur3_32(b"", 0), murmur3_32(b"hello", 0)),
+            (0, 0x248b_fa47)
+        );
+        assert_eq!(
+            (murmur3_128(b"hello").0, java_hash("hello")),
+            (0x5b1e_906a_48ae_1d19, 99_162_322)
+        );
     }
 }

@@ -16,7 +16,8 @@ macro_rules! text_id {
         pub struct $name(pub String);
 
         impl $name {
-            /// A new random id: 16 random bytes as 22 URL-safe base64 characters, the shape OpenSearch uses.
+            /// A new random id: 16 random bytes as 22 URL-safe base64 characters, the shape
+            /// OpenSearch uses.
             pub fn random() -> Self {
                 Self(random_text_id())
             }
@@ -73,16 +74,20 @@ pub fn text_id(bytes: [u8; 16]) -> String {
 
 /// Generates a document id: 15 bytes in URL-safe base64, which is 20 characters as in OpenSearch.
 ///
-/// Eight bytes are random per process, four are the epoch seconds, and three are a counter. Consecutive ids thus share a prefix, so the
-/// term dictionary writes about one byte for each, which saves a large part of its work.
+/// Eight bytes are random per process, four are the epoch seconds, and three are a counter.
+/// Consecutive ids thus share a prefix, so the term dictionary writes about one byte for each,
+/// which saves a large part of its work.
 pub fn next_document_id() -> String {
     static PROCESS: OnceLock<[u8; 8]> = OnceLock::new();
     static LAST: AtomicU64 = AtomicU64::new(0);
     let process = PROCESS.get_or_init(|| rng::next_u64().to_be_bytes());
     let now = u64::try_from(clock::wall_millis() / 1000).unwrap_or_default() << 24;
-    // If the three-byte counter overflows within a second, or the clock goes back, counting continues from the last id.
+    // If the three-byte counter overflows within a second, or the clock goes back, counting
+    // continues from the last id.
     let after = |last: u64| now.max(last + 1);
-    let last = LAST.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |last| Some(after(last)));
+    let last = LAST.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |last| {
+        Some(after(last))
+    });
     let [_, number @ ..] = last.map_or(now, after).to_be_bytes();
     let mut bytes = [0u8; 15];
     bytes[..8].copy_from_slice(process);
@@ -90,8 +95,9 @@ pub fn next_document_id() -> String {
     base64::engine::general_purpose::URL_SAFE_NO_PAD.encode(bytes)
 }
 
-/// Generates an operation id: the epoch milliseconds, then 22 random bits. A batch uses it for its first operation and counts up from
-/// there. It need not be unique, because operations with equal ids are told apart by their document ids.
+/// Generates an operation id: the epoch milliseconds, then 22 random bits. A batch uses it for its
+/// first operation and counts up from there. It need not be unique, because operations with equal
+/// ids are told apart by their document ids.
 pub fn operation_id() -> u64 {
     (u64::try_from(clock::wall_millis()).unwrap_or_default() << 22) | (rng::next_u64() >> 42)
 }
@@ -100,11 +106,14 @@ impl NodeId {
     /// The node's id in openraft: the first eight bytes of a hash of the text.
     pub fn raft_id(&self) -> u64 {
         // 64-bit FNV-1a: it never changes between releases, and is good enough for random input.
-        self.0.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
+        self.0.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
+            (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
+        })
     }
 }
 
-/// Identifies one period during which the store of a shard copy is open. A command with an old session id is rejected.
+/// Identifies one period during which the store of a shard copy is open. A command with an old
+/// session id is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct SessionId(pub u64);
@@ -140,7 +149,8 @@ impl fmt::Display for SeqNo {
     }
 }
 
-/// A state of a shard: exactly the operations of a history up to a sequence number. Its text form is the history, a colon and that number.
+/// A state of a shard: exactly the operations of a history up to a sequence number. Its text form
+/// is the history, a colon and that number.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Checkpoint {
     /// The history.
@@ -161,14 +171,22 @@ impl std::str::FromStr for Checkpoint {
     fn from_str(text: &str) -> Result<Self> {
         let read = |(history, place): (&str, &str)| {
             let place = place.parse().ok().filter(|place| *place >= 0)?;
-            (!history.is_empty()).then(|| Checkpoint { history: HistoryId(history.to_owned()), seq_no: SeqNo(place) })
+            (!history.is_empty()).then(|| Checkpoint {
+                history: HistoryId(history.to_owned()),
+                seq_no: SeqNo(place),
+            })
         };
-        let wrong = || Error::illegal_argument(format!("a checkpoint is [history:sequence number], not [{text}]"));
+        let wrong = || {
+            Error::illegal_argument(format!(
+                "a checkpoint is [history:sequence number], not [{text}]"
+            ))
+        };
         text.rsplit_once(':').and_then(read).ok_or_else(wrong)
     }
 }
 
-/// The primary term of a shard. Also used for the *op term* of an operation: the term under which it was first sequenced.
+/// The primary term of a shard. Also used for the *op term* of an operation: the term under which
+/// it was first sequenced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct PrimaryTerm(pub u64);
@@ -213,7 +231,10 @@ mod tests {
         let many = || (0..10_000).map(|_| next_document_id()).collect::<Vec<_>>();
         let ids: HashSet<String> = std::thread::scope(|scope| {
             let threads: Vec<_> = (0..4).map(|_| scope.spawn(many)).collect();
-            threads.into_iter().flat_map(|thread| thread.join().unwrap()).collect()
+            threads
+                .into_iter()
+                .flat_map(|thread| thread.join().unwrap())
+                .collect()
         });
         assert_eq!(ids.len(), 40_000);
         assert!(ids.iter().all(|id| id.len() == 20));
@@ -224,7 +245,11 @@ mod tests {
 
     #[test]
     fn a_shard_prints_as_opensearch_prints_it() {
-        let shard = ShardId { index: "logs".into(), index_uuid: IndexUuid("u".into()), shard: 3 };
+        let shard = ShardId {
+            index: "logs".into(),
+            index_uuid: IndexUuid("u".into()),
+            shard: 3,
+        };
         assert_eq!(shard.to_string(), "[logs][3]");
     }
 }

@@ -1,6 +1,8 @@
-//! Keeps sockets and timers served while work that runs inline, on a network thread, waits for a stalled disk.
+//! Keeps sockets and timers served while work that runs inline, on a network thread, waits for a
+//! stalled disk.
 //!
-//! One network thread is always left free. tokio lets an idle thread sleep even if no other one watches the sockets, so a watchdog wakes it.
+//! One network thread is always left free. tokio lets an idle thread sleep even if no other one
+//! watches the sockets, so a watchdog wakes it.
 
 use std::io;
 use std::sync::OnceLock;
@@ -30,17 +32,26 @@ struct Watchdog {
 
 impl InlineWork {
     const fn new() -> Self {
-        Self { running: AtomicUsize::new(0), watchdog: OnceLock::new() }
+        Self {
+            running: AtomicUsize::new(0),
+            watchdog: OnceLock::new(),
+        }
     }
 
-    /// Starts the watchdog, which lives as long as the process and sleeps while nothing runs inline.
+    /// Starts the watchdog, which lives as long as the process and sleeps while nothing runs
+    /// inline.
     ///
     /// # Errors
     /// Its thread cannot be started.
     pub fn watch(&'static self, runtime: Handle) -> io::Result<()> {
         let network_threads = runtime.metrics().num_workers();
-        let started = thread::Builder::new().name("inline-watchdog".to_owned()).spawn(move || self.keep_awake(&runtime))?;
-        self.watchdog.get_or_init(|| Watchdog { thread: started.thread().clone(), network_threads });
+        let started = thread::Builder::new()
+            .name("inline-watchdog".to_owned())
+            .spawn(move || self.keep_awake(&runtime))?;
+        self.watchdog.get_or_init(|| Watchdog {
+            thread: started.thread().clone(),
+            network_threads,
+        });
         Ok(())
     }
 
@@ -59,7 +70,9 @@ impl InlineWork {
     pub fn admit(&self) -> Option<InlinePermit<'_>> {
         let running = self.running.fetch_add(1, Ordering::Relaxed) + 1;
         let permit = InlinePermit(&self.running);
-        let Some(watchdog) = self.watchdog.get() else { return Some(permit) };
+        let Some(watchdog) = self.watchdog.get() else {
+            return Some(permit);
+        };
         watchdog.thread.unpark();
         (running < watchdog.network_threads).then_some(permit)
     }

@@ -12,9 +12,14 @@ pub struct Interner<K, V> {
 
 impl<K: Eq + Hash, V> Interner<K, V> {
     /// Creates an interner without values.
-    #[allow(clippy::new_without_default, reason = "a static needs a const function")]
+    #[allow(
+        clippy::new_without_default,
+        reason = "a static needs a const function"
+    )]
     pub const fn new() -> Self {
-        Self { values: LazyLock::new(Mutex::default) }
+        Self {
+            values: LazyLock::new(Mutex::default),
+        }
     }
 
     /// Returns the value of `key`, and makes it if none is in use. `make` runs without a lock.
@@ -35,7 +40,13 @@ mod tests {
     fn a_value_is_shared_while_it_is_in_use() {
         let interner = Interner::new();
         let first = interner.get_or_insert_with("a", || 1);
-        assert_eq!((*interner.get_or_insert_with("a", || 2), *interner.get_or_insert_with("b", || 3)), (1, 3));
+        assert_eq!(
+            (
+                *interner.get_or_insert_with("a", || 2),
+                *interner.get_or_insert_with("b", || 3)
+            ),
+            (1, 3)
+        );
         drop(first);
         assert_eq!(*interner.get_or_insert_with("a", || 4), 4);
     }

@@ -1,12 +1,15 @@
 //! Awaits many futures at once.
 //!
-//! `futures` instantiates a whole queue of tasks for each type of future, and so for each caller. This boxes the futures, and has one.
+//! `futures` instantiates a whole queue of tasks for each type of future, and so for each caller.
+//! This boxes the futures, and has one.
 
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 
 /// Like `futures::future::join_all`: returns the outputs in the order of the futures.
-pub fn join_all<F: Future<Output: Send> + Send>(futures: impl IntoIterator<Item = F>) -> impl Future<Output = Vec<F::Output>> + Send {
+pub fn join_all<F: Future<Output: Send> + Send>(
+    futures: impl IntoIterator<Item = F>,
+) -> impl Future<Output = Vec<F::Output>> + Send {
     all(futures.into_iter().collect())
 }
 
@@ -18,7 +21,10 @@ pub fn join_in_batches<F: Future<Output: Send> + Send>(
     in_batches(size, futures.into_iter().collect())
 }
 
-async fn in_batches<F: Future<Output: Send> + Send>(size: usize, futures: Vec<F>) -> Vec<F::Output> {
+async fn in_batches<F: Future<Output: Send> + Send>(
+    size: usize,
+    futures: Vec<F>,
+) -> Vec<F::Output> {
     let mut outputs = Vec::with_capacity(futures.len());
     let mut left = futures.into_iter();
     while !left.as_slice().is_empty() {
@@ -59,6 +65,9 @@ mod tests {
 
     #[tokio::test]
     async fn batches_keep_the_order_and_include_the_remainder() {
-        assert_eq!(join_in_batches(2, (0..5).map(std::future::ready)).await, [0, 1, 2, 3, 4]);
+        assert_eq!(
+            join_in_batches(2, (0..5).map(std::future::ready)).await,
+            [0, 1, 2, 3, 4]
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! Parses client JSON with OpenSearch's limits and error messages. No input can overflow the parser's stack.
+//! Parses client JSON with OpenSearch's limits and error messages. No input can overflow the
+//! parser's stack.
 
 mod comments;
 mod output;
@@ -12,7 +13,10 @@ pub use output::Output;
 pub use reader::parse_with_breaks;
 pub use reader::{parse as parse_tree, parse_partial};
 pub use request::*;
-pub use tree::{Fields, Location, Node, NodeValue, is_whole, java_double, java_parse_double, line_column, location, location_text};
+pub use tree::{
+    Fields, Location, Node, NodeValue, is_whole, java_double, java_parse_double, line_column,
+    location, location_text,
+};
 pub use verbatim::needs_escapes;
 
 use crate::error::{Error, Result};
@@ -35,7 +39,9 @@ pub fn parse(bytes: &[u8]) -> Result<Value> {
 pub fn too_deep(depth: usize) -> Error {
     let source = "`StreamReadConstraints.getMaxNestingDepth()`";
     Error::StreamConstraints {
-        reason: format!("Document nesting depth ({depth}) exceeds the maximum allowed ({DEPTH_MAX}, from {source})"),
+        reason: format!(
+            "Document nesting depth ({depth}) exceeds the maximum allowed ({DEPTH_MAX}, from {source})"
+        ),
     }
 }
 
@@ -45,7 +51,8 @@ pub fn too_deep(depth: usize) -> Error {
 /// The value has no JSON representation, such as a map with non-string keys.
 pub fn to_bytes<T: Serialize + ?Sized>(value: &T) -> Result<Bytes> {
     let mut output = Output::default();
-    serde_json::to_writer(&mut output, value).map_err(|error| Error::internal(error.to_string()))?;
+    serde_json::to_writer(&mut output, value)
+        .map_err(|error| Error::internal(error.to_string()))?;
     Ok(output.0.into())
 }
 
@@ -71,27 +78,53 @@ mod tests {
 
     #[test]
     fn ten_thousand_levels_are_refused() {
-        for text in ["[".repeat(10_000) + &"]".repeat(10_000), nested(10_000), nested(1_001)] {
-            assert!(matches!(parse(text.as_bytes()), Err(Error::StreamConstraints { .. })));
+        for text in [
+            "[".repeat(10_000) + &"]".repeat(10_000),
+            nested(10_000),
+            nested(1_001),
+        ] {
+            assert!(matches!(
+                parse(text.as_bytes()),
+                Err(Error::StreamConstraints { .. })
+            ));
         }
     }
 
     #[test]
     fn a_thousand_levels_fit_a_small_stack_to_read_to_write_and_to_drop() {
         let run = || {
-            for text in [nested(DEPTH_MAX), "[".repeat(DEPTH_MAX) + &"]".repeat(DEPTH_MAX)] {
+            for text in [
+                nested(DEPTH_MAX),
+                "[".repeat(DEPTH_MAX) + &"]".repeat(DEPTH_MAX),
+            ] {
                 let value = parse(text.as_bytes()).unwrap();
                 assert_eq!(value.to_string(), text);
                 drop(value.clone());
             }
         };
-        std::thread::Builder::new().stack_size(2 * 1024 * 1024).spawn(run).unwrap().join().unwrap();
+        std::thread::Builder::new()
+            .stack_size(2 * 1024 * 1024)
+            .spawn(run)
+            .unwrap()
+            .join()
+            .unwrap();
     }
 
     #[test]
     fn values_match_those_of_serde() {
-        for text in ["{}", "[]", " 5 ", "-0.5e3", "18446744073709551615", r#"{"a":[1,{"b":[]},"x\n",null,true],"c":{},"d":[[],[2.5]]}"#] {
-            assert_eq!(parse(text.as_bytes()).unwrap(), serde_json::from_str::<Value>(text).unwrap(), "{text}");
+        for text in [
+            "{}",
+            "[]",
+            " 5 ",
+            "-0.5e3",
+            "18446744073709551615",
+            r#"{"a":[1,{"b":[]},"x\n",null,true],"c":{},"d":[[],[2.5]]}"#,
+        ] {
+            assert_eq!(
+                parse(text.as_bytes()).unwrap(),
+                serde_json::from_str::<Value>(text).unwrap(),
+                "{text}"
+            );
         }
         assert_eq!(parse(b"1e999").unwrap(), "1e999");
     }

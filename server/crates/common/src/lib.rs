@@ -1,5 +1,5 @@
-//! The shared types: ids, errors, settings, units and the context of a call. Sockets, files, time and randomness are accessed
-//! only through [`mod@env`].
+//! The shared types: ids, errors, settings, units and the context of a call. Sockets, files, time
+//! and randomness are accessed only through [`mod@env`].
 //!
 //! Code belongs in this crate only if at least two higher crates use it.
 #![warn(missing_docs)]
@@ -48,12 +48,14 @@ pub use context::{Action, Context, Subject};
 pub use error::{Error, Result};
 pub use error_class::ErrorClass;
 pub use error_kinds::ErrorKind;
-pub use ids::{AllocationId, Checkpoint, HistoryId, IndexUuid, NodeId, PrimaryTerm, SeqNo, SessionId, ShardId};
+pub use ids::{
+    AllocationId, Checkpoint, HistoryId, IndexUuid, NodeId, PrimaryTerm, SeqNo, SessionId, ShardId,
+};
 pub use interner::Interner;
 pub use join::{join_all, join_in_batches};
 pub use reconciler::Reconciler;
 pub use settings::{Setting, SettingScope, Settings};
-/// Boxes the future of an `async fn`, for one allocation per call. An unboxed body is compiled again by every crate that awaits it, and
-/// is part of the size of each future that does.
+/// Boxes the future of an `async fn`, for one allocation per call. An unboxed body is compiled
+/// again by every crate that awaits it, and is part of the size of each future that does.
 pub use tandem_macros::boxed;
 pub use tasks::Tasks;

@@ -1,23 +1,30 @@
-//! Wildcard patterns, in which `*` matches any sequence of characters, as in index names, source filters and `filter_path`.
+//! Wildcard patterns, in which `*` matches any sequence of characters, as in index names, source
+//! filters and `filter_path`.
 
 use crate::budget;
 use crate::error::{Error, Result};
 
-/// The limits of a regular expression. The libraries cannot be stopped while they compile one, which takes some hundred bytes for each byte
-/// and, with look-around, time that grows with the square of the groups.
+/// The limits of a regular expression. The libraries cannot be stopped while they compile one,
+/// which takes some hundred bytes for each byte and, with look-around, time that grows with the
+/// square of the groups.
 const REGEX_BYTES_MAX: usize = 1 << 20;
 const REGEX_GROUPS_MAX: usize = 10_000;
 
-/// Refuses a regular expression of a request that is too large to compile. Background work, such as opening a shard, is exempt.
+/// Refuses a regular expression of a request that is too large to compile. Background work, such as
+/// opening a shard, is exempt.
 ///
 /// # Errors
 /// `illegal_argument_exception`
 pub fn check_regex_size(regex: &str) -> Result<()> {
     budget::checkpoint();
-    if budget::limits().is_none() || (regex.len() <= REGEX_BYTES_MAX && regex.matches('(').count() <= REGEX_GROUPS_MAX) {
+    if budget::limits().is_none()
+        || (regex.len() <= REGEX_BYTES_MAX && regex.matches('(').count() <= REGEX_GROUPS_MAX)
+    {
         return Ok(());
     }
-    Err(Error::illegal_argument(format!("a regular expression may have [{REGEX_BYTES_MAX}] bytes and [{REGEX_GROUPS_MAX}] groups")))
+    Err(Error::illegal_argument(format!(
+        "a regular expression may have [{REGEX_BYTES_MAX}] bytes and [{REGEX_GROUPS_MAX}] groups"
+    )))
 }
 
 /// Whether `text` matches `pattern`, in which `*` matches zero or more characters.
@@ -29,14 +36,27 @@ pub fn matches(pattern: &str, text: &str) -> bool {
 /// Whether `text` consists of `parts`, in order, with any bytes between them.
 #[inline]
 pub fn matches_parts<'p>(mut parts: impl DoubleEndedIterator<Item = &'p str>, text: &[u8]) -> bool {
-    let Some(rest) = parts.next().and_then(|first| text.strip_prefix(first.as_bytes())) else { return false };
-    let Some(last) = parts.next_back() else { return rest.is_empty() };
-    let Some(rest) = rest.strip_suffix(last.as_bytes()) else { return false };
-    parts.try_fold(rest, |rest, part| rest.get(memchr::memmem::find(rest, part.as_bytes())? + part.len()..)).is_some()
+    let Some(rest) = parts
+        .next()
+        .and_then(|first| text.strip_prefix(first.as_bytes()))
+    else {
+        return false;
+    };
+    let Some(last) = parts.next_back() else {
+        return rest.is_empty();
+    };
+    let Some(rest) = rest.strip_suffix(last.as_bytes()) else {
+        return false;
+    };
+    parts
+        .try_fold(rest, |rest, part| {
+            rest.get(memchr::memmem::find(rest, part.as_bytes())? + part.len()..)
+        })
+        .is_some()
 }
 
-/// As [`matches()`], and `?` matches one character, as in roles. Only the last star is ever retried, so the time is at most the product of
-/// the lengths.
+/// As [`matches()`], and `?` matches one character, as in roles. Only the last star is ever
+/// retried, so the time is at most the product of the lengths.
 pub fn matches_glob(glob: &str, text: &str) -> bool {
     if !glob.contains('?') {
         return matches_parts(glob.split('*'), text.as_bytes());
@@ -54,7 +74,9 @@ pub fn matches_glob(glob: &str, text: &str) -> bool {
             (None, None) => return true,
             (Some(wanted), Some(found)) if wanted == '?' || wanted == found => {}
             _ => {
-                let Some((after_star, rest)) = &mut retry else { return false };
+                let Some((after_star, rest)) = &mut retry else {
+                    return false;
+                };
                 if rest.next().is_none() {
                     return false;
                 }
@@ -73,7 +95,8 @@ pub fn overlap<'p>(one: &'p str, other: &'p str) -> bool {
         (_, None) => matches(one, other),
         // A name can have the inner parts of both, one after the other.
         (Some((start, end)), Some((other_start, other_end))) => {
-            (start.starts_with(other_start) || other_start.starts_with(start)) && (end.ends_with(other_end) || other_end.ends_with(end))
+            (start.starts_with(other_start) || other_start.starts_with(start))
+                && (end.ends_with(other_end) || other_end.ends_with(end))
         }
     }
 }
@@ -99,7 +122,11 @@ mod tests {
             ("", "*", true),
             ("", "a", false),
         ] {
-            assert_eq!((overlap(one, other), overlap(other, one)), (expected, expected), "{one} {other}");
+            assert_eq!(
+                (overlap(one, other), overlap(other, one)),
+                (expected, expected),
+                "{one} {other}"
+            );
         }
     }
 

@@ -1,7 +1,8 @@
 //! Bugs that a test switches on, to prove that the tests would find them.
 //!
-//! Each is one `planted!` statement where the mistake could really be made. Without debug assertions, and so in every release, it is
-//! compiled out. The tests document which of them finds which bug. A bug is planted in one of three scopes:
+//! Each is one `planted!` statement where the mistake could really be made. Without debug
+//! assertions, and so in every release, it is compiled out. The tests document which of them finds
+//! which bug. A bug is planted in one of three scopes:
 //!
 //! - a process, by [`in_process`], which only the programs of the tests call;
 //! - a thread, by [`with`];
@@ -95,7 +96,8 @@ bugs! {
     // These are planted in a process, or in the thread of a simulation.
     /// A write is acknowledged once the primary has it.
     AcknowledgedBeforeCopies,
-    /// The primary stops waiting for an unresponsive replica before the cluster manager has failed it.
+    /// The primary stops waiting for an unresponsive replica before the cluster manager has failed
+    /// it.
     CopyLetGoUnasked,
     /// A copy is reported as in sync although the primary does not track it as in sync.
     InSyncUnasked,
@@ -109,7 +111,8 @@ bugs! {
     InFlightShown,
     /// A realtime read is answered from the index.
     RealtimeIgnored,
-    /// A write succeeds although `if_seq_no` and `if_primary_term` do not match the current document.
+    /// A write succeeds although `if_seq_no` and `if_primary_term` do not match the current
+    /// document.
     ConditionIgnored,
     /// An external version is accepted even if it is not above the current version.
     ExternalVersionIgnored,
@@ -129,7 +132,8 @@ bugs! {
     LeasesKeptToOneself,
     /// A follower index has no write block.
     FollowerNotBlocked,
-    /// A promotion reports the leader and follower checkpoints from before the follower was stopped.
+    /// A promotion reports the leader and follower checkpoints from before the follower was
+    /// stopped.
     LossUnderstated,
     /// A stopped follower leaves its retention leases on the leader.
     LeaseLeftBehind,
@@ -141,11 +145,13 @@ bugs! {
     ForkKept,
     /// A follower confirms operations before they are on the disks of its in-sync copies.
     ConfirmedOnReceipt,
-    /// A retry under the same operation id is answered without waiting for the synchronous followers.
+    /// A retry under the same operation id is answered without waiting for the synchronous
+    /// followers.
     ReplayAnsweredAlone,
     /// A version conflict is answered before the operation that causes it is confirmed.
     ConflictNotConfirmed,
-    /// A leader acknowledges writes without its follower before a quorum of voters has stored the shorter list of heirs.
+    /// A leader acknowledges writes without its follower before a quorum of voters has stored the
+    /// shorter list of heirs.
     AloneBeforeHeirs,
     /// A voter takes every incarnation of a contender for the same.
     CopiesTrusted,
@@ -165,13 +171,15 @@ bugs! {
     CeilingForgotten,
     /// The delay is counted on the wall clock.
     DelayByWallClock,
-    /// A promotion to an earlier moment truncates the translog before it has saved the operations above it.
+    /// A promotion to an earlier moment truncates the translog before it has saved the operations
+    /// above it.
     CutBeforeSaved,
     /// The indices of a group are promoted by separate commands instead of atomically.
     GroupOneByOne,
     /// A forwarded write gets new operation ids when it is sent again.
     ForwardedUnderNewId,
-    /// A change of a group's metadata is acknowledged without the follower, which takes it late and index by index.
+    /// A change of a group's metadata is acknowledged without the follower, which takes it late and
+    /// index by index.
     AliasesOneByOne,
     /// A cluster that starts to follow a group keeps the indices that its leader lacks.
     StrayIndexKept,
@@ -213,7 +221,8 @@ bugs! {
     ReplicaRead,
     /// A follower goes on after the leader index was restored in place.
     HistoryNotChecked,
-    /// A follower takes a page's last sequence number as complete, although a shrunk index repeats numbers.
+    /// A follower takes a page's last sequence number as complete, although a shrunk index repeats
+    /// numbers.
     BootstrapPagedBySeqNo,
     /// A follower skips a hit whose version is not above its own.
     VersionCompared,
@@ -227,7 +236,8 @@ bugs! {
     SearchPipelineApplied,
 
     // The model checker of the failover crate plants these, by thread.
-    /// A restored or resized index that the follower does not follow yet can be weakened like any other.
+    /// A restored or resized index that the follower does not follow yet can be weakened like any
+    /// other.
     NewIndexFenceUnguarded,
     /// The fences of restored and resized indices end when any other member stops being in sync.
     FencesClearedTogether,
@@ -235,11 +245,14 @@ bugs! {
     GroupDeletedAfterPromotion,
     /// A restore ends the wait of a strict index for its follower.
     RestoreEndsWait,
-    /// A follower lets its leader fall back to asynchronous replication although it has promoted a member.
+    /// A follower lets its leader fall back to asynchronous replication although it has promoted a
+    /// member.
     FallbackAfterPromotion,
-    /// The assessment forgets a promoted member once its leader index is deleted, and so misses a split alias.
+    /// The assessment forgets a promoted member once its leader index is deleted, and so misses a
+    /// split alias.
     SplitAliasUnnoticed,
-    /// The assessment takes a follower's cached sync state for proof, also while the leader is silent.
+    /// The assessment takes a follower's cached sync state for proof, also while the leader is
+    /// silent.
     CachedSyncStateTrusted,
     /// A leader without a witness takes as many promotions as its own for a replacement.
     TieStopsLeader,
@@ -247,8 +260,9 @@ bugs! {
     CloneStopsLeader,
 }
 
-/// Runs a statement if a bug is planted: `planted!(LeaseIgnored, return Ok(()))`. A bug that is planted by folder also takes the path that
-/// the code works on: `planted!(SyncSkipped, &self.folder, return Ok(()))`.
+/// Runs a statement if a bug is planted: `planted!(LeaseIgnored, return Ok(()))`. A bug that is
+/// planted by folder also takes the path that the code works on:
+/// `planted!(SyncSkipped, &self.folder, return Ok(()))`.
 #[macro_export]
 macro_rules! planted {
     ($bug:ident, $effect:expr $(,)?) => {
@@ -276,7 +290,8 @@ static FAILS_ON_MARK: AtomicBool = AtomicBool::new(false);
 /// The field that makes indexing panic after [`fail_on_mark`], if a document begins with it.
 pub const FAILING_FIELD: &str = "planted_failure";
 
-/// Makes indexing panic on marked documents for the rest of this process. Unlike a bug, the node must survive it.
+/// Makes indexing panic on marked documents for the rest of this process. Unlike a bug, the node
+/// must survive it.
 pub fn fail_on_mark() {
     FAILS_ON_MARK.store(true, Ordering::Relaxed);
 }
@@ -286,7 +301,9 @@ pub fn fail_on_mark() {
 pub fn fails_on(source: &[u8]) -> bool {
     cfg!(debug_assertions)
         && FAILS_ON_MARK.load(Ordering::Relaxed)
-        && source.strip_prefix(b"{\"").is_some_and(|rest| rest.starts_with(FAILING_FIELD.as_bytes()))
+        && source
+            .strip_prefix(b"{\"")
+            .is_some_and(|rest| rest.starts_with(FAILING_FIELD.as_bytes()))
 }
 
 /// Plants a bug for the rest of this process. Only the first call counts.
@@ -294,7 +311,8 @@ pub fn in_process(bug: Bug) {
     IN_PROCESS.get_or_init(|| bug);
 }
 
-/// Runs `work` with the bug planted in this thread, and in every folder that `work` passes to [`cover`].
+/// Runs `work` with the bug planted in this thread, and in every folder that `work` passes to
+/// [`cover`].
 pub fn with<T>(bug: Bug, work: impl FnOnce() -> T) -> T {
     ON_THREAD.set(Some(bug));
     let outcome = work();
@@ -328,5 +346,9 @@ fn is_in_process(bug: Bug) -> bool {
 }
 
 fn is_in_folder(bug: Bug, path: &Path) -> bool {
-    HAS_FOLDERS.load(Ordering::Relaxed) && IN_FOLDERS.lock().iter().any(|(planted, folder)| *planted == bug && path.starts_with(folder))
+    HAS_FOLDERS.load(Ordering::Relaxed)
+        && IN_FOLDERS
+            .lock()
+            .iter()
+            .any(|(planted, folder)| *planted == bug && path.starts_with(folder))
 }

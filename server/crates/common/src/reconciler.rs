@@ -13,14 +13,23 @@ pub struct Reconciler<K> {
 }
 
 impl<K: Ord> Reconciler<K> {
-    /// Creates a reconciler whose tasks are called `name`. A task that ends is not started again while its key stays wanted.
+    /// Creates a reconciler whose tasks are called `name`. A task that ends is not started again
+    /// while its key stays wanted.
     pub fn new(tasks: &Tasks, name: &'static str) -> Self {
-        Self { tasks: tasks.clone(), name, restarts: false, running: BTreeMap::new() }
+        Self {
+            tasks: tasks.clone(),
+            name,
+            restarts: false,
+            running: BTreeMap::new(),
+        }
     }
 
     /// As [`Self::new`], but the next pass starts a task that has ended again.
     pub fn restarting(tasks: &Tasks, name: &'static str) -> Self {
-        Self { restarts: true, ..Self::new(tasks, name) }
+        Self {
+            restarts: true,
+            ..Self::new(tasks, name)
+        }
     }
 
     /// Returns the keys that were wanted in the last pass.
@@ -28,9 +37,13 @@ impl<K: Ord> Reconciler<K> {
         self.running.keys()
     }
 
-    /// Cancels the tasks whose keys are not in `wanted`, and spawns what `start` returns for each key that has no task.
-    pub fn reconcile<V, F>(&mut self, wanted: impl IntoIterator<Item = (K, V)>, mut start: impl FnMut(&K, V) -> F)
-    where
+    /// Cancels the tasks whose keys are not in `wanted`, and spawns what `start` returns for each
+    /// key that has no task.
+    pub fn reconcile<V, F>(
+        &mut self,
+        wanted: impl IntoIterator<Item = (K, V)>,
+        mut start: impl FnMut(&K, V) -> F,
+    ) where
         F: Future<Output = ()> + Send + 'static,
     {
         let wanted: BTreeMap<K, V> = wanted.into_iter().collect();
@@ -80,7 +93,10 @@ mod tests {
     #[tokio::test]
     async fn only_a_restarting_reconciler_repeats_a_task_that_has_ended() {
         let tasks = Tasks::new();
-        for (mut reconciler, repeats) in [(Reconciler::new(&tasks, "test"), false), (Reconciler::restarting(&tasks, "test"), true)] {
+        for (mut reconciler, repeats) in [
+            (Reconciler::new(&tasks, "test"), false),
+            (Reconciler::restarting(&tasks, "test"), true),
+        ] {
             for runs in [true, repeats] {
                 let (done, is_done) = oneshot::channel();
                 reconciler.reconcile([(1, done)], |_, done| async move { done.send(()).unwrap() });

@@ -37,11 +37,22 @@ impl ScriptFailure {
     pub(crate) fn details(&self) -> Vec<(&'static str, Value)> {
         let mut details = Vec::new();
         if let Some(ExplainedValue { class, text }) = &self.explained {
-            details.extend([("painless_class", json!(class)), ("to_string", json!(text)), ("java_class", json!(class))]);
+            details.extend([
+                ("painless_class", json!(class)),
+                ("to_string", json!(text)),
+                ("java_class", json!(class)),
+            ]);
         }
         let [offset, start, end] = self.position;
-        details.extend([("script_stack", json!(self.stack)), ("script", json!(self.script)), ("lang", json!(self.lang))]);
-        details.push(("position", json!({"offset": offset, "start": start, "end": end})));
+        details.extend([
+            ("script_stack", json!(self.stack)),
+            ("script", json!(self.script)),
+            ("lang", json!(self.lang)),
+        ]);
+        details.push((
+            "position",
+            json!({"offset": offset, "start": start, "end": end}),
+        ));
         details
     }
 }

@@ -9,7 +9,8 @@ use std::sync::{Arc, OnceLock};
 /// The prefix of the attributes that the security document gives a user.
 pub const INTERNAL_ATTRIBUTES: &str = "attr.internal.";
 
-/// An authenticated user. It holds no secret, and may be stored with a background task that runs on the user's behalf.
+/// An authenticated user. It holds no secret, and may be stored with a background task that runs on
+/// the user's behalf.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct User {
     /// The user name.
@@ -27,10 +28,12 @@ pub struct User {
     /// Set for an internal user, whose roles are then looked up anew at each check.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub account: Option<Box<Account>>,
-    /// The tenant of Dashboards that the request names. Only requests about indices have it, so it is never stored.
+    /// The tenant of Dashboards that the request names. Only requests about indices have it, so it
+    /// is never stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub requested_tenant: Option<String>,
-    /// A digest of the credentials and roles by which a standby has admitted the user. It is set only on the way to the leader.
+    /// A digest of the credentials and roles by which a standby has admitted the user. It is set
+    /// only on the way to the leader.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub access_digest: Option<String>,
 }
@@ -38,7 +41,8 @@ pub struct User {
 /// The entry of a security document that a [`User`] has signed in with.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Account {
-    /// The UUID of the cluster that has the entry. To any other cluster the user is an external one.
+    /// The UUID of the cluster that has the entry. To any other cluster the user is an external
+    /// one.
     pub cluster: String,
     /// The backend roles that came from the entry rather than from a directory.
     pub backend_roles: BTreeSet<String>,
@@ -58,7 +62,8 @@ pub enum UserKind {
     Injected,
 }
 
-/// A query of document-level security. Each get and each shard of a search needs it, so what is known of it is worked out once.
+/// A query of document-level security. Each get and each shard of a search needs it, so what is
+/// known of it is worked out once.
 #[derive(Debug, Deserialize)]
 #[serde(from = "Value")]
 pub struct DlsQuery {
@@ -68,15 +73,23 @@ pub struct DlsQuery {
     pub text: String,
     /// Whether `now` occurs in it as a word.
     pub mentions_now: bool,
-    /// Whether it is valid and refers to no document or stored script. The first reader who can parse queries sets it.
+    /// Whether it is valid and refers to no document or stored script. The first reader who can
+    /// parse queries sets it.
     pub is_self_contained: OnceLock<bool>,
 }
 
 impl From<Value> for DlsQuery {
     fn from(json: Value) -> Self {
         let text = json.to_string();
-        let mentions_now = text.split(|letter: char| !letter.is_alphanumeric()).any(|word| word == "now");
-        Self { json, text, mentions_now, is_self_contained: OnceLock::new() }
+        let mentions_now = text
+            .split(|letter: char| !letter.is_alphanumeric())
+            .any(|word| word == "now");
+        Self {
+            json,
+            text,
+            mentions_now,
+            is_self_contained: OnceLock::new(),
+        }
     }
 }
 
@@ -95,7 +108,8 @@ impl PartialEq for DlsQuery {
 /// The restrictions that a user's roles put on one index.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Restrictions {
-    /// Document-level security: queries with the user's attributes filled in. A visible document matches one of them. Empty: all documents.
+    /// Document-level security: queries with the user's attributes filled in. A visible document
+    /// matches one of them. Empty: all documents.
     pub dls: Vec<Arc<DlsQuery>>,
     /// Field-level security: the merged `fls` lists of the roles. Empty: all fields.
     pub fls: Vec<String>,

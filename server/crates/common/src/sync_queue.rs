@@ -1,7 +1,8 @@
 //! Limits concurrent syncs. The translogs of all shards and the Raft log share one queue per disk.
 //!
-//! Each log has at most one group commit under way, so the queue is never longer than the number of logs. A disk merges concurrent flushes,
-//! but more than [`SYNCS_AT_ONCE`] gain nothing, and would only tie up the blocking pool when a disk is slow.
+//! Each log has at most one group commit under way, so the queue is never longer than the number of
+//! logs. A disk merges concurrent flushes, but more than [`SYNCS_AT_ONCE`] gain nothing, and would
+//! only tie up the blocking pool when a disk is slow.
 
 use crate::blocking::{self, Lane};
 use crate::env::{disk_monitor, fs};
@@ -12,8 +13,9 @@ use std::path::Path;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 
-/// How many logs of one disk are written and synced at the same time. Measured with 50 logs on ext4: 4 at once give 11,000
-/// syncs a second, 8 give 14,000 to 18,000, 16 give 18,000 to 19,000, 50 no more.
+/// How many logs of one disk are written and synced at the same time. Measured with 50 logs on
+/// ext4: 4 at once give 11,000 syncs a second, 8 give 14,000 to 18,000, 16 give 18,000 to 19,000,
+/// 50 no more.
 const SYNCS_AT_ONCE: usize = 16;
 
 /// The queue of one disk. Cheap to clone.
@@ -27,23 +29,33 @@ pub struct SyncQueue {
 static QUEUES: Mutex<BTreeMap<u64, SyncQueue>> = Mutex::new(BTreeMap::new());
 
 impl SyncQueue {
-    /// Returns the queue of the disk that holds a folder, or a fallback queue if the folder does not exist. Blocking.
+    /// Returns the queue of the disk that holds a folder, or a fallback queue if the folder does
+    /// not exist. Blocking.
     pub fn of(folder: &Path) -> SyncQueue {
         let device = fs::device(folder).unwrap_or_default();
-        QUEUES.lock().entry(device).or_insert_with(|| SyncQueue::new(SYNCS_AT_ONCE)).clone()
+        QUEUES
+            .lock()
+            .entry(device)
+            .or_insert_with(|| SyncQueue::new(SYNCS_AT_ONCE))
+            .clone()
     }
 
     fn new(at_once: usize) -> SyncQueue {
-        SyncQueue { turns: Arc::new(Semaphore::new(at_once)), ahead: Arc::new(Semaphore::new(1)) }
+        SyncQueue {
+            turns: Arc::new(Semaphore::new(at_once)),
+            ahead: Arc::new(Semaphore::new(1)),
+        }
     }
 
-    /// Waits for a permit, then runs `work` on the blocking pool. `work` is expected to end with a sync.
+    /// Waits for a permit, then runs `work` on the blocking pool. `work` is expected to end with a
+    /// sync.
     ///
     /// # Errors
     /// `work` fails.
     ///
     /// # Cancel safety
-    /// If the future is dropped before it has a permit, the work never runs. Otherwise it runs to completion.
+    /// If the future is dropped before it has a permit, the work never runs. Otherwise it runs to
+    /// completion.
     pub async fn run<T, F>(&self, work: F) -> Result<T>
     where
         T: Send + 'static,
@@ -52,8 +64,8 @@ impl SyncQueue {
         Self::run_with(&self.turns, work).await
     }
 
-    /// Like [`Self::run`], but skips the queue. It is for the Raft log, without which no primary can serve for long. Only one such job runs
-    /// at a time.
+    /// Like [`Self::run`], but skips the queue. It is for the Raft log, without which no primary
+    /// can serve for long. Only one such job runs at a time.
     ///
     /// # Errors
     /// `work` fails.
@@ -70,7 +82,11 @@ impl SyncQueue {
         T: Send + 'static,
         F: FnOnce() -> Result<T> + Send + 'static,
     {
-        let turn = turns.clone().acquire_owned().await.map_err(|_| Error::internal("the queue of a disk is closed"))?;
+        let turn = turns
+            .clone()
+            .acquire_owned()
+            .await
+            .map_err(|_| Error::internal("the queue of a disk is closed"))?;
         blocking::run_in(Lane::Express, move || {
             let outcome = disk_monitor::writing_log(work);
             // The job itself releases the permit, because its caller may have been cancelled.
@@ -116,7 +132,11 @@ mod tests {
         let mut waiting: Vec<_> = work.map(Box::pin).collect();
         std::future::poll_fn(|context| {
             waiting.retain_mut(|work| work.as_mut().poll(context).is_pending());
-            if waiting.is_empty() { std::task::Poll::Ready(()) } else { std::task::Poll::Pending }
+            if waiting.is_empty() {
+                std::task::Poll::Ready(())
+            } else {
+                std::task::Poll::Pending
+            }
         })
         .await;
         assert_eq!(highest.load(Ordering::SeqCst), 4);
@@ -126,7 +146,10 @@ mod tests {
     async fn raft_log_syncs_skip_the_queue() {
         let queue = SyncQueue::new(1);
         let (release, held) = mpsc::channel::<()>();
-        let shard = queue.run(move || held.recv().map_err(|_| Error::internal("nobody released it")));
+        let shard = queue.run(move || {
+            held.recv()
+                .map_err(|_| Error::internal("nobody released it"))
+        });
         let ahead = async {
             queue.run_ahead(|| Ok(())).await.unwrap();
             release.send(()).unwrap();

@@ -32,7 +32,8 @@ impl Tasks {
         Self::default()
     }
 
-    /// Runs `task` until it ends or the node stops. A panic ends the task, is logged, and leaves the node running.
+    /// Runs `task` until it ends or the node stops. A panic ends the task, is logged, and leaves
+    /// the node running.
     pub fn spawn<F>(&self, name: &'static str, task: F)
     where
         F: Future<Output = ()> + Send + 'static,
@@ -40,7 +41,8 @@ impl Tasks {
         self.start(name, Box::pin(task), self.cancellation());
     }
 
-    /// Runs `task`, which handles cancellation itself. For a task that must finish its current work before it stops.
+    /// Runs `task`, which handles cancellation itself. For a task that must finish its current work
+    /// before it stops.
     pub fn spawn_graceful<F>(&self, name: &'static str, task: F)
     where
         F: Future<Output = ()> + Send + 'static,
@@ -48,8 +50,12 @@ impl Tasks {
         self.start(name, Box::pin(task), self.inner.aborted.clone());
     }
 
-    /// Tasks are boxed, so that tokio's task machinery is compiled once instead of once per task type.
-    #[allow(clippy::disallowed_methods, reason = "this is the one place that may spawn")]
+    /// Tasks are boxed, so that tokio's task machinery is compiled once instead of once per task
+    /// type.
+    #[allow(
+        clippy::disallowed_methods,
+        reason = "this is the one place that may spawn"
+    )]
     fn start(&self, name: &'static str, task: Boxed, end: CancellationToken) {
         crate::budget::commit();
         let running = self.inner.running.subscribe();
@@ -72,11 +78,18 @@ impl Tasks {
         self.inner.cancelled.clone()
     }
 
-    /// Cancels every task and waits up to `limit` for them to end. Graceful tasks that are still running after that are aborted.
+    /// Cancels every task and waits up to `limit` for them to end. Graceful tasks that are still
+    /// running after that are aborted.
     pub async fn stop(&self, limit: Duration) {
         self.inner.cancelled.cancel();
-        if tokio::time::timeout(limit, self.inner.running.closed()).await.is_err() {
-            log::warn!(tasks = self.inner.running.receiver_count(), "tasks did not end in time");
+        if tokio::time::timeout(limit, self.inner.running.closed())
+            .await
+            .is_err()
+        {
+            log::warn!(
+                tasks = self.inner.running.receiver_count(),
+                "tasks did not end in time"
+            );
             self.inner.aborted.cancel();
         }
     }

@@ -12,7 +12,8 @@ const STEP_MIN: u64 = 1 << 10;
 /// Which transfer waits for the time that a transfer takes at the rate.
 #[derive(Clone, Copy, Debug)]
 pub enum Pacing {
-    /// The transfer itself. Unused time is credited up to this limit, so that the time spent reading and writing does not lower the rate.
+    /// The transfer itself. Unused time is credited up to this limit, so that the time spent
+    /// reading and writing does not lower the rate.
     Burst(Duration),
     /// The next one.
     Deferred,
@@ -29,15 +30,22 @@ pub struct Throttle {
 impl Throttle {
     /// Creates a throttle. `rate` returns the current bytes per second; 0 is unlimited.
     pub fn new(pacing: Pacing, rate: impl Fn() -> u64 + Send + Sync + 'static) -> Self {
-        Self { rate: Box::new(rate), pacing, used: Mutex::new((clock::now(), 0)) }
+        Self {
+            rate: Box::new(rate),
+            pacing,
+            used: Mutex::new((clock::now(), 0)),
+        }
     }
 
-    /// Waits until the limit allows `bytes` more bytes. A call that is cancelled does not count against the limit.
+    /// Waits until the limit allows `bytes` more bytes. A call that is cancelled does not count
+    /// against the limit.
     pub async fn admit(&self, bytes: u64) {
         let mut used = self.used.lock().await;
         *used = match self.pacing {
             Pacing::Burst(burst) => {
-                let from = clock::now().checked_sub(burst).map_or(used.0, |earliest| earliest.max(used.0));
+                let from = clock::now()
+                    .checked_sub(burst)
+                    .map_or(used.0, |earliest| earliest.max(used.0));
                 (self.wait(from, bytes).await, 0)
             }
             Pacing::Deferred => {
@@ -75,7 +83,12 @@ impl Throttle {
 }
 
 fn transfer_time(bytes: u64, rate: u64) -> Duration {
-    Duration::from_micros(bytes.saturating_mul(1_000_000).checked_div(rate).unwrap_or(0))
+    Duration::from_micros(
+        bytes
+            .saturating_mul(1_000_000)
+            .checked_div(rate)
+            .unwrap_or(0),
+    )
 }
 
 #[cfg(test)]
@@ -84,6 +97,9 @@ mod tests {
 
     #[test]
     fn the_duration_of_a_transfer_follows_from_its_size() {
-        assert_eq!([1_000, 5_000, 0].map(|rate| transfer_time(500, rate).as_millis()), [500, 100, 0]);
+        assert_eq!(
+            [1_000, 5_000, 0].map(|rate| transfer_time(500, rate).as_millis()),
+            [500, 100, 0]
+        );
     }
 }

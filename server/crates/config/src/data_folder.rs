@@ -13,7 +13,8 @@ pub(crate) fn is_used(data: &Path) -> bool {
     fs::exists(&data.join(METADATA[0]))
 }
 
-/// Whether the folder was created before feature level 7. Its node then keeps the name, the data and the security that it had.
+/// Whether the folder was created before feature level 7. Its node then keeps the name, the data
+/// and the security that it had.
 pub(crate) fn is_of_earlier_release(data: &Path) -> bool {
     is_used(data) && !fs::exists(&data.join(CREATED))
 }
@@ -38,12 +39,17 @@ pub fn mark_if_new(data: &Path, feature_level: u32) -> Result<()> {
     Ok(())
 }
 
-/// Refuses a folder with the data of OpenSearch or Elasticsearch, unless a node of Tandem already lives beside them.
+/// Refuses a folder with the data of OpenSearch or Elasticsearch, unless a node of Tandem already
+/// lives beside them.
 ///
 /// # Errors
 /// It is such a folder.
 pub fn refuse_foreign(data: &Path) -> Result<()> {
-    if is_used(data) || !["nodes", "_state"].iter().any(|name| fs::exists(&data.join(name))) {
+    if is_used(data)
+        || !["nodes", "_state"]
+            .iter()
+            .any(|name| fs::exists(&data.join(name)))
+    {
         return Ok(());
     }
     Err(Error::Settings {

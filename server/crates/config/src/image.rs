@@ -1,4 +1,5 @@
-//! The folders of the container image: its own `/data`, and those that a service written for OpenSearch's image mounts.
+//! The folders of the container image: its own `/data`, and those that a service written for
+//! OpenSearch's image mounts.
 
 use super::data_folder;
 use std::path::{Path, PathBuf};
@@ -19,7 +20,9 @@ impl Image {
     pub(crate) fn at(root: &str) -> Self {
         let root = PathBuf::from(root);
         let points = mounts::list().into_iter().map(|mount| mount.mount_point);
-        let mounts = points.filter(|point| *point != root && point.starts_with(&root)).collect();
+        let mounts = points
+            .filter(|point| *point != root && point.starts_with(&root))
+            .collect();
         Self { root, mounts }
     }
 
@@ -38,17 +41,23 @@ impl Image {
         Some(self.root.join(OPENSEARCH_HOME).join("data")).filter(|folder| self.is_provided(folder))
     }
 
-    /// Chooses the data folder. `of_file` is the `path.data` of the configuration file, which counts only if a volume is there.
+    /// Chooses the data folder. `of_file` is the `path.data` of the configuration file, which
+    /// counts only if a volume is there.
     pub(crate) fn data(&self, of_file: Option<&str>) -> PathBuf {
         if data_folder::is_used(&self.own_data()) {
             return self.own_data();
         }
-        let named = of_file.map(|path| self.root.join(OPENSEARCH_HOME).join(path)).filter(|folder| self.is_provided(folder));
-        named.or_else(|| self.mounted_data()).unwrap_or_else(|| self.own_data())
+        let named = of_file
+            .map(|path| self.root.join(OPENSEARCH_HOME).join(path))
+            .filter(|folder| self.is_provided(folder));
+        named
+            .or_else(|| self.mounted_data())
+            .unwrap_or_else(|| self.own_data())
     }
 
     /// Whether a folder is on a volume, or was filled by an image that is built on this one.
     fn is_provided(&self, folder: &Path) -> bool {
-        self.mounts.iter().any(|point| folder.starts_with(point)) || fs::list(folder).is_ok_and(|names| !names.is_empty())
+        self.mounts.iter().any(|point| folder.starts_with(point))
+            || fs::list(folder).is_ok_and(|names| !names.is_empty())
     }
 }

@@ -1,5 +1,6 @@
-//! The line-based reader of releases before feature level 7. It takes some files that are not YAML and reads quoted text without escapes,
-//! so it stays for the files that rely on that. It also reads the lists of variables and of the command line.
+//! The line-based reader of releases before feature level 7. It takes some files that are not YAML
+//! and reads quoted text without escapes, so it stays for the files that rely on that. It also
+//! reads the lists of variables and of the command line.
 
 use tandem_common::error::{Error, Result};
 use tandem_common::settings::SettingValue;
@@ -26,12 +27,17 @@ pub(crate) fn parse(text: &str) -> Result<Vec<(String, SettingValue, usize)>> {
         if line[..indent].contains('\t') {
             return Err(syntax_error(number, "indented with a tab; use blanks"));
         }
-        if let Some(item) = content.strip_prefix('-').filter(|rest| rest.is_empty() || rest.starts_with(' ')) {
+        if let Some(item) = content
+            .strip_prefix('-')
+            .filter(|rest| rest.is_empty() || rest.starts_with(' '))
+        {
             // A list may have the indentation of its key, so only deeper blocks are closed.
             while open.last().is_some_and(|(at, _)| *at > indent) {
                 open.pop();
             }
-            let Some((_, key)) = open.last() else { return Err(syntax_error(number, "a list item without a key")) };
+            let Some((_, key)) = open.last() else {
+                return Err(syntax_error(number, "a list item without a key"));
+            };
             let item = scalar(item.trim(), number)?;
             match found.last_mut() {
                 Some((last, SettingValue::List(items), _)) if last == key => items.push(item),
@@ -42,7 +48,8 @@ pub(crate) fn parse(text: &str) -> Result<Vec<(String, SettingValue, usize)>> {
         while open.last().is_some_and(|(at, _)| *at >= indent) {
             open.pop();
         }
-        let (key, value) = split_key(content).ok_or_else(|| syntax_error(number, "expected `key: value`"))?;
+        let (key, value) =
+            split_key(content).ok_or_else(|| syntax_error(number, "expected `key: value`"))?;
         let key = match open.last() {
             Some((_, parent)) => format!("{parent}.{}", unquote(key)),
             None => unquote(key).to_owned(),
@@ -61,13 +68,24 @@ pub(crate) fn parse(text: &str) -> Result<Vec<(String, SettingValue, usize)>> {
 
 /// Parses the value after a key: a scalar or `[a, b]`.
 pub(crate) fn read_value(text: &str, line: usize) -> Result<SettingValue> {
-    let Some(inner) = text.strip_prefix('[') else { return Ok(SettingValue::One(scalar(text, line)?)) };
-    let inner = inner.strip_suffix(']').ok_or_else(|| syntax_error(line, "a list that is not closed with ]"))?;
+    let Some(inner) = text.strip_prefix('[') else {
+        return Ok(SettingValue::One(scalar(text, line)?));
+    };
+    let inner = inner
+        .strip_suffix(']')
+        .ok_or_else(|| syntax_error(line, "a list that is not closed with ]"))?;
     let mut items = Vec::new();
     let mut rest = inner.trim();
     while !rest.is_empty() {
-        let end = match rest.chars().next().filter(|first| matches!(first, '"' | '\'')) {
-            Some(quote) => rest[1..].find(quote).map(|at| at + 2).ok_or_else(|| syntax_error(line, "a text that is not closed"))?,
+        let end = match rest
+            .chars()
+            .next()
+            .filter(|first| matches!(first, '"' | '\''))
+        {
+            Some(quote) => rest[1..]
+                .find(quote)
+                .map(|at| at + 2)
+                .ok_or_else(|| syntax_error(line, "a text that is not closed"))?,
             None => rest.find(',').unwrap_or(rest.len()),
         };
         items.push(scalar(rest[..end].trim(), line)?);
@@ -75,7 +93,12 @@ pub(crate) fn read_value(text: &str, line: usize) -> Result<SettingValue> {
         rest = match rest.strip_prefix(',') {
             Some(after) => after.trim_start(),
             None if rest.is_empty() => rest,
-            None => return Err(syntax_error(line, "expected a comma between the items of a list")),
+            None => {
+                return Err(syntax_error(
+                    line,
+                    "expected a comma between the items of a list",
+                ));
+            }
         };
     }
     Ok(SettingValue::List(items))
@@ -87,14 +110,20 @@ fn scalar(text: &str, line: usize) -> Result<String> {
         return Ok(unquote(text).to_owned());
     }
     if text.starts_with(['"', '\'', '{', '&', '*', '|', '>']) {
-        return Err(syntax_error(line, "a value that is neither a text, a number, a boolean nor a list"));
+        return Err(syntax_error(
+            line,
+            "a value that is neither a text, a number, a boolean nor a list",
+        ));
     }
     Ok(text.to_owned())
 }
 
 fn unquote(text: &str) -> &str {
     for quote in ['"', '\''] {
-        if let Some(inner) = text.strip_prefix(quote).and_then(|rest| rest.strip_suffix(quote)) {
+        if let Some(inner) = text
+            .strip_prefix(quote)
+            .and_then(|rest| rest.strip_suffix(quote))
+        {
             return inner;
         }
     }
@@ -126,7 +155,9 @@ fn without_comment(line: &str) -> &str {
 }
 
 fn syntax_error(line: usize, what: &str) -> Error {
-    Error::Settings { reason: format!("line {line} of the configuration file: {what}") }
+    Error::Settings {
+        reason: format!("line {line} of the configuration file: {what}"),
+    }
 }
 
 #[cfg(test)]
@@ -134,7 +165,11 @@ mod tests {
     use super::*;
 
     fn flat(text: &str) -> Vec<(String, SettingValue)> {
-        parse(text).unwrap().into_iter().map(|(key, value, _)| (key, value)).collect()
+        parse(text)
+            .unwrap()
+            .into_iter()
+            .map(|(key, value, _)| (key, value))
+            .collect()
     }
 
     fn one(text: &str) -> SettingValue {
@@ -153,15 +188,28 @@ mod tests {
     fn a_hash_inside_a_text_is_no_comment() {
         assert_eq!(
             flat("node.name: \"a # b\"\npath.data: /x#y"),
-            vec![("node.name".into(), one("a # b")), ("path.data".into(), one("/x#y"))]
+            vec![
+                ("node.name".into(), one("a # b")),
+                ("path.data".into(), one("/x#y"))
+            ]
         );
     }
 
     #[test]
     fn a_broken_line_is_named_by_its_number() {
-        for (text, line) in [("a: 1\nnonsense", 2), ("- a", 1), ("a: [b", 1), ("a:\n\tb: c", 2), ("a: {b: c}", 1), ("a: ['b' 'c']", 1)] {
+        for (text, line) in [
+            ("a: 1\nnonsense", 2),
+            ("- a", 1),
+            ("a: [b", 1),
+            ("a:\n\tb: c", 2),
+            ("a: {b: c}", 1),
+            ("a: ['b' 'c']", 1),
+        ] {
             let error = parse(text).unwrap_err().to_string();
-            assert!(error.contains(&format!("line {line} ")), "{text:?}: {error}");
+            assert!(
+                error.contains(&format!("line {line} ")),
+                "{text:?}: {error}"
+            );
         }
     }
 }

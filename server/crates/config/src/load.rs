@@ -1,17 +1,20 @@
 //! Builds a [`Config`] from its sources, and collects everything that is wrong with them.
 //!
-//! A node whose data folder is of an earlier release must start as it did. For it, what that release did not read is not read, and what
-//! it did not check only warns.
+//! A node whose data folder is of an earlier release must start as it did. For it, what that
+//! release did not read is not read, and what it did not check only warns.
 
 use super::image::{self, Image};
-use super::{Config, ConfigSources, Origin, checks, data_folder, lines, placeholders, variables, yaml};
+use super::{
+    Config, ConfigSources, Origin, checks, data_folder, lines, placeholders, variables, yaml,
+};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use tandem_common::env::{fs, net};
 use tandem_common::error::{Error, Result};
 use tandem_common::settings::catalogue::{
-    ALLOW_DEMO_CERTIFICATES, CLUSTER_NAME, DATA_PATH, HTTP_BIND_HOST, HTTP_HOST, INITIAL_CLUSTER_MANAGER_NODES, INITIAL_MASTER_NODES,
-    NETWORK_BIND_HOST, NETWORK_HOST, NODE_NAME, OLD_SEED_HOSTS, OLD_TRANSPORT_PORT, SECURITY_DISABLED, SEED_HOSTS, TRANSPORT_HOST,
+    ALLOW_DEMO_CERTIFICATES, CLUSTER_NAME, DATA_PATH, HTTP_BIND_HOST, HTTP_HOST,
+    INITIAL_CLUSTER_MANAGER_NODES, INITIAL_MASTER_NODES, NETWORK_BIND_HOST, NETWORK_HOST,
+    NODE_NAME, OLD_SEED_HOSTS, OLD_TRANSPORT_PORT, SECURITY_DISABLED, SEED_HOSTS, TRANSPORT_HOST,
     TRANSPORT_PORT, of_configuration,
 };
 use tandem_common::settings::{self, Definition, SettingKind, SettingValue};
@@ -24,7 +27,12 @@ const SECURITY_PREFIXES: (&str, &str) = ("opendistro_security.", "plugins.securi
 const DEMO_CERTIFICATES: [&str; 3] = ["esnode.pem", "esnode-key.pem", "root-ca.pem"];
 
 /// The index settings that OpenSearch also takes from a node's configuration, as defaults.
-const INDEX_DEFAULTS: [&str; 4] = ["index.codec", "index.composite_store.type", "index.recovery.type", "index.store."];
+const INDEX_DEFAULTS: [&str; 4] = [
+    "index.codec",
+    "index.composite_store.type",
+    "index.recovery.type",
+    "index.store.",
+];
 
 /// A setting as a source gives it.
 pub(crate) type Given = (String, SettingValue, Origin);
@@ -39,15 +47,27 @@ pub(crate) struct Loader<'a> {
 
 impl<'a> Loader<'a> {
     pub(crate) fn new(sources: &'a ConfigSources) -> Self {
-        let config = Config { insecure: sources.insecure, ..Config::default() };
-        Self { sources, image: variable(sources, image::VARIABLE).map(Image::at), config, problems: Vec::new() }
+        let config = Config {
+            insecure: sources.insecure,
+            ..Config::default()
+        };
+        Self {
+            sources,
+            image: variable(sources, image::VARIABLE).map(Image::at),
+            config,
+            problems: Vec::new(),
+        }
     }
 
     /// Reads every source.
     pub(crate) fn load(mut self) -> Result<Config> {
         let mut above_file = self.variables()?;
         above_file.extend(self.overrides());
-        let usual_file = self.sources.file.clone().or_else(|| Some(PathBuf::from(FILE_NAME)).filter(|path| fs::exists(path)));
+        let usual_file = self
+            .sources
+            .file
+            .clone()
+            .or_else(|| Some(PathBuf::from(FILE_NAME)).filter(|path| fs::exists(path)));
         let former_data = self.former_data(usual_file.as_deref(), &above_file);
         let stays = data_folder::is_of_earlier_release(Path::new(&former_data));
         self.config.is_upgraded = stays;
@@ -66,14 +86,21 @@ impl<'a> Loader<'a> {
         self.add_defaults();
         self.replace_demo_certificates();
         self.report_new(checks::values(&self.config));
-        self.config.warnings.extend(checks::idle_roles(&self.config));
+        self.config
+            .warnings
+            .extend(checks::idle_roles(&self.config));
         let ports = [self.config.http_ports(), self.config.transport_ports()];
-        self.problems.extend(ports.into_iter().filter_map(|ports| Some(ports.err()?.to_string())));
+        self.problems.extend(
+            ports
+                .into_iter()
+                .filter_map(|ports| Some(ports.err()?.to_string())),
+        );
         if self.sources.starts_node {
             self.problems.extend(checks::start(&self.config));
             // On its own, this is left to the check of the addresses that were really bound.
             if !self.problems.is_empty() {
-                self.problems.extend(checks::open_beyond_loopback(&self.config));
+                self.problems
+                    .extend(checks::open_beyond_loopback(&self.config));
             }
         }
         self.finish()
@@ -90,14 +117,21 @@ impl<'a> Loader<'a> {
         let reason = match self.problems.len() {
             0 => return Ok(self.config),
             1 => self.problems.remove(0),
-            count => format!("{count} things in the configuration must change:\n  - {}", self.problems.join("\n  - ")),
+            count => format!(
+                "{count} things in the configuration must change:\n  - {}",
+                self.problems.join("\n  - ")
+            ),
         };
         Err(Error::Settings { reason })
     }
 
     /// Reports the findings of checks that earlier releases did not make.
     fn report_new(&mut self, findings: Vec<String>) {
-        if self.config.is_upgraded { self.config.warnings.extend(findings) } else { self.problems.extend(findings) }
+        if self.config.is_upgraded {
+            self.config.warnings.extend(findings)
+        } else {
+            self.problems.extend(findings)
+        }
     }
 
     fn variables(&mut self) -> Result<Vec<Given>> {
@@ -106,7 +140,9 @@ impl<'a> Loader<'a> {
         environment.sort();
         for (name, value) in environment {
             let ignored = || format!("the variable {name} is not a setting and was ignored");
-            let key = if name.contains("_INITIAL_ADMIN_PASSWORD") || (name == "DISABLE_SECURITY_PLUGIN" && value == "false") {
+            let key = if name.contains("_INITIAL_ADMIN_PASSWORD")
+                || (name == "DISABLE_SECURITY_PLUGIN" && value == "false")
+            {
                 if !value.is_empty() {
                     self.config.security_variables.push(name.clone());
                 }
@@ -114,7 +150,9 @@ impl<'a> Loader<'a> {
             } else if name == "DISABLE_SECURITY_PLUGIN" && value == "true" {
                 Some(SECURITY_DISABLED.key.to_owned())
             } else if name == "TANDEM_JOIN_TOKEN" {
-                self.config.join_token = (!value.is_empty()).then(|| JoinToken::parse(&value)).transpose()?;
+                self.config.join_token = (!value.is_empty())
+                    .then(|| JoinToken::parse(&value))
+                    .transpose()?;
                 None
             } else if let Some(rest) = name.strip_prefix("TANDEM_")
                 && !variables::NOT_SETTINGS.contains(&name.as_str())
@@ -135,9 +173,16 @@ impl<'a> Loader<'a> {
                 None
             };
             let Some(key) = key else { continue };
-            let takes_list = key.ends_with("host") || definition(&key).is_some_and(|setting| setting.kind == SettingKind::List);
-            let list = (takes_list && value.starts_with('[')).then(|| lines::read_value(&value, 0).ok()).flatten();
-            given.push((key, list.unwrap_or(SettingValue::One(value)), Origin::Environment(name)));
+            let takes_list = key.ends_with("host")
+                || definition(&key).is_some_and(|setting| setting.kind == SettingKind::List);
+            let list = (takes_list && value.starts_with('['))
+                .then(|| lines::read_value(&value, 0).ok())
+                .flatten();
+            given.push((
+                key,
+                list.unwrap_or(SettingValue::One(value)),
+                Origin::Environment(name),
+            ));
         }
         Ok(given)
     }
@@ -147,10 +192,13 @@ impl<'a> Loader<'a> {
         for text in &self.sources.overrides {
             match text.split_once('=') {
                 Some((key, value)) => {
-                    let value = lines::read_value(value.trim(), 0).unwrap_or_else(|_| SettingValue::One(value.into()));
+                    let value = lines::read_value(value.trim(), 0)
+                        .unwrap_or_else(|_| SettingValue::One(value.into()));
                     given.push((key.trim().to_owned(), value, Origin::CommandLine));
                 }
-                None => self.problems.push(format!("-E takes key=value, not [{text}]")),
+                None => self
+                    .problems
+                    .push(format!("-E takes key=value, not [{text}]")),
             }
         }
         given
@@ -163,24 +211,45 @@ impl<'a> Loader<'a> {
             let text = text.trim_start_matches('\u{feff}');
             // The file may have been rewritten since the upgrade.
             let settings = lines::parse(text).ok().or_else(|| yaml::parse(text).ok())?;
-            settings.iter().rfind(|(key, ..)| key == DATA_PATH.key).map(|(_, value, _)| text_of(value))
+            settings
+                .iter()
+                .rfind(|(key, ..)| key == DATA_PATH.key)
+                .map(|(_, value, _)| text_of(value))
         };
-        // The earlier image set the variable `path.data`, which took precedence over `TANDEM_PATH_DATA`.
-        let had_effect = |origin: &Origin| self.image.is_none() || !matches!(origin, Origin::Environment(name) if name != DATA_PATH.key);
-        let given =
-            above_file.iter().rfind(|(key, _, origin)| key == DATA_PATH.key && had_effect(origin)).map(|(_, value, _)| text_of(value));
+        // The earlier image set the variable `path.data`, which took precedence over
+        // `TANDEM_PATH_DATA`.
+        let had_effect = |origin: &Origin| {
+            self.image.is_none()
+                || !matches!(origin, Origin::Environment(name) if name != DATA_PATH.key)
+        };
+        let given = above_file
+            .iter()
+            .rfind(|(key, _, origin)| key == DATA_PATH.key && had_effect(origin))
+            .map(|(_, value, _)| text_of(value));
         let of_image = || Some(self.image.as_ref()?.own_data().display().to_string());
-        given.or_else(of_image).or_else(of_file).unwrap_or_else(|| DATA_PATH.default.to_owned())
+        given
+            .or_else(of_image)
+            .or_else(of_file)
+            .unwrap_or_else(|| DATA_PATH.default.to_owned())
     }
 
-    /// Returns the file to read, and notes the configuration folder if OpenSearch's conventions name one.
+    /// Returns the file to read, and notes the configuration folder if OpenSearch's conventions
+    /// name one.
     fn choose_file(&mut self, usual: Option<PathBuf>) -> Option<PathBuf> {
         if self.sources.file.is_some() {
             return usual;
         }
         let named = variable(self.sources, "OPENSEARCH_PATH_CONF").map(PathBuf::from);
-        let mounted = || if usual.is_none() { self.image.as_ref()?.configuration() } else { None };
-        let Some(folder) = named.or_else(mounted) else { return usual };
+        let mounted = || {
+            if usual.is_none() {
+                self.image.as_ref()?.configuration()
+            } else {
+                None
+            }
+        };
+        let Some(folder) = named.or_else(mounted) else {
+            return usual;
+        };
 
         let file = folder.join(FILE_NAME);
         if self.config.is_upgraded {
@@ -193,7 +262,9 @@ impl<'a> Loader<'a> {
             return usual;
         }
         if let Err(error) = fs::canonicalize(&folder).and_then(|folder| fs::list(&folder)) {
-            self.problems.push(format!("the configuration folder of OPENSEARCH_PATH_CONF cannot be used: {error}"));
+            self.problems.push(format!(
+                "the configuration folder of OPENSEARCH_PATH_CONF cannot be used: {error}"
+            ));
         }
         self.config.folder = Some(folder);
         fs::exists(&file).then_some(file)
@@ -203,25 +274,40 @@ impl<'a> Loader<'a> {
         self.config.file = Some(path.to_owned());
         let bytes = fs::read(path)?;
         let name = path.display();
-        let text = std::str::from_utf8(&bytes).map_err(|_| Error::Settings { reason: format!("[{name}] is not UTF-8") })?;
+        let text = std::str::from_utf8(&bytes).map_err(|_| Error::Settings {
+            reason: format!("[{name}] is not UTF-8"),
+        })?;
         let text = text.trim_start_matches('\u{feff}');
         let found = match (yaml::parse(text), lines::parse(text)) {
             (Ok(new), Ok(old)) if self.config.is_upgraded => {
-                let differs = old.iter().filter(|(key, value, _)| !new.iter().any(|other| other.0 == *key && other.1 == *value));
+                let differs = old.iter().filter(|(key, value, _)| {
+                    !new.iter().any(|other| other.0 == *key && other.1 == *value)
+                });
                 let warning = |(key, _, line): &(String, SettingValue, usize)| {
-                    format!("[{key}] ({name}:{line}) is read as before the upgrade; as YAML it would have another value")
+                    format!(
+                        "[{key}] ({name}:{line}) is read as before the upgrade; as YAML it would have another value"
+                    )
                 };
                 self.config.warnings.extend(differs.map(warning));
                 old
             }
             (Ok(new), _) => new,
             (Err(error), Ok(old)) => {
-                self.config.warnings.push(format!("[{name}] is read line by line, because it is not valid YAML: {error}"));
+                self.config.warnings.push(format!(
+                    "[{name}] is read line by line, because it is not valid YAML: {error}"
+                ));
                 old
             }
-            (Err(error), Err(_)) => return Err(Error::Settings { reason: format!("[{name}] is not valid YAML: {error}") }),
+            (Err(error), Err(_)) => {
+                return Err(Error::Settings {
+                    reason: format!("[{name}] is not valid YAML: {error}"),
+                });
+            }
         };
-        Ok(found.into_iter().map(|(key, value, line)| (key, value, Origin::File(path.to_owned(), line))).collect())
+        Ok(found
+            .into_iter()
+            .map(|(key, value, line)| (key, value, Origin::File(path.to_owned(), line)))
+            .collect())
     }
 
     /// Keeps the last value of each setting, under its present name.
@@ -233,12 +319,19 @@ impl<'a> Loader<'a> {
         ];
         for (key, value, origin) in given {
             let is_variable = matches!(origin, Origin::Environment(_));
-            // Compose passes a variable that has no value as an empty one, and OpenSearch's image skips it.
-            if is_variable && text_of(&value).is_empty() && checked(&key, &value, &origin).is_err() {
+            // Compose passes a variable that has no value as an empty one, and OpenSearch's image
+            // skips it.
+            if is_variable && text_of(&value).is_empty() && checked(&key, &value, &origin).is_err()
+            {
                 continue;
             }
-            let key = match (key.strip_prefix(SECURITY_PREFIXES.0), renamed.iter().find(|(old, _)| *old == key)) {
-                (Some(rest), _) if !(is_variable && self.config.is_upgraded) => format!("{}{rest}", SECURITY_PREFIXES.1),
+            let key = match (
+                key.strip_prefix(SECURITY_PREFIXES.0),
+                renamed.iter().find(|(old, _)| *old == key),
+            ) {
+                (Some(rest), _) if !(is_variable && self.config.is_upgraded) => {
+                    format!("{}{rest}", SECURITY_PREFIXES.1)
+                }
                 (_, Some((_, new))) => (*new).to_owned(),
                 _ => key.clone(),
             };
@@ -248,12 +341,23 @@ impl<'a> Loader<'a> {
 
     /// Returns the placeholders that have no value. They stay as they are.
     fn resolve_placeholders(&mut self, former_data: &Path) -> Vec<String> {
-        let texts: BTreeMap<String, String> = self.config.entries.iter().map(|(key, (value, _))| (key.clone(), text_of(value))).collect();
+        let texts: BTreeMap<String, String> = self
+            .config
+            .entries
+            .iter()
+            .map(|(key, (value, _))| (key.clone(), text_of(value)))
+            .collect();
         let environment = &self.sources.environment;
         let lookup = |name: &str| {
-            let variable = environment.iter().find(|(known, _)| known == name).map(|(_, value)| value);
+            let variable = environment
+                .iter()
+                .find(|(known, _)| known == name)
+                .map(|(_, value)| value);
             // OpenSearch's start script exports the host name.
-            variable.or_else(|| texts.get(name)).cloned().or_else(|| (name == "HOSTNAME").then(net::host_name).flatten())
+            variable
+                .or_else(|| texts.get(name))
+                .cloned()
+                .or_else(|| (name == "HOSTNAME").then(net::host_name).flatten())
         };
         let mut unresolved = Vec::new();
         let mut emptied = BTreeSet::new();
@@ -261,7 +365,11 @@ impl<'a> Loader<'a> {
             let is_name = key == NODE_NAME.key || key == CLUSTER_NAME.key;
             match placeholders::resolve(value, &lookup) {
                 Ok(resolved) if resolved == *value => {}
-                Ok(_) if is_name && self.config.is_upgraded && data_folder::mentions(former_data, &text_of(value)) => {
+                Ok(_)
+                    if is_name
+                        && self.config.is_upgraded
+                        && data_folder::mentions(former_data, &text_of(value)) =>
+                {
                     self.config.warnings.push(format!("the placeholder in [{key}] ({origin}) is not replaced, so that the name stays"));
                 }
                 Ok(SettingValue::One(text)) if text.is_empty() => _ = emptied.insert(key.clone()),
@@ -277,17 +385,40 @@ impl<'a> Loader<'a> {
     fn choose_data(&mut self, former: Option<String>) {
         let given = self.config.entries.get(DATA_PATH.key).cloned();
         let paths = given.as_ref().map(|(value, _)| text_of(value));
-        let first = paths.as_deref().map(|paths| paths.split(',').next().unwrap_or(paths).trim().to_owned());
-        let is_above_file = matches!(given, Some((_, Origin::Environment(_) | Origin::CommandLine)));
-        let image = if is_above_file { None } else { self.image.as_ref() };
+        let first = paths
+            .as_deref()
+            .map(|paths| paths.split(',').next().unwrap_or(paths).trim().to_owned());
+        let is_above_file = matches!(
+            given,
+            Some((_, Origin::Environment(_) | Origin::CommandLine))
+        );
+        let image = if is_above_file {
+            None
+        } else {
+            self.image.as_ref()
+        };
         let of_image = image.map(|image| image.data(first.as_deref()).display().to_string());
-        let Some(chosen) = former.or(of_image).or(first).filter(|chosen| Some(chosen) != paths.as_ref()) else { return };
+        let Some(chosen) = former
+            .or(of_image)
+            .or(first)
+            .filter(|chosen| Some(chosen) != paths.as_ref())
+        else {
+            return;
+        };
         if let Some(paths) = paths {
             self.config.warnings.push(format!(
                 "the data folder is [{chosen}], although [{DATA_PATH}] is [{paths}]: see docs/reference/deployment/configuration.md"
             ));
-        } else if let Some(unused) = self.image.as_ref().and_then(Image::mounted_data).filter(|mounted| mounted != Path::new(&chosen)) {
-            self.config.warnings.push(format!("[{}] is not used, because this node's data is in [{chosen}]", unused.display()));
+        } else if let Some(unused) = self
+            .image
+            .as_ref()
+            .and_then(Image::mounted_data)
+            .filter(|mounted| mounted != Path::new(&chosen))
+        {
+            self.config.warnings.push(format!(
+                "[{}] is not used, because this node's data is in [{chosen}]",
+                unused.display()
+            ));
         }
         self.set_default(DATA_PATH.key, chosen);
     }
@@ -295,20 +426,35 @@ impl<'a> Loader<'a> {
     fn check_entries(&mut self) {
         let is_open = SECURITY_DISABLED.explicit(&self.config) == Some(true);
         for (key, (value, origin)) in std::mem::take(&mut self.config.entries) {
-            let is_new_check = self.config.is_upgraded && matches!(origin, Origin::Environment(_)) && !variables::was_always_checked(&key);
+            let is_new_check = self.config.is_upgraded
+                && matches!(origin, Origin::Environment(_))
+                && !variables::was_always_checked(&key);
             match checked(&key, &value, &origin) {
                 Ok(setting) => {
-                    self.config.warnings.extend(setting.warning_at_start(&key, &value));
+                    self.config
+                        .warnings
+                        .extend(setting.warning_at_start(&key, &value));
                     self.config.entries.insert(key, (value, origin));
                 }
-                Err(_) if is_open && key.starts_with("plugins.security.ssl.") && definition(&key).is_some() => {
-                    self.config.warnings.push(format!("setting [{key}] has no effect. Security is turned off."));
+                Err(_)
+                    if is_open
+                        && key.starts_with("plugins.security.ssl.")
+                        && definition(&key).is_some() =>
+                {
+                    self.config.warnings.push(format!(
+                        "setting [{key}] has no effect. Security is turned off."
+                    ));
                 }
                 Err(_) if INDEX_DEFAULTS.iter().any(|prefix| key.starts_with(prefix)) => {
-                    self.config.warnings.push(format!("setting [{key}] has no effect. Index settings belong in an index template."));
+                    self.config.warnings.push(format!(
+                        "setting [{key}] has no effect. Index settings belong in an index template."
+                    ));
                 }
-                // Earlier releases accepted anything under `search.`, and their configurations must keep working.
-                Err(problem) if is_new_check || key.starts_with("search.") => self.config.warnings.push(format!("ignored: {problem}")),
+                // Earlier releases accepted anything under `search.`, and their configurations must
+                // keep working.
+                Err(problem) if is_new_check || key.starts_with("search.") => {
+                    self.config.warnings.push(format!("ignored: {problem}"))
+                }
                 Err(problem) => self.problems.push(problem),
             }
         }
@@ -324,41 +470,75 @@ impl<'a> Loader<'a> {
         {
             self.set_default(NODE_NAME.key, name);
         }
-        // The file in OpenSearch's image sets this, and the services that keep that file rely on it.
+        // The file in OpenSearch's image sets this, and the services that keep that file rely on
+        // it.
         let is_swapped = |image: &Image| {
-            image.mounted_data().is_some() || variables::OF_OPENSEARCH_IMAGE.iter().any(|name| variable(self.sources, name).is_some())
+            image.mounted_data().is_some()
+                || variables::OF_OPENSEARCH_IMAGE
+                    .iter()
+                    .any(|name| variable(self.sources, name).is_some())
         };
-        let hosts = [NETWORK_HOST, NETWORK_BIND_HOST, HTTP_HOST, HTTP_BIND_HOST, TRANSPORT_HOST];
-        let is_chosen = self.config.file.is_some() || hosts.iter().any(|host| host.explicit(&self.config).is_some());
+        let hosts = [
+            NETWORK_HOST,
+            NETWORK_BIND_HOST,
+            HTTP_HOST,
+            HTTP_BIND_HOST,
+            TRANSPORT_HOST,
+        ];
+        let is_chosen = self.config.file.is_some()
+            || hosts
+                .iter()
+                .any(|host| host.explicit(&self.config).is_some());
         if !is_chosen && self.image.as_ref().is_some_and(is_swapped) {
             self.set_default(NETWORK_HOST.key, "0.0.0.0".to_owned());
-            let warning = format!("[{NETWORK_HOST}] is 0.0.0.0, as in OpenSearch's image: whoever reaches the container reaches this node");
+            let warning = format!(
+                "[{NETWORK_HOST}] is 0.0.0.0, as in OpenSearch's image: whoever reaches the container reaches this node"
+            );
             if self.config.insecure {
                 self.config.warnings.push(warning);
             }
         }
     }
 
-    /// Lets a node generate its certificates where OpenSearch's installer would have supplied those of its demo.
+    /// Lets a node generate its certificates where OpenSearch's installer would have supplied those
+    /// of its demo.
     fn replace_demo_certificates(&mut self) {
-        let named: Vec<String> = checks::PEM_FILES.iter().filter_map(|setting| setting.explicit(&self.config)).collect();
-        let is_missing_demo = |name: &String| DEMO_CERTIFICATES.contains(&name.as_str()) && !fs::exists(&self.config.folder().join(name));
-        let is_wanted = ALLOW_DEMO_CERTIFICATES.get(&self.config) && SECURITY_DISABLED.explicit(&self.config) != Some(true);
+        let named: Vec<String> = checks::PEM_FILES
+            .iter()
+            .filter_map(|setting| setting.explicit(&self.config))
+            .collect();
+        let is_missing_demo = |name: &String| {
+            DEMO_CERTIFICATES.contains(&name.as_str())
+                && !fs::exists(&self.config.folder().join(name))
+        };
+        let is_wanted = ALLOW_DEMO_CERTIFICATES.get(&self.config)
+            && SECURITY_DISABLED.explicit(&self.config) != Some(true);
         if !is_wanted || named.is_empty() || !named.iter().all(is_missing_demo) {
             return;
         }
-        self.config.entries.retain(|key, _| checks::PEM_FILES.iter().all(|setting| setting.key != key));
+        self.config
+            .entries
+            .retain(|key, _| checks::PEM_FILES.iter().all(|setting| setting.key != key));
         self.config.require_sign_in();
-        self.config.warnings.push("the demo certificates of OpenSearch are not there, so this node makes its own".to_owned());
+        self.config.warnings.push(
+            "the demo certificates of OpenSearch are not there, so this node makes its own"
+                .to_owned(),
+        );
     }
 
     fn set_default(&mut self, key: &str, value: String) {
-        self.config.entries.insert(key.to_owned(), (SettingValue::One(value), Origin::Default));
+        self.config
+            .entries
+            .insert(key.to_owned(), (SettingValue::One(value), Origin::Default));
     }
 }
 
 fn variable<'a>(sources: &'a ConfigSources, name: &str) -> Option<&'a str> {
-    sources.environment.iter().find(|(known, value)| known == name && !value.is_empty()).map(|(_, value)| value.as_str())
+    sources
+        .environment
+        .iter()
+        .find(|(known, value)| known == name && !value.is_empty())
+        .map(|(_, value)| value.as_str())
 }
 
 fn text_of(value: &SettingValue) -> String {
@@ -373,15 +553,23 @@ fn definition(key: &str) -> Option<&'static Definition> {
     of_configuration().find(|setting| setting.matches(key))
 }
 
-fn checked(key: &str, value: &SettingValue, origin: &Origin) -> Result<&'static Definition, String> {
+fn checked(
+    key: &str,
+    value: &SettingValue,
+    origin: &Origin,
+) -> Result<&'static Definition, String> {
     let Some(setting) = definition(key) else {
         let hint = match settings::nearest(of_configuration().map(|known| known.key), key) {
-            _ if key.starts_with("index.") => " put the settings of indices into an index template".to_owned(),
+            _ if key.starts_with("index.") => {
+                " put the settings of indices into an index template".to_owned()
+            }
             Some(known) => format!(" did you mean [{known}]?"),
             None => " see `tandem config` for all settings".to_owned(),
         };
         return Err(format!("unknown setting [{key}] ({origin}){hint}"));
     };
-    setting.check(key, value).map_err(|error| format!("{error} ({key}, {origin})"))?;
+    setting
+        .check(key, value)
+        .map_err(|error| format!("{error} ({key}, {origin})"))?;
     Ok(setting)
 }

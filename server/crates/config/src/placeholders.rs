@@ -1,4 +1,5 @@
-//! OpenSearch's placeholders: `${NAME}` and `${NAME:default}`. A name is that of a variable or of another setting.
+//! OpenSearch's placeholders: `${NAME}` and `${NAME:default}`. A name is that of a variable or of
+//! another setting.
 
 use tandem_common::settings::SettingValue;
 
@@ -15,7 +16,12 @@ pub(crate) type Lookup<'a> = &'a dyn Fn(&str) -> Option<String>;
 pub(crate) fn resolve(value: &SettingValue, lookup: Lookup<'_>) -> Result<SettingValue, String> {
     Ok(match value {
         SettingValue::One(text) => SettingValue::One(replace(text, lookup, 0)?),
-        SettingValue::List(items) => SettingValue::List(items.iter().map(|item| replace(item, lookup, 0)).collect::<Result<_, _>>()?),
+        SettingValue::List(items) => SettingValue::List(
+            items
+                .iter()
+                .map(|item| replace(item, lookup, 0))
+                .collect::<Result<_, _>>()?,
+        ),
         SettingValue::Null => SettingValue::Null,
     })
 }
@@ -26,7 +32,9 @@ fn replace(mut text: &str, lookup: Lookup<'_>, depth: usize) -> Result<String, S
         && let Some(end) = closing_brace(rest)
     {
         let inner = &rest[..end];
-        let (name, default) = inner.split_once(':').map_or((inner, None), |(name, default)| (name, Some(default)));
+        let (name, default) = inner
+            .split_once(':')
+            .map_or((inner, None), |(name, default)| (name, Some(default)));
         if depth >= DEPTH_MAX {
             return Err(format!("Circular placeholder reference '{name}'"));
         }

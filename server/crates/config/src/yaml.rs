@@ -1,7 +1,7 @@
 //! Reads a configuration file as YAML, into flat keys.
 //!
-//! A setting is text: `007` and `1.10` must not pass through a number. serde gives either the type of a scalar or its text, so the file is
-//! read twice, first for its shape.
+//! A setting is text: `007` and `1.10` must not pass through a number. serde gives either the type
+//! of a scalar or its text, so the file is read twice, first for its shape.
 
 use serde::Deserialize;
 use serde::de::{DeserializeSeed, Deserializer, Error as _, IgnoredAny, MapAccess, Visitor};
@@ -23,10 +23,20 @@ pub(crate) fn parse(text: &str) -> Result<Vec<Line>, serde_norway::Error> {
     match shape {
         Value::Null => {}
         Value::Mapping(_) => {
-            let root = Node { shape: &shape, key: String::new(), line: 1, text, found: &mut found };
+            let root = Node {
+                shape: &shape,
+                key: String::new(),
+                line: 1,
+                text,
+                found: &mut found,
+            };
             root.deserialize(serde_norway::Deserializer::from_str(text))?;
         }
-        _ => return Err(serde_norway::Error::custom("expected `key: value` at line 1")),
+        _ => {
+            return Err(serde_norway::Error::custom(
+                "expected `key: value` at line 1",
+            ));
+        }
     }
     Ok(found)
 }
@@ -55,8 +65,15 @@ impl<'de> DeserializeSeed<'de> for Node<'_> {
             }
             Value::Mapping(_) => return deserializer.deserialize_map(self),
             Value::Sequence(_) => SettingValue::List(Vec::<String>::deserialize(deserializer)?),
-            Value::Tagged(_) => return Err(D::Error::custom(format!("[{}] has a tag; put its value in quotes", self.key))),
-            Value::Bool(_) | Value::Number(_) | Value::String(_) => SettingValue::One(String::deserialize(deserializer)?),
+            Value::Tagged(_) => {
+                return Err(D::Error::custom(format!(
+                    "[{}] has a tag; put its value in quotes",
+                    self.key
+                )));
+            }
+            Value::Bool(_) | Value::Number(_) | Value::String(_) => {
+                SettingValue::One(String::deserialize(deserializer)?)
+            }
         };
         self.found.push((self.key, value, self.line));
         Ok(())
@@ -71,16 +88,30 @@ impl<'de> Visitor<'de> for Node<'_> {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<(), A::Error> {
-        let mut shapes = self.shape.as_mapping().into_iter().flat_map(|mapping| mapping.values());
+        let mut shapes = self
+            .shape
+            .as_mapping()
+            .into_iter()
+            .flat_map(|mapping| mapping.values());
         while let (Some(Key(name)), Some(shape)) = (map.next_key::<Key<'de>>()?, shapes.next()) {
-            let before = name.as_ptr().addr().checked_sub(self.text.as_ptr().addr()).and_then(|offset| self.text.get(..offset));
+            let before = name
+                .as_ptr()
+                .addr()
+                .checked_sub(self.text.as_ptr().addr())
+                .and_then(|offset| self.text.get(..offset));
             let line = before.map_or(self.line, |before| before.matches('\n').count() + 1);
             let key = match &*name {
                 "<<" => self.key.clone(),
                 name if self.key.is_empty() => name.to_owned(),
                 name => format!("{}.{name}", self.key),
             };
-            map.next_value_seed(Node { shape, key, line, text: self.text, found: &mut *self.found })?;
+            map.next_value_seed(Node {
+                shape,
+                key,
+                line,
+                text: self.text,
+                found: &mut *self.found,
+            })?;
         }
         Ok(())
     }

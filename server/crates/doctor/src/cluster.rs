@@ -1,4 +1,5 @@
-//! The checks of nodes: quorum, responsiveness, disks, file limits, host names, versions, certificates.
+//! The checks of nodes: quorum, responsiveness, disks, file limits, host names, versions,
+//! certificates.
 
 use super::Severity::{Problem, Warning};
 use super::{Facts, Finding, Report};
@@ -17,7 +18,8 @@ const FILES_MIN: u64 = 4_096;
 /// Using this percentage of that limit, or more, is a problem.
 const FILES_USED_MAX: u64 = 80;
 const DAY_MILLIS: i64 = 24 * 3_600_000;
-/// The days before a certificate expires at which it becomes a warning (as in `_cluster/health`) and a problem.
+/// The days before a certificate expires at which it becomes a warning (as in `_cluster/health`)
+/// and a problem.
 const CERTIFICATE_DAYS: (i64, i64) = (30, 7);
 
 pub(super) fn check(facts: &Facts, report: &mut Report) {
@@ -27,9 +29,14 @@ pub(super) fn check(facts: &Facts, report: &mut Report) {
     quorum(facts, report);
     if facts.no_manager.is_none() {
         for failure in items(&facts.node_stats["_nodes"]["failures"]) {
-            let message =
-                format!("the node {} does not answer: {}", name_of(facts, text(&failure["node_id"])), reason(&failure["caused_by"]));
-            report.add(Problem, "node_unreachable", message).advise("Check its load, its log and the network; restart it if it hangs.");
+            let message = format!(
+                "the node {} does not answer: {}",
+                name_of(facts, text(&failure["node_id"])),
+                reason(&failure["caused_by"])
+            );
+            report
+                .add(Problem, "node_unreachable", message)
+                .advise("Check its load, its log and the network; restart it if it hangs.");
         }
     }
     disks(facts, report);
@@ -47,25 +54,45 @@ fn name_of<'a>(facts: &'a Facts, id: &'a str) -> &'a str {
 fn quorum(facts: &Facts, report: &mut Report) {
     let voters = texts(&facts.state["metadata"]["cluster_coordination"]["last_committed_config"]);
     // The name of a voter that has left the cluster is unknown, so list the voters that respond.
-    let mut present: Vec<&str> = voters.iter().filter_map(|id| facts.node_stats["nodes"][*id]["name"].as_str()).collect();
+    let mut present: Vec<&str> = voters
+        .iter()
+        .filter_map(|id| facts.node_stats["nodes"][*id]["name"].as_str())
+        .collect();
     present.sort_unstable();
     let all = voters.len();
     let needed = voters.len() / 2 + 1;
     let is_known = !facts.node_stats.is_null() && !voters.is_empty();
-    let count = format!("{} of {} ({}), and a quorum is {needed}", present.len(), counted(all as u64, "voting node"), listed(&present));
+    let count = format!(
+        "{} of {} ({}), and a quorum is {needed}",
+        present.len(),
+        counted(all as u64, "voting node"),
+        listed(&present)
+    );
     if let Some(why) = &facts.no_manager {
         if voters.is_empty() {
             report.findings.push(Finding::never_joined(why));
             return;
         }
-        report.add(Problem, "no_quorum", format!("there is no cluster manager: {why}"));
+        report.add(
+            Problem,
+            "no_quorum",
+            format!("there is no cluster manager: {why}"),
+        );
         if is_known {
             report.advise(&format!("This node reaches {count}."));
         }
     } else if is_known && present.len() < needed {
-        report.add(Problem, "no_quorum", format!("the quorum is lost: this node reaches {count}"));
+        report.add(
+            Problem,
+            "no_quorum",
+            format!("the quorum is lost: this node reaches {count}"),
+        );
     } else if is_known && present.len() < all {
-        report.add(Warning, "voting_node_missing", format!("this node reaches only {count}"));
+        report.add(
+            Warning,
+            "voting_node_missing",
+            format!("this node reaches only {count}"),
+        );
     } else {
         return;
     }
@@ -75,8 +102,12 @@ fn quorum(facts: &Facts, report: &mut Report) {
 fn disks(facts: &Facts, report: &mut Report) {
     let mut explicit = Settings::new();
     for setting in [DISK_LOW, DISK_HIGH, DISK_FLOOD] {
-        // The margins of default watermarks depend on the data, so a default must not be treated as explicitly set.
-        if let Some((value, _)) = facts.setting(setting.key).filter(|(value, kind)| *kind != "defaults" || *value != setting.default) {
+        // The margins of default watermarks depend on the data, so a default must not be treated as
+        // explicitly set.
+        if let Some((value, _)) = facts
+            .setting(setting.key)
+            .filter(|(value, kind)| *kind != "defaults" || *value != setting.default)
+        {
             explicit.set(setting.key, value);
         }
     }
@@ -89,16 +120,25 @@ fn disks(facts: &Facts, report: &mut Report) {
             available: number(&fs["total"]["available_in_bytes"]),
             data: number(&fs["tandem"]["data_in_bytes"]),
             arriving: 0,
-            enforced_from: [DiskLevel::Low, DiskLevel::High, DiskLevel::Flood].into_iter().find(|level| level.as_str() == enforced_from),
+            enforced_from: [DiskLevel::Low, DiskLevel::High, DiskLevel::Flood]
+                .into_iter()
+                .find(|level| level.as_str() == enforced_from),
         };
-        let space =
-            format!("the disk of {} has {} of {} free", text(&node["name"]), format_bytes(disk.available), format_bytes(disk.total));
+        let space = format!(
+            "the disk of {} has {} of {} free",
+            text(&node["name"]),
+            format_bytes(disk.available),
+            format_bytes(disk.total)
+        );
 
         if let Some(pressure) = watermarks.pressure(&disk) {
             let (severity, effect) = match pressure.level {
                 DiskLevel::Low => (Warning, "above the low watermark: it gets no more replicas"),
                 DiskLevel::High => (Problem, "above the high watermark: shards are moved away"),
-                DiskLevel::Flood => (Problem, "at the flood stage: indices with a copy on it take no writes"),
+                DiskLevel::Flood => (
+                    Problem,
+                    "at the flood stage: indices with a copy on it take no writes",
+                ),
             };
             report.add(severity, "disk", format!("{space}, {effect}"));
         } else if let Some(level) = watermarks.unenforced_level(&disk) {
@@ -107,9 +147,20 @@ fn disks(facts: &Facts, report: &mut Report) {
                 DiskLevel::High => "high watermark",
                 DiskLevel::Flood => "flood stage",
             };
-            let margin = format_bytes(watermarks.margin_bytes(level, &DiskUsage { enforced_from: Some(level), ..disk }));
-            let message = format!("{space}, and the {watermark} asks for {margin} beside {} of data", format_bytes(disk.data));
-            report.add(Warning, "disk", message).advise("That is enforced only after the disk has once had so much free.");
+            let margin = format_bytes(watermarks.margin_bytes(
+                level,
+                &DiskUsage {
+                    enforced_from: Some(level),
+                    ..disk
+                },
+            ));
+            let message = format!(
+                "{space}, and the {watermark} asks for {margin} beside {} of data",
+                format_bytes(disk.data)
+            );
+            report
+                .add(Warning, "disk", message)
+                .advise("That is enforced only after the disk has once had so much free.");
         } else {
             continue;
         }
@@ -124,8 +175,15 @@ fn advise_on_space(facts: &Facts, report: &mut Report) {
         return;
     }
     report.advise("Free or add space, or add a node. A deletion at the address of a standby deletes on its leader.");
-    let has_deleted = facts.deleted.iter().flat_map(|list| &list.deleted).any(|one| one.index.is_some());
-    let has_retired = facts.readiness.as_ref().is_some_and(|readiness| !readiness.retired.is_empty());
+    let has_deleted = facts
+        .deleted
+        .iter()
+        .flat_map(|list| &list.deleted)
+        .any(|one| one.index.is_some());
+    let has_retired = facts
+        .readiness
+        .as_ref()
+        .is_some_and(|readiness| !readiness.retired.is_empty());
     if has_deleted || has_retired {
         report.advise("Deleted and retired indices take space here. A purge frees it only here, and they can then no longer be restored:");
     }
@@ -143,8 +201,17 @@ fn files(facts: &Facts, report: &mut Report) {
         let limit = number(&node["process"]["max_file_descriptors"]);
         let is_near = open.saturating_mul(100) >= limit.saturating_mul(FILES_USED_MAX);
         if limit > 0 && (is_near || limit < FILES_MIN) {
-            let message = format!("{} has {} files open, and may open only {}", text(&node["name"]), grouped(open), grouped(limit));
-            report.add(if is_near { Problem } else { Warning }, "file_limit", message);
+            let message = format!(
+                "{} has {} files open, and may open only {}",
+                text(&node["name"]),
+                grouped(open),
+                grouped(limit)
+            );
+            report.add(
+                if is_near { Problem } else { Warning },
+                "file_limit",
+                message,
+            );
             report
                 .advise("Raise the limit to 65535 and restart the node: LimitNOFILE in systemd, --ulimit nofile in Docker, or ulimit -n.");
         }
@@ -154,10 +221,17 @@ fn files(facts: &Facts, report: &mut Report) {
 fn memory_maps(facts: &Facts, report: &mut Report) {
     for (_, node) in entries(&facts.node_stats["nodes"]) {
         let own = &node["process"]["tandem"];
-        let maps = MemoryMaps { count: number(&own["memory_maps"]), max: number(&own["max_memory_maps"]) };
+        let maps = MemoryMaps {
+            count: number(&own["memory_maps"]),
+            max: number(&own["max_memory_maps"]),
+        };
         if maps.is_near_limit() {
-            let message =
-                format!("{} has {} memory maps, and may have only {}", text(&node["name"]), grouped(maps.count), grouped(maps.max));
+            let message = format!(
+                "{} has {} memory maps, and may have only {}",
+                text(&node["name"]),
+                grouped(maps.count),
+                grouped(maps.max)
+            );
             report.add(Problem, "map_limit", message);
             report.advise(&format!(
                 "Raise the limit on its machine, which needs no restart: sysctl -w vm.max_map_count={}",
@@ -168,8 +242,13 @@ fn memory_maps(facts: &Facts, report: &mut Report) {
 }
 
 fn hosts(facts: &Facts, report: &mut Report) {
-    for (_, node) in entries(&facts.node_info["nodes"]).filter(|(_, node)| node["settings"][HTTP_ALLOWED_HOSTS.key] == "*") {
-        let message = format!("{} answers under any host name, so a web page can reach it by DNS rebinding", text(&node["name"]));
+    for (_, node) in entries(&facts.node_info["nodes"])
+        .filter(|(_, node)| node["settings"][HTTP_ALLOWED_HOSTS.key] == "*")
+    {
+        let message = format!(
+            "{} answers under any host name, so a web page can reach it by DNS rebinding",
+            text(&node["name"])
+        );
         report.add(Warning, "any_host", message);
         report.advise(&format!("Set {HTTP_ALLOWED_HOSTS} to the names that its proxies use, or to localhost, and restart the node."));
     }
@@ -180,12 +259,26 @@ fn versions(facts: &Facts, report: &mut Report) {
     for (_, node) in entries(&facts.node_info["nodes"]) {
         let version = text(&node["jvm"]["version"]);
         let hash = text(&node["build_hash"]);
-        let build = if version.is_empty() || version == hash { hash.to_owned() } else { format!("{version} ({hash:.7})") };
-        by_version.entry(build).or_default().push(text(&node["name"]));
+        let build = if version.is_empty() || version == hash {
+            hash.to_owned()
+        } else {
+            format!("{version} ({hash:.7})")
+        };
+        by_version
+            .entry(build)
+            .or_default()
+            .push(text(&node["name"]));
     }
     if by_version.len() > 1 {
-        let each: Vec<String> = by_version.iter().map(|(version, names)| format!("{version} on {}", listed(names))).collect();
-        report.add(Warning, "mixed_versions", format!("the nodes run different versions: {}", each.join("; ")));
+        let each: Vec<String> = by_version
+            .iter()
+            .map(|(version, names)| format!("{version} on {}", listed(names)))
+            .collect();
+        report.add(
+            Warning,
+            "mixed_versions",
+            format!("the nodes run different versions: {}", each.join("; ")),
+        );
         report.advise("Finish the upgrade, one node at a time. New features are refused until the last node has it.");
     }
 }
@@ -203,8 +296,15 @@ fn certificates(facts: &Facts, report: &mut Report) {
             let until = text(&one["not_after"]);
             let subject = text(&one["subject_dn"]);
             // A node renews self-issued certificates automatically, however short their lifetime.
-            let renews_itself = one["has_private_key"] == true && text(&one["issuer_dn"]).contains("O=Tandem");
-            if until < if renews_itself { now.as_str() } else { warning.as_str() } {
+            let renews_itself =
+                one["has_private_key"] == true && text(&one["issuer_dn"]).contains("O=Tandem");
+            if until
+                < if renews_itself {
+                    now.as_str()
+                } else {
+                    warning.as_str()
+                }
+            {
                 let names = expiring.entry((until, subject)).or_default();
                 names.push(text(&node["name"]));
                 names.dedup();
@@ -212,15 +312,39 @@ fn certificates(facts: &Facts, report: &mut Report) {
         }
     }
     for ((until, subject), names) in &expiring {
-        let verb = if *until < now.as_str() { "has expired" } else { "expires" };
-        let message = format!("the certificate [{subject}] of {} {verb} at {until}", listed(names));
-        report.add(if *until < problem.as_str() { Problem } else { Warning }, "certificate", message);
-        report.advise("Replace its PEM files. A node reads them again by itself, or at once with:").command("certs renew");
+        let verb = if *until < now.as_str() {
+            "has expired"
+        } else {
+            "expires"
+        };
+        let message = format!(
+            "the certificate [{subject}] of {} {verb} at {until}",
+            listed(names)
+        );
+        report.add(
+            if *until < problem.as_str() {
+                Problem
+            } else {
+                Warning
+            },
+            "certificate",
+            message,
+        );
+        report
+            .advise("Replace its PEM files. A node reads them again by itself, or at once with:")
+            .command("certs renew");
     }
     // The node's warnings of expiry repeat what its certificates have told.
     let tls = &facts.health["tls"];
-    let told = if facts.certificates.is_null() { Vec::new() } else { texts(&tls["tandem"]["expiry_warnings"]) };
-    for warning in texts(&tls["warnings"]).into_iter().filter(|warning| !told.contains(warning)) {
+    let told = if facts.certificates.is_null() {
+        Vec::new()
+    } else {
+        texts(&tls["tandem"]["expiry_warnings"])
+    };
+    for warning in texts(&tls["warnings"])
+        .into_iter()
+        .filter(|warning| !told.contains(warning))
+    {
         report.add(Warning, "certificate", warning.to_owned());
     }
 }

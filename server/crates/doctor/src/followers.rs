@@ -1,4 +1,5 @@
-//! Prints the state of each follower that no assessment of a group speaks for, and applies `--max-lag` to all.
+//! Prints the state of each follower that no assessment of a group speaks for, and applies
+//! `--max-lag` to all.
 
 use super::Severity::{Problem, Warning};
 use super::{Facts, Report};
@@ -12,9 +13,12 @@ use tandem_state::pause_cause::PauseCause;
 
 pub(super) fn check(facts: &Facts, lag_max: Duration, report: &mut Report) {
     for follower in &facts.replication.followers {
-        let Some(protection) = &follower.own.protection else { continue };
+        let Some(protection) = &follower.own.protection else {
+            continue;
+        };
         // An unreachable cluster is one finding, not one for each of its followers.
-        let is_cut_off = !follower.is_halted() && facts.remotes[follower.alias()]["connected"] == false;
+        let is_cut_off =
+            !follower.is_halted() && facts.remotes[follower.alias()]["connected"] == false;
         match &protection.reason {
             None => running(follower, lag_max, report),
             Some(_) if is_cut_off || facts.replication.is_assessed_with_group(follower) => {}
@@ -25,24 +29,49 @@ pub(super) fn check(facts: &Facts, lag_max: Duration, report: &mut Report) {
 
 /// Returns the command-line arguments that select a follower.
 pub(super) fn selection(follower: &Follower) -> String {
-    follower.group().map_or_else(|| quoted(&follower.index), |group| format!("--group {}", quoted(group)))
+    follower.group().map_or_else(
+        || quoted(&follower.index),
+        |group| format!("--group {}", quoted(group)),
+    )
 }
 
 /// Returns the lag of a running follower, if it is more than the caller allows.
 pub(super) fn lag_beyond(follower: &Follower, lag_max: Duration) -> Option<&LagJson> {
-    let is_running = follower.own.protection.as_ref().is_some_and(|protection| protection.reason.is_none());
-    follower.lag().filter(|lag| is_running && lag.seconds > lag_max.as_secs_f64())
+    let is_running = follower
+        .own
+        .protection
+        .as_ref()
+        .is_some_and(|protection| protection.reason.is_none());
+    follower
+        .lag()
+        .filter(|lag| is_running && lag.seconds > lag_max.as_secs_f64())
 }
 
 fn running(follower: &Follower, lag_max: Duration, report: &mut Report) {
     let index = &follower.index;
     if let Some(why) = follower.failure() {
-        interrupted(format!("the follower {index} gets nothing from {}: {why}", follower.alias()), report);
+        interrupted(
+            format!(
+                "the follower {index} gets nothing from {}: {why}",
+                follower.alias()
+            ),
+            report,
+        );
     } else if let Some(lag) = lag_beyond(follower, lag_max) {
         let operations = counted(non_negative(lag.operations), "operation");
-        report.add(Warning, "follower_lag", format!("the follower {index} is {} and {operations} behind", seconds(lag.seconds)));
+        report.add(
+            Warning,
+            "follower_lag",
+            format!(
+                "the follower {index} is {} and {operations} behind",
+                seconds(lag.seconds)
+            ),
+        );
         report.advise("If that does not shrink, the disks or processors here, or the link, are too slow for the leader's writes.");
-        report.command(&format!("replication status {} --watch", selection(follower)));
+        report.command(&format!(
+            "replication status {} --watch",
+            selection(follower)
+        ));
     }
 }
 
@@ -51,15 +80,36 @@ fn stopped(follower: &Follower, protection: &IndexProtection, reason: &str, repo
     let message = format!("the follower {index} {reason}");
     match protection.state {
         ReplicaState::Failed => {
-            let leader = format!("--from {} --leader-index {}", quoted(follower.alias()), quoted(&follower.details.leader_index));
+            let leader = format!(
+                "--from {} --leader-index {}",
+                quoted(follower.alias()),
+                quoted(&follower.details.leader_index)
+            );
             report.add(Problem, "follower_failed", message);
-            report.advise("Mend the cause, and start it again:").command(&format!("replication start {} {leader}", quoted(index)));
+            report
+                .advise("Mend the cause, and start it again:")
+                .command(&format!("replication start {} {leader}", quoted(index)));
         }
         ReplicaState::Paused => {
             let cause = PauseCause::stored_or_parsed(None, &follower.details.reason);
-            let force = if cause.needs_forced_resume() { " --force" } else { "" };
-            report.add(if cause == PauseCause::Requested { Warning } else { Problem }, "follower_paused", message);
-            report.advise(cause.advice()).command(&format!("replication resume {}{force}", selection(follower)));
+            let force = if cause.needs_forced_resume() {
+                " --force"
+            } else {
+                ""
+            };
+            report.add(
+                if cause == PauseCause::Requested {
+                    Warning
+                } else {
+                    Problem
+                },
+                "follower_paused",
+                message,
+            );
+            report.advise(cause.advice()).command(&format!(
+                "replication resume {}{force}",
+                selection(follower)
+            ));
         }
         ReplicaState::Blocked if follower.unplaced().is_some() => {
             report.add(Problem, "follower_unplaced", message).advise(&format!(
@@ -69,10 +119,16 @@ fn stopped(follower: &Follower, protection: &IndexProtection, reason: &str, repo
             ));
         }
         state => match follower.failure() {
-            Some(why) if !message.contains(&why) => interrupted(format!("{message}: {why}"), report),
+            Some(why) if !message.contains(&why) => {
+                interrupted(format!("{message}: {why}"), report)
+            }
             Some(_) => interrupted(message, report),
             None if state == ReplicaState::Disconnected => interrupted(message, report),
-            None => _ = report.add(Warning, "not_ready", message).command("replication readiness"),
+            None => {
+                _ = report
+                    .add(Warning, "not_ready", message)
+                    .command("replication readiness")
+            }
         },
     }
 }

@@ -1,10 +1,13 @@
 //! Finds what is wrong with a cluster, and says what to do.
 //!
-//! - *What it is*: `facts` collects a node's responses with the caller's permissions. The checks are pure functions from those to findings.
+//! - *What it is*: `facts` collects a node's responses with the caller's permissions. The checks
+//!   are pure functions from those to findings.
 //! - *Types to know*: [`diagnose`]. Internally, `Facts` and `Report`.
-//! - **Invariants**: it only reads. The commands of a finding change only the cluster that was examined; one for its leader is part of
-//!   the advice, which names that cluster. A verdict that another crate gives is printed, not repeated.
-//! - *How it fails*: a request that fails is listed under `not_checked`, and the other checks still run.
+//! - **Invariants**: it only reads. The commands of a finding change only the cluster that was
+//!   examined; one for its leader is part of the advice, which names that cluster. A verdict that
+//!   another crate gives is printed, not repeated.
+//! - *How it fails*: a request that fails is listed under `not_checked`, and the other checks still
+//!   run.
 //! - *How it is tested*: unit tests on responses, and process tests that run the printed commands.
 #![warn(missing_docs)]
 
@@ -38,17 +41,23 @@ use tandem_api::client::Client;
 use tandem_api::doctor::{DoctorFindingJson as Finding, DoctorJson, FindingSeverity as Severity};
 use tandem_common::Result;
 
-/// Examines the cluster that `client` reaches. A follower that is further behind than `lag_max` is a finding.
+/// Examines the cluster that `client` reaches. A follower that is further behind than `lag_max` is
+/// a finding.
 ///
 /// # Errors
 /// The node rejects the credentials.
 #[tandem_common::boxed]
 pub async fn diagnose(client: &dyn Client, lag_max: Duration) -> Result<DoctorJson> {
     let facts = Box::pin(Facts::collect(client)).await?;
-    Ok(DoctorJson::new(facts.cluster_name().to_owned(), examine(&facts, lag_max), facts.missing))
+    Ok(DoctorJson::new(
+        facts.cluster_name().to_owned(),
+        examine(&facts, lag_max),
+        facts.missing,
+    ))
 }
 
-/// Runs the checks, causes before their effects. `assessment` and `readiness` leave out what an earlier check has told.
+/// Runs the checks, causes before their effects. `assessment` and `readiness` leave out what an
+/// earlier check has told.
 fn examine(facts: &Facts, lag_max: Duration) -> Vec<Finding> {
     let mut report = Report::default();
     cluster::check(facts, &mut report);

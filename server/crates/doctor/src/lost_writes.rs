@@ -6,26 +6,57 @@ use tandem_api::replication::LostIndexJson;
 use tandem_api::text::{counted, listed, quoted};
 
 pub(super) fn check(facts: &Facts, report: &mut Report) {
-    let Some(lost) = &facts.lost_writes else { return };
-    let was_lossless = facts.replication.pair.as_ref().is_some_and(|pair| pair.was_succeeded_losslessly(&pair.answered_by));
-    let noun = if was_lossless { "set-aside write" } else { "lost write" };
-    for &LostIndexJson { ref index, pending, unreadable_lines: unreadable, .. } in &lost.indices {
+    let Some(lost) = &facts.lost_writes else {
+        return;
+    };
+    let was_lossless = facts
+        .replication
+        .pair
+        .as_ref()
+        .is_some_and(|pair| pair.was_succeeded_losslessly(&pair.answered_by));
+    let noun = if was_lossless {
+        "set-aside write"
+    } else {
+        "lost write"
+    };
+    for &LostIndexJson {
+        ref index,
+        pending,
+        unreadable_lines: unreadable,
+        ..
+    } in &lost.indices
+    {
         if pending > 0 {
-            let message = format!("[{index}] has {} that nobody has replayed or discarded", counted(pending, noun));
+            let message = format!(
+                "[{index}] has {} that nobody has replayed or discarded",
+                counted(pending, noun)
+            );
             report
                 .add(Severity::Warning, "lost_writes", message)
                 .advise("This cluster had them, and gave them up. Look at them, then `replay` them into the leader, or `discard` them:")
                 .command(&format!("dr lost-writes show {}", quoted(index)));
         }
         if unreadable > 0 {
-            let message = format!("the files with the lost writes of [{index}] have {}", counted(unreadable, "damaged line"));
-            report.add(Severity::Warning, "lost_writes", message).advise(&format!("They are in dropped/{index} of the data folders."));
+            let message = format!(
+                "the files with the lost writes of [{index}] have {}",
+                counted(unreadable, "damaged line")
+            );
+            report
+                .add(Severity::Warning, "lost_writes", message)
+                .advise(&format!("They are in dropped/{index} of the data folders."));
         }
     }
-    let names: Vec<&str> = lost.definitions.iter().map(|one| one.name.as_str()).collect();
+    let names: Vec<&str> = lost
+        .definitions
+        .iter()
+        .map(|one| one.name.as_str())
+        .collect();
     if !names.is_empty() {
-        let message =
-            format!("this cluster gave up {} to follow its leader: {}", counted(names.len() as u64, "definition"), listed(&names));
+        let message = format!(
+            "this cluster gave up {} to follow its leader: {}",
+            counted(names.len() as u64, "definition"),
+            listed(&names)
+        );
         report
             .add(Severity::Warning, "lost_definitions", message)
             .advise("Compare each with the leader's, then restore or purge it:")

@@ -1,4 +1,5 @@
-//! Names the indices that keep the tokens of an earlier release, where those differ from OpenSearch's.
+//! Names the indices that keep the tokens of an earlier release, where those differ from
+//! OpenSearch's.
 
 use super::facts::Facts;
 use super::{Report, Severity};
@@ -10,7 +11,10 @@ pub(super) fn check(facts: &Facts, report: &mut Report) {
         if components.is_empty() {
             continue;
         }
-        let message = format!("[{index}] keeps the tokens that [{}] made before release 0.11", components.join(", "));
+        let message = format!(
+            "[{index}] keeps the tokens that [{}] made before release 0.11",
+            components.join(", ")
+        );
         report.add(Severity::Warning, "old_tokens", message).advise(
             "Some searches find other documents than in OpenSearch. Once all nodes of this cluster and of its followers are upgraded, \
              run `tandem alter` on the index, without options. For a follower, do that on its leader.",

@@ -7,7 +7,12 @@ use tandem_common::wording::group_label;
 
 pub(super) fn check(facts: &Facts, report: &mut Report) {
     for group in &facts.replication.groups {
-        let suspects = group.status.tandem.group.as_ref().and_then(|details| details.suspect_overrides.as_ref());
+        let suspects = group
+            .status
+            .tandem
+            .group
+            .as_ref()
+            .and_then(|details| details.suspect_overrides.as_ref());
         for (key, indices) in suspects.into_iter().flat_map(|suspects| suspects.iter()) {
             let indices: Vec<&str> = indices.iter().map(String::as_str).collect();
             let message = format!(

@@ -31,23 +31,52 @@ pub(super) async fn find(client: &dyn Client) -> Result<Vec<SetAside>> {
     let mut found = Vec::new();
     for (index, stats) in entries(&stats["indices"]) {
         // A replica of an earlier release may have set aside what its primary has indexed.
-        let counts = ["primaries", "total"].map(|copies| number(&stats[copies]["docs"]["tandem"]["set_aside"]));
-        let Some(documents) = counts.into_iter().find(|count| *count > 0) else { continue };
+        let counts = ["primaries", "total"]
+            .map(|copies| number(&stats[copies]["docs"]["tandem"]["set_aside"]));
+        let Some(documents) = counts.into_iter().find(|count| *count > 0) else {
+            continue;
+        };
         let mut ids = Vec::new();
         if found.len() < SEARCHED_MAX
-            && let Ok(answer) = request::<Value>(client, "POST", &format!("/{}/_search", segment(index)), Some(&search(NAMED_MAX))).await
+            && let Ok(answer) = request::<Value>(
+                client,
+                "POST",
+                &format!("/{}/_search", segment(index)),
+                Some(&search(NAMED_MAX)),
+            )
+            .await
         {
-            ids.extend(items(&answer["hits"]["hits"]).iter().map(|hit| text(&hit["_id"]).to_owned()));
+            ids.extend(
+                items(&answer["hits"]["hits"])
+                    .iter()
+                    .map(|hit| text(&hit["_id"]).to_owned()),
+            );
         }
-        found.push(SetAside { index: index.to_owned(), documents, ids });
+        found.push(SetAside {
+            index: index.to_owned(),
+            documents,
+            ids,
+        });
     }
     Ok(found)
 }
 
 pub(super) fn check(facts: &Facts, report: &mut Report) {
-    for SetAside { index, documents, ids } in &facts.set_aside {
-        let named = if ids.is_empty() { String::new() } else { format!(", such as [{}]", ids.join(", ")) };
-        let message = format!("[{index}] has set aside {} whose fields could not be indexed{named}", counted(*documents, "document"));
+    for SetAside {
+        index,
+        documents,
+        ids,
+    } in &facts.set_aside
+    {
+        let named = if ids.is_empty() {
+            String::new()
+        } else {
+            format!(", such as [{}]", ids.join(", "))
+        };
+        let message = format!(
+            "[{index}] has set aside {} whose fields could not be indexed{named}",
+            counted(*documents, "document")
+        );
         report
             .add(Severity::Warning, "set_aside", message)
             .advise("They can be read and are replicated. The next release tries them again; report the error in the log. To list them:")

@@ -10,7 +10,8 @@ use tandem_common::{Error, Result};
 /// How many finished tasks are retained.
 const FINISHED_MAX: usize = 100;
 /// The error message for a second concurrent task.
-pub(crate) const RUNNING_ALREADY: &str = "A bulk replication task is already running. Only one bulk task is allowed at a time.";
+pub(crate) const RUNNING_ALREADY: &str =
+    "A bulk replication task is already running. Only one bulk task is allowed at a time.";
 
 /// The progress of a bulk task.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,22 +50,36 @@ pub(crate) struct BulkTask {
 impl BulkTasks {
     /// Returns whether any task is running.
     pub(crate) fn is_running(&self) -> bool {
-        self.tasks.lock().values().any(|task| !task.done.is_cancelled())
+        self.tasks
+            .lock()
+            .values()
+            .any(|task| !task.done.is_cancelled())
     }
 
     /// Registers a task. The caller must finish it with [`BulkTask::end`].
     ///
     /// # Errors
     /// Another task is running.
-    pub(crate) fn begin(&self, id: u64, status: BulkStatus, cancel: CancellationToken) -> Result<Arc<BulkTask>> {
+    pub(crate) fn begin(
+        &self,
+        id: u64,
+        status: BulkStatus,
+        cancel: CancellationToken,
+    ) -> Result<Arc<BulkTask>> {
         let mut tasks = self.tasks.lock();
         if tasks.values().any(|task| !task.done.is_cancelled()) {
-            return Err(Error::AlreadyExists { reason: RUNNING_ALREADY.into() });
+            return Err(Error::AlreadyExists {
+                reason: RUNNING_ALREADY.into(),
+            });
         }
         while tasks.len() >= FINISHED_MAX {
             tasks.pop_first();
         }
-        let task = Arc::new(BulkTask { status: Mutex::new(status), cancel, done: CancellationToken::new() });
+        let task = Arc::new(BulkTask {
+            status: Mutex::new(status),
+            cancel,
+            done: CancellationToken::new(),
+        });
         tasks.insert(id, Arc::clone(&task));
         Ok(task)
     }
@@ -76,7 +91,12 @@ impl BulkTasks {
 
     /// Cancels a task before its next batch of indices. Returns whether it was still running.
     pub(crate) fn cancel(&self, id: u64) -> bool {
-        let task = self.tasks.lock().get(&id).filter(|task| !task.done.is_cancelled()).cloned();
+        let task = self
+            .tasks
+            .lock()
+            .get(&id)
+            .filter(|task| !task.done.is_cancelled())
+            .cloned();
         task.inspect(|task| task.cancel.cancel()).is_some()
     }
 }
@@ -125,23 +145,36 @@ mod tests {
     use super::*;
 
     fn status(pending: u64) -> BulkStatus {
-        BulkStatus { pending, ..BulkStatus::default() }
+        BulkStatus {
+            pending,
+            ..BulkStatus::default()
+        }
     }
 
     #[test]
     fn one_task_runs_at_a_time_and_recently_finished_tasks_are_retained() {
         let tasks = BulkTasks::default();
         let first = tasks.begin(1, status(2), CancellationToken::new()).unwrap();
-        assert!(matches!(tasks.begin(2, status(1), CancellationToken::new()), Err(Error::AlreadyExists { .. })));
+        assert!(matches!(
+            tasks.begin(2, status(1), CancellationToken::new()),
+            Err(Error::AlreadyExists { .. })
+        ));
         first.succeeded();
         first.failed("a", "why".into());
         assert!(tasks.cancel(1) && first.cancel.is_cancelled());
         first.done.cancel();
         assert!(!tasks.cancel(1), "it has ended");
         let found = tasks.status(1).unwrap();
-        assert_eq!((found.succeeded, found.pending, found.failed), (1, 0, vec![("a".to_owned(), "why".to_owned())]));
+        assert_eq!(
+            (found.succeeded, found.pending, found.failed),
+            (1, 0, vec![("a".to_owned(), "why".to_owned())])
+        );
         for id in 2..2 + FINISHED_MAX as u64 {
-            tasks.begin(id, status(0), CancellationToken::new()).unwrap().done.cancel();
+            tasks
+                .begin(id, status(0), CancellationToken::new())
+                .unwrap()
+                .done
+                .cancel();
         }
         assert!(tasks.status(1).is_none() && !tasks.is_running());
     }

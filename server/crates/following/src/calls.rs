@@ -18,7 +18,8 @@ pub(crate) const CALL_LIMIT: Duration = Duration::from_secs(10);
 /// The timeout for fetching the leader's checkpoint. After it, the last known checkpoint is shown.
 pub(crate) const POSITION_LIMIT: Duration = Duration::from_secs(1);
 
-/// Fetches the metadata of the leader index and checks that it can be followed. The leader checks the user of `context` too.
+/// Fetches the metadata of the leader index and checks that it can be followed. The leader checks
+/// the user of `context` too.
 pub(crate) async fn describe_to_start(
     services: &CcrServices,
     context: &Context,
@@ -29,13 +30,23 @@ pub(crate) async fn describe_to_start(
     let remote = services.remotes.get(&state, alias)?;
     let role = roles::leader_role(request.roles.as_ref());
     let user = roles::user_of(context)?;
-    let asked =
-        wire::DescribeIndexRequest { index: leader.to_owned(), role, user, feature_level: state.feature_level, ..Default::default() };
+    let asked = wire::DescribeIndexRequest {
+        index: leader.to_owned(),
+        role,
+        user,
+        feature_level: state.feature_level,
+        ..Default::default()
+    };
     let response = remote.describe_index(asked, CALL_LIMIT).await?;
     let mut described = leader::metadata_of(&response)?;
     check_leader(&state, &response, &described, request)?;
     mapping_trial::of_leader(&described).await?;
-    roles::drop_foreign_aliases(services, request.roles.as_ref(), &request.follower_index, &mut described);
+    roles::drop_foreign_aliases(
+        services,
+        request.roles.as_ref(),
+        &request.follower_index,
+        &mut described,
+    );
     Ok((response, described))
 }
 
@@ -47,9 +58,21 @@ pub(crate) async fn describe_after(
     entry: &ReplicationEntry,
     position: Option<&StatePosition>,
 ) -> Result<wire::DescribeIndexResponse> {
-    let request = wire::DescribeIndexRequest { position: lineage::write(position), ..leader::describe_request(state, entry) };
-    let response = services.remotes.get(state, &entry.leader_alias)?.describe_index(request, CALL_LIMIT).await?;
-    lineage::require_answered(position, (&response.cluster_uuid, &response.cluster_name), &response.position).map(|()| response)
+    let request = wire::DescribeIndexRequest {
+        position: lineage::write(position),
+        ..leader::describe_request(state, entry)
+    };
+    let response = services
+        .remotes
+        .get(state, &entry.leader_alias)?
+        .describe_index(request, CALL_LIMIT)
+        .await?;
+    lineage::require_answered(
+        position,
+        (&response.cluster_uuid, &response.cluster_name),
+        &response.position,
+    )
+    .map(|()| response)
 }
 
 fn check_leader(
@@ -60,24 +83,43 @@ fn check_leader(
 ) -> Result<()> {
     let (alias, leader) = request.leader()?;
     if described.name != leader {
-        return Err(Error::IndexNotFound { index: format!("{alias}:{leader}") });
+        return Err(Error::IndexNotFound {
+            index: format!("{alias}:{leader}"),
+        });
     }
     if described.state == IndexState::Close {
-        return Err(Error::IndexClosed { index: leader.to_owned(), uuid: described.uuid.clone() });
+        return Err(Error::IndexClosed {
+            index: leader.to_owned(),
+            uuid: described.uuid.clone(),
+        });
     }
     create_index::check_version(leader, &described.settings)?;
     if !response.primaries_active {
-        return Err(Error::Validation { reasons: vec![format!("Primary shards in the Index[{alias}:{leader}] are not active")] });
+        return Err(Error::Validation {
+            reasons: vec![format!(
+                "Primary shards in the Index[{alias}:{leader}] are not active"
+            )],
+        });
     }
-    // Reject cycles: the chain of leaders must not lead back to this index. An auto-follow rule also rejects any index that came from this
-    // cluster, or two clusters that auto-follow each other would replicate copies of copies forever.
+    // Reject cycles: the chain of leaders must not lead back to this index. An auto-follow rule
+    // also rejects any index that came from this cluster, or two clusters that auto-follow each
+    // other would replicate copies of copies forever.
     let follower = &request.follower_index;
     let here = format!("{}/", state.cluster_uuid);
-    let this = state.indices.get(follower).map(|index| format!("{here}{}", index.uuid));
+    let this = state
+        .indices
+        .get(follower)
+        .map(|index| format!("{here}{}", index.uuid));
     let same = response.cluster_uuid == state.cluster_uuid && leader == follower;
-    let came_from_here = request.rule.is_some() && response.follows.iter().any(|followed| followed.starts_with(&here));
+    let came_from_here = request.rule.is_some()
+        && response
+            .follows
+            .iter()
+            .any(|followed| followed.starts_with(&here));
     if same || came_from_here || this.is_some_and(|this| response.follows.contains(&this)) {
-        return Err(Error::illegal_argument(format!("Cannot Replicate a Replicated Index {leader}")));
+        return Err(Error::illegal_argument(format!(
+            "Cannot Replicate a Replicated Index {leader}"
+        )));
     }
     Ok(())
 }
@@ -97,7 +139,8 @@ pub(crate) struct SharedHistory<'a> {
 
 /// How far a leader shard is.
 pub(crate) struct LeaderPosition {
-    /// The last operation that it may have acknowledged. Under `async` durability this may be above its global checkpoint.
+    /// The last operation that it may have acknowledged. Under `async` durability this may be above
+    /// its global checkpoint.
     pub(crate) checkpoint: i64,
     /// Its global checkpoint, up to which it sends operations.
     pub(crate) committed: i64,
@@ -121,24 +164,46 @@ pub(crate) async fn leader_position(
         mapping_version: u64::MAX,
         ..wire::ReadOperationsRequest::default()
     };
-    let response = clock::timeout(POSITION_LIMIT, remote.read_operations(request, POSITION_LIMIT)).await?.ok()?;
+    let response = clock::timeout(
+        POSITION_LIMIT,
+        remote.read_operations(request, POSITION_LIMIT),
+    )
+    .await?
+    .ok()?;
     let committed = response.global_checkpoint;
-    Some(LeaderPosition { checkpoint: response.acknowledged.unwrap_or(committed), committed, bytes_behind: response.bytes_behind })
+    Some(LeaderPosition {
+        checkpoint: response.acknowledged.unwrap_or(committed),
+        committed,
+        bytes_behind: response.bytes_behind,
+    })
 }
 
 /// Returns a reference to the leader shard of follower shard `number`.
 pub fn shard_ref(entry: &ReplicationEntry, number: u32) -> wire::ShardRef {
     let role = roles::leader_role(entry.roles.as_ref());
-    wire::ShardRef { index: entry.leader_index.clone(), index_uuid: entry.leader_uuid.to_string(), shard: number, role }
+    wire::ShardRef {
+        index: entry.leader_index.clone(),
+        index_uuid: entry.leader_uuid.to_string(),
+        shard: number,
+        role,
+    }
 }
 
 /// Returns the id and the source of a follower shard's retention lease.
-pub(crate) fn lease_of(state: &ClusterState, follower: &IndexMetadata, number: u32) -> (String, String) {
-    (bootstrap::lease_id(state, follower, number), bootstrap::lease_source(state))
+pub(crate) fn lease_of(
+    state: &ClusterState,
+    follower: &IndexMetadata,
+    number: u32,
+) -> (String, String) {
+    (
+        bootstrap::lease_id(state, follower, number),
+        bootstrap::lease_source(state),
+    )
 }
 
-/// Moves the retention lease of a follower shard, so that the leader retains the operations above `last`. Given the `lineage` of a
-/// delayed follower, the leader holds the lease at a fork that the follower has yet to cross.
+/// Moves the retention lease of a follower shard, so that the leader retains the operations above
+/// `last`. Given the `lineage` of a delayed follower, the leader holds the lease at a fork that the
+/// follower has yet to cross.
 pub(crate) async fn renew_lease(
     services: &CcrServices,
     state: &ClusterState,
@@ -150,7 +215,16 @@ pub(crate) async fn renew_lease(
 ) -> Result<wire::RenewLeaseResponse> {
     let (lease_id, lease_source) = lease_of(state, follower, number);
     let lineage = lineage.map(to_bytes).transpose()?.unwrap_or_default();
-    let renewal =
-        wire::RenewLeaseRequest { shard: Some(shard_ref(entry, number)), lease_id, retaining_seq_no: last.next().0, lease_source, lineage };
-    services.remotes.get(state, &entry.leader_alias)?.renew_lease(renewal, CALL_LIMIT).await
+    let renewal = wire::RenewLeaseRequest {
+        shard: Some(shard_ref(entry, number)),
+        lease_id,
+        retaining_seq_no: last.next().0,
+        lease_source,
+        lineage,
+    };
+    services
+        .remotes
+        .get(state, &entry.leader_alias)?
+        .renew_lease(renewal, CALL_LIMIT)
+        .await
 }

@@ -25,7 +25,11 @@ pub fn context() -> Context {
 }
 
 /// Returns what [`sync_from_leader`] would store. Pure.
-pub(crate) fn changes(state: &ClusterState, rule: &FollowRule, there: &WatchIndicesResponse) -> Result<Vec<(Kind, Change)>> {
+pub(crate) fn changes(
+    state: &ClusterState,
+    rule: &FollowRule,
+    there: &WatchIndicesResponse,
+) -> Result<Vec<(Kind, Change)>> {
     let mut sent = Definitions::sent_to_rule(&there.templates, &there.definitions)?;
     if lineage::has_position(&there.position) {
         sent.keep_node_filters_of(state);
@@ -37,36 +41,78 @@ pub(crate) fn changes(state: &ClusterState, rule: &FollowRule, there: &WatchIndi
 ///
 /// # Errors
 /// The definitions cannot be read, are not valid here, or conflict with the local ones.
-pub(crate) async fn sync_from_leader(services: &Services, rule: &FollowRule, there: &WatchIndicesResponse) -> Result<()> {
+pub(crate) async fn sync_from_leader(
+    services: &Services,
+    rule: &FollowRule,
+    there: &WatchIndicesResponse,
+) -> Result<()> {
     let mut first = Ok(());
     for (kind, change) in changes(&services.cluster.state(), rule, there)? {
         let id = &change.name;
         let context = context();
         let stored = match change.template() {
             Some(template) => {
-                let command = PutTemplate { name: id.clone(), create: false, template };
-                let submitted = services.cluster.submit(&context, Command::PutTemplate(command)).await;
+                let command = PutTemplate {
+                    name: id.clone(),
+                    create: false,
+                    template,
+                };
+                let submitted = services
+                    .cluster
+                    .submit(&context, Command::PutTemplate(command))
+                    .await;
                 submitted.map(|_state| ())
             }
-            None => put(services, &context, (kind, id.clone()), change.read()?.unwrap_or_default(), rule.user.clone())
-                .await
-                .map_err(|error| Error::illegal_argument(format!("{} [{id}]: {error}", kind.name().trim_start_matches("ingest_")))),
+            None => put(
+                services,
+                &context,
+                (kind, id.clone()),
+                change.read()?.unwrap_or_default(),
+                rule.user.clone(),
+            )
+            .await
+            .map_err(|error| {
+                Error::illegal_argument(format!(
+                    "{} [{id}]: {error}",
+                    kind.name().trim_start_matches("ingest_")
+                ))
+            }),
         };
         match stored {
-            Ok(()) => log::info!(kind = kind.name(), id, "replicated a definition of the leader"),
+            Ok(()) => log::info!(
+                kind = kind.name(),
+                id,
+                "replicated a definition of the leader"
+            ),
             Err(error) => first = first.and(Err(error)),
         }
     }
     first
 }
 
-/// Stores a script or a pipeline as its request would, or a policy that runs as `user`. Does nothing for another kind.
+/// Stores a script or a pipeline as its request would, or a policy that runs as `user`. Does
+/// nothing for another kind.
 #[tandem_common::boxed]
-pub async fn put(services: &Services, context: &Context, name: (Kind, String), body: Value, user: Option<User>) -> Result<()> {
+pub async fn put(
+    services: &Services,
+    context: &Context,
+    name: (Kind, String),
+    body: Value,
+    user: Option<User>,
+) -> Result<()> {
     let (kind, id) = name;
     match kind {
         Kind::Script => {
-            scripts::put(services, context, PutScriptRequest { id, script: script_of(&body)?, context: None }).await?;
+            scripts::put(
+                services,
+                context,
+                PutScriptRequest {
+                    id,
+                    script: script_of(&body)?,
+                    context: None,
+                },
+            )
+            .await?;
             Ok(())
         }
         Kind::IngestPipeline => {
@@ -78,8 +124,16 @@ pub async fn put(services: &Services, context: &Context, name: (Kind, String), b
             Ok(())
         }
         Kind::Policy => {
-            let put = LifecycleCommand::PutPolicy { id, definition: body, user, expected: Expected::Anything };
-            services.cluster.submit(context, Command::Lifecycle(Box::new(put))).await?;
+            let put = LifecycleCommand::PutPolicy {
+                id,
+                definition: body,
+                user,
+                expected: Expected::Anything,
+            };
+            services
+                .cluster
+                .submit(context, Command::Lifecycle(Box::new(put)))
+                .await?;
             Ok(())
         }
         _ => Ok(()),
@@ -88,5 +142,6 @@ pub async fn put(services: &Services, context: &Context, name: (Kind, String), b
 
 /// Reads a stored script from its definition.
 pub fn script_of(body: &Value) -> Result<StoredScript> {
-    serde_json::from_value(body.clone()).map_err(|error| Error::illegal_argument(format!("the script cannot be read: {error}")))
+    serde_json::from_value(body.clone())
+        .map_err(|error| Error::illegal_argument(format!("the script cannot be read: {error}")))
 }

@@ -1,7 +1,8 @@
-//! The drain before writes move to another cluster: the writes in flight end, and the successor gets time to catch up.
+//! The drain before writes move to another cluster: the writes in flight end, and the successor
+//! gets time to catch up.
 //!
-//! The caller says how to observe the successor, and decides what follows if it is still behind. A promotion goes on and reports the loss;
-//! a workflow tries again or retreats.
+//! The caller says how to observe the successor, and decides what follows if it is still behind. A
+//! promotion goes on and reports the loss; a workflow tries again or retreats.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,12 +30,19 @@ pub struct Drain {
 impl Drain {
     /// Begins a drain. Even with a limit of zero it observes once.
     pub fn within(limit: Duration) -> Self {
-        Self { began: clock::now(), limit, interval: LOOK_INTERVAL }
+        Self {
+            began: clock::now(),
+            limit,
+            interval: LOOK_INTERVAL,
+        }
     }
 
     /// Begins a drain during which writes are held.
     pub fn of_held_writes(limit: Duration) -> Self {
-        Self { interval: HELD_INTERVAL, ..Self::within(limit) }
+        Self {
+            interval: HELD_INTERVAL,
+            ..Self::within(limit)
+        }
     }
 
     /// The time that is left.
@@ -42,7 +50,8 @@ impl Drain {
         self.limit.saturating_sub(self.began.elapsed())
     }
 
-    /// Returns whether to observe again, and pauses first if so. A successor counts as behind only while it can still catch up.
+    /// Returns whether to observe again, and pauses first if so. A successor counts as behind only
+    /// while it can still catch up.
     pub async fn goes_on(self, is_behind: bool) -> bool {
         let goes_on = is_behind && !self.left().is_zero();
         if goes_on {
@@ -51,8 +60,13 @@ impl Drain {
         goes_on
     }
 
-    /// Observes the successor for as long as the drain [goes on](Self::goes_on). Returns the last observation.
-    pub async fn run<T, F: Future<Output = T>>(self, mut observe: impl FnMut() -> F, is_behind: impl Fn(&T) -> bool) -> T {
+    /// Observes the successor for as long as the drain [goes on](Self::goes_on). Returns the last
+    /// observation.
+    pub async fn run<T, F: Future<Output = T>>(
+        self,
+        mut observe: impl FnMut() -> F,
+        is_behind: impl Fn(&T) -> bool,
+    ) -> T {
         loop {
             let seen = observe().await;
             if !self.goes_on(is_behind(&seen)).await {
@@ -62,16 +76,27 @@ impl Drain {
     }
 }
 
-/// Waits until the primaries of these indices know of the fence or block in `state`, and have finished the writes that they admitted before.
+/// Waits until the primaries of these indices know of the fence or block in `state`, and have
+/// finished the writes that they admitted before.
 #[tandem_common::boxed]
-pub async fn finish_writes(services: &Services, context: &Context, state: &ClusterState, indices: &[&Arc<IndexMetadata>]) -> Result<()> {
+pub async fn finish_writes(
+    services: &Services,
+    context: &Context,
+    state: &ClusterState,
+    indices: &[&Arc<IndexMetadata>],
+) -> Result<()> {
     for some in indices.chunks(AT_ONCE) {
-        futures::future::try_join_all(some.iter().map(|index| block::drain(services, context, state, index))).await?;
+        futures::future::try_join_all(
+            some.iter()
+                .map(|index| block::drain(services, context, state, index)),
+        )
+        .await?;
     }
     Ok(())
 }
 
-/// Whether a follower has finished its bootstrap and its delta resyncs. Until then its checkpoints say nothing.
+/// Whether a follower has finished its bootstrap and its delta resyncs. Until then its checkpoints
+/// say nothing.
 pub fn is_copied(entry: &ReplicationEntry, index: &IndexMetadata) -> bool {
     index.all_shards_have_started() && !entry.is_resyncing()
 }

@@ -1,4 +1,5 @@
-//! The replication progress of a follower shard. The shard task writes it and the status API reads it.
+//! The replication progress of a follower shard. The shard task writes it and the status API reads
+//! it.
 
 use crate::reports::ShardProgress;
 use parking_lot::Mutex;
@@ -25,7 +26,8 @@ pub struct FollowProgress {
 pub struct Progress {
     /// The leader's last reported global checkpoint.
     pub(crate) leader_checkpoint: Option<SeqNo>,
-    /// When that checkpoint was first reported, or the present primary last confirmed that it has nothing later.
+    /// When that checkpoint was first reported, or the present primary last confirmed that it has
+    /// nothing later.
     checkpoint_heard: Option<Instant>,
     /// When the follower fell behind; `None` while it is caught up.
     pub(crate) behind_since: Option<Instant>,
@@ -52,16 +54,25 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// Returns the lag in seconds. An unreachable leader may have new writes, so the time since the last contact counts as lag.
+    /// Returns the lag in seconds. An unreachable leader may have new writes, so the time since the
+    /// last contact counts as lag.
     pub(crate) fn seconds_behind(&self) -> f64 {
-        let since = [self.behind_since, self.silent_since].into_iter().flatten().min();
-        since.map_or(0.0, |since| clock::now().saturating_duration_since(since).as_secs_f64())
+        let since = [self.behind_since, self.silent_since]
+            .into_iter()
+            .flatten()
+            .min();
+        since.map_or(0.0, |since| {
+            clock::now().saturating_duration_since(since).as_secs_f64()
+        })
     }
 
-    /// Returns the greatest age of a write that the stream has not heard of. A response without a new checkpoint is no evidence, because a
-    /// deposed primary keeps answering while its successor takes writes.
+    /// Returns the greatest age of a write that the stream has not heard of. A response without a
+    /// new checkpoint is no evidence, because a deposed primary keeps answering while its successor
+    /// takes writes.
     pub(crate) fn seconds_since_new_checkpoint(&self) -> f64 {
-        self.checkpoint_heard.map_or(0.0, |heard| clock::now().saturating_duration_since(heard).as_secs_f64())
+        self.checkpoint_heard.map_or(0.0, |heard| {
+            clock::now().saturating_duration_since(heard).as_secs_f64()
+        })
     }
 }
 
@@ -71,7 +82,8 @@ impl FollowProgress {
         *self.inner.lock()
     }
 
-    /// Holds back all further operations, unless a hold is already set. Returns whether this call set the hold.
+    /// Holds back all further operations, unless a hold is already set. Returns whether this call
+    /// set the hold.
     pub fn hold(&self) -> bool {
         self.held.send_if_modified(|held| {
             let free = held.is_none();
@@ -85,13 +97,16 @@ impl FollowProgress {
         self.held.send_replace(checkpoint);
     }
 
-    /// Waits until operation `first` may be written. Returns the highest sequence number that may be written.
+    /// Waits until operation `first` may be written. Returns the highest sequence number that may
+    /// be written.
     ///
     /// # Cancel safety
     /// The future may be dropped and the call repeated at any time.
     pub(crate) async fn wait_until_writable(&self, first: SeqNo) -> SeqNo {
         let mut held = self.held.subscribe();
-        let open = held.wait_for(|held| held.is_none_or(|last| last >= first)).await;
+        let open = held
+            .wait_for(|held| held.is_none_or(|last| last >= first))
+            .await;
         // The wait cannot fail, because `self` owns the sender.
         open.ok().and_then(|last| *last).unwrap_or(SeqNo(i64::MAX))
     }
@@ -110,7 +125,8 @@ impl FollowProgress {
         }
     }
 
-    /// Records that the leader's present primary had nothing that the follower lacks when it was asked.
+    /// Records that the leader's present primary had nothing that the follower lacks when it was
+    /// asked.
     pub(crate) fn note_in_step(&self, asked: Instant) {
         let mut inner = self.inner.lock();
         inner.checkpoint_heard = inner.checkpoint_heard.max(Some(asked));
@@ -136,9 +152,16 @@ impl FollowProgress {
     pub(crate) fn note_failure(&self, error: &Error) {
         let mut inner = self.inner.lock();
         let now = clock::now();
-        // Time spent in a long poll on a live connection is not lag: the leader would have responded to any write.
-        let stood = if matches!(error, Error::Timeout { .. }) { None } else { now.checked_sub(REMOTE_SILENCE_MAX) };
-        let heard = inner.answered.map_or(now, |answered| stood.map_or(answered, |stood| stood.max(answered)));
+        // Time spent in a long poll on a live connection is not lag: the leader would have
+        // responded to any write.
+        let stood = if matches!(error, Error::Timeout { .. }) {
+            None
+        } else {
+            now.checked_sub(REMOTE_SILENCE_MAX)
+        };
+        let heard = inner.answered.map_or(now, |answered| {
+            stood.map_or(answered, |stood| stood.max(answered))
+        });
         inner.silent_since.get_or_insert(heard);
         drop(inner);
         *self.failure.lock() = Some((error.clone(), clock::wall_millis()));
@@ -149,7 +172,8 @@ impl FollowProgress {
         *self.failure.lock() = None;
     }
 
-    /// Returns the last error and its time in epoch milliseconds, unless the leader has responded since.
+    /// Returns the last error and its time in epoch milliseconds, unless the leader has responded
+    /// since.
     pub fn failure(&self) -> Option<(Error, i64)> {
         self.failure.lock().clone()
     }
@@ -191,7 +215,10 @@ mod tests {
         assert!(progress.get().seconds_behind() > 0.0);
         progress.note(SeqNo(9), SeqNo(3));
         progress.note_answer(6);
-        assert_eq!((progress.get().behind_since, progress.get().silent_since), (answered, None));
+        assert_eq!(
+            (progress.get().behind_since, progress.get().silent_since),
+            (answered, None)
+        );
         progress.note(SeqNo(9), SeqNo(9));
         assert_eq!(progress.get().seconds_behind(), 0.0);
     }
@@ -212,12 +239,29 @@ mod tests {
     #[tokio::test]
     async fn no_operation_above_a_hold_is_written() {
         let progress = FollowProgress::default();
-        assert_eq!(progress.wait_until_writable(SeqNo(3)).await, SeqNo(i64::MAX));
+        assert_eq!(
+            progress.wait_until_writable(SeqNo(3)).await,
+            SeqNo(i64::MAX)
+        );
         assert!(progress.hold() && !progress.hold());
-        assert!(clock::timeout(Duration::from_millis(5), progress.wait_until_writable(SeqNo(3))).await.is_none());
+        assert!(
+            clock::timeout(
+                Duration::from_millis(5),
+                progress.wait_until_writable(SeqNo(3))
+            )
+            .await
+            .is_none()
+        );
         progress.hold_at(Some(SeqNo(4)));
         assert_eq!(progress.wait_until_writable(SeqNo(3)).await, SeqNo(4));
-        assert!(clock::timeout(Duration::from_millis(5), progress.wait_until_writable(SeqNo(5))).await.is_none());
+        assert!(
+            clock::timeout(
+                Duration::from_millis(5),
+                progress.wait_until_writable(SeqNo(5))
+            )
+            .await
+            .is_none()
+        );
         progress.hold_at(None);
         assert!(progress.hold());
     }

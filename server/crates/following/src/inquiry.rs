@@ -13,7 +13,11 @@ const DESCRIBE_LIMIT: Duration = Duration::from_secs(1);
 
 /// Whether the leader's cluster answers a question about its index.
 #[tandem_common::boxed]
-pub(crate) async fn does_leader_answer(services: &CcrServices, state: &ClusterState, entry: &ReplicationEntry) -> bool {
+pub(crate) async fn does_leader_answer(
+    services: &CcrServices,
+    state: &ClusterState,
+    entry: &ReplicationEntry,
+) -> bool {
     is_answer(describe_leader(services, state, entry).await.as_ref())
 }
 
@@ -28,5 +32,9 @@ pub(crate) async fn describe_leader(
     entry: &ReplicationEntry,
 ) -> Option<Result<DescribeIndexResponse>> {
     let remote = services.remotes.get(state, &entry.leader_alias).ok()?;
-    clock::timeout(DESCRIBE_LIMIT, remote.describe_index(describe_request(state, entry), DESCRIBE_LIMIT)).await
+    clock::timeout(
+        DESCRIBE_LIMIT,
+        remote.describe_index(describe_request(state, entry), DESCRIBE_LIMIT),
+    )
+    .await
 }

@@ -1,4 +1,5 @@
-//! Serves the metadata requests of follower clusters: the cluster's nodes, its indices, and the upstream leaders of an index.
+//! Serves the metadata requests of follower clusters: the cluster's nodes, its indices, and the
+//! upstream leaders of an index.
 
 use super::{lineage, roles};
 use bytes::Bytes;
@@ -21,28 +22,46 @@ const CHAIN_LIMIT: Duration = Duration::from_secs(5);
 const WATCH_MAX: Duration = Duration::from_secs(60);
 
 /// Returns this cluster's UUID, name and transport addresses.
-pub fn describe_cluster(cluster: &ClusterService, _context: &Context) -> wire::DescribeClusterResponse {
+pub fn describe_cluster(
+    cluster: &ClusterService,
+    _context: &Context,
+) -> wire::DescribeClusterResponse {
     let state = cluster.state();
     wire::DescribeClusterResponse {
         cluster_uuid: state.cluster_uuid.clone(),
         cluster_name: state.cluster_name.clone(),
-        addresses: state.nodes.values().map(|node| node.transport_address.clone()).collect(),
+        addresses: state
+            .nodes
+            .values()
+            .map(|node| node.transport_address.clone())
+            .collect(),
         feature_level: state.feature_level,
     }
 }
 
-/// Returns the metadata of an index, whether its primaries are active, and its chain of upstream leaders.
+/// Returns the metadata of an index, whether its primaries are active, and its chain of upstream
+/// leaders.
 ///
 /// # Errors
 /// `index_not_found_exception`.
 #[tandem_common::boxed]
-pub async fn describe(services: &Services, context: &Context, request: wire::DescribeIndexRequest) -> Result<wire::DescribeIndexResponse> {
-    Follower::of(&services.access, context, &request.role, &request.user)?.require(VALIDATE, &request.index)?;
-    services.indices.follower_levels().record(context, request.feature_level);
+pub async fn describe(
+    services: &Services,
+    context: &Context,
+    request: wire::DescribeIndexRequest,
+) -> Result<wire::DescribeIndexResponse> {
+    Follower::of(&services.access, context, &request.role, &request.user)?
+        .require(VALIDATE, &request.index)?;
+    services
+        .indices
+        .follower_levels()
+        .record(context, request.feature_level);
     lineage::require_known(&services.cluster, context, &request.position).await?;
     let state = services.cluster.state();
     if state.drill_over(&request.index).is_some() {
-        return Err(Error::IndexNotFound { index: request.index });
+        return Err(Error::IndexNotFound {
+            index: request.index,
+        });
     }
     if !state.indices.contains_key(&request.index)
         && let Some(aliased) = state.alias(&request.index).first()
@@ -55,15 +74,24 @@ pub async fn describe(services: &Services, context: &Context, request: wire::Des
     describe_index(services, index).await
 }
 
-/// Serves a long poll for the indices that the caller may follow and, if requested, the templates and other definitions. Responds once
-/// their fingerprint differs from `request.known`, or when the wait expires.
+/// Serves a long poll for the indices that the caller may follow and, if requested, the templates
+/// and other definitions. Responds once their fingerprint differs from `request.known`, or when the
+/// wait expires.
 ///
 /// # Errors
-/// The caller is not authorized to follow, or `request.current` is set and no cluster manager confirms the state.
+/// The caller is not authorized to follow, or `request.current` is set and no cluster manager
+/// confirms the state.
 #[tandem_common::boxed]
-pub async fn watch(services: &Services, context: &Context, request: wire::WatchIndicesRequest) -> Result<wire::WatchIndicesResponse> {
+pub async fn watch(
+    services: &Services,
+    context: &Context,
+    request: wire::WatchIndicesRequest,
+) -> Result<wire::WatchIndicesResponse> {
     let follower = watcher(services, context, &request)?;
-    services.indices.follower_levels().record(context, request.feature_level);
+    services
+        .indices
+        .follower_levels()
+        .record(context, request.feature_level);
     lineage::require_known(&services.cluster, context, &request.position).await?;
     if request.current {
         services.cluster.read_index(context).await?;
@@ -71,10 +99,14 @@ pub async fn watch(services: &Services, context: &Context, request: wire::WatchI
     let wait = Duration::from_millis(u64::from(request.wait_millis)).min(WATCH_MAX);
     let roles = services.cluster.state().security.clone();
     let news = |state: &ClusterState| {
-        let roles_changed = state.security.as_ref().map(Arc::as_ptr) != roles.as_ref().map(Arc::as_ptr);
+        let roles_changed =
+            state.security.as_ref().map(Arc::as_ptr) != roles.as_ref().map(Arc::as_ptr);
         roles_changed || watched(state, &follower, &request).0 != request.known
     };
-    services.cluster.wait_until(&context.within(wait), news).await;
+    services
+        .cluster
+        .wait_until(&context.within(wait), news)
+        .await;
     let state = services.cluster.state();
     let (known, indices) = watched(&state, &watcher(services, context, &request)?, &request);
     Ok(wire::WatchIndicesResponse {
@@ -83,13 +115,25 @@ pub async fn watch(services: &Services, context: &Context, request: wire::WatchI
         cluster_name: state.cluster_name.clone(),
         position: lineage::write(state.position().as_ref()),
         indices,
-        templates: if request.with_templates { to_bytes(&*state.templates)? } else { Bytes::new() },
-        definitions: if request.with_definitions { to_bytes(&KeptDefinitions::of(&state))? } else { Bytes::new() },
+        templates: if request.with_templates {
+            to_bytes(&*state.templates)?
+        } else {
+            Bytes::new()
+        },
+        definitions: if request.with_definitions {
+            to_bytes(&KeptDefinitions::of(&state))?
+        } else {
+            Bytes::new()
+        },
     })
 }
 
 /// Checks the caller of a watch.
-fn watcher<'a>(services: &Services, context: &'a Context, request: &wire::WatchIndicesRequest) -> Result<Follower<'a>> {
+fn watcher<'a>(
+    services: &Services,
+    context: &'a Context,
+    request: &wire::WatchIndicesRequest,
+) -> Result<Follower<'a>> {
     let follower = Follower::of(&services.access, context, &request.role, &request.user)?;
     follower.require_listing()?;
     if request.with_templates || request.with_definitions {
@@ -98,20 +142,31 @@ fn watcher<'a>(services: &Services, context: &'a Context, request: &wire::WatchI
     Ok(follower)
 }
 
-/// Returns a fingerprint and the list of indices for a follower cluster. The fingerprint covers all that the request asks for.
-fn watched(state: &ClusterState, follower: &Follower<'_>, request: &wire::WatchIndicesRequest) -> (String, Vec<wire::WatchedIndex>) {
+/// Returns a fingerprint and the list of indices for a follower cluster. The fingerprint covers all
+/// that the request asks for.
+fn watched(
+    state: &ClusterState,
+    follower: &Follower<'_>,
+    request: &wire::WatchIndicesRequest,
+) -> (String, Vec<wire::WatchedIndex>) {
     let mut hasher = std::hash::DefaultHasher::new();
     if request.with_definitions {
-        to_bytes(&KeptDefinitions::of(state)).unwrap_or_default().hash(&mut hasher);
+        to_bytes(&KeptDefinitions::of(state))
+            .unwrap_or_default()
+            .hash(&mut hasher);
     }
     if request.with_templates {
         // Ignore serialization errors here: such templates could not be sent either.
-        to_bytes(&*state.templates).unwrap_or_default().hash(&mut hasher);
+        to_bytes(&*state.templates)
+            .unwrap_or_default()
+            .hash(&mut hasher);
     }
     let indices: Vec<wire::WatchedIndex> = state
         .indices
         .values()
-        .filter(|index| !state.is_retired(index) && !index.is_branch() && follower.lists(state, &index.name))
+        .filter(|index| {
+            !state.is_retired(index) && !index.is_branch() && follower.lists(state, &index.name)
+        })
         .map(|index| {
             let is_open = index.state == IndexState::Open;
             let mut seen = wire::WatchedIndex {
@@ -128,12 +183,25 @@ fn watched(state: &ClusterState, follower: &Follower<'_>, request: &wire::WatchI
                 ..Default::default()
             };
             if request.current {
-                let written = index.aliases.iter().filter(|(_, alias)| alias.is_write_index == Some(true));
+                let written = index
+                    .aliases
+                    .iter()
+                    .filter(|(_, alias)| alias.is_write_index == Some(true));
                 seen.write_aliases = written.map(|(name, _)| name.clone()).collect();
                 seen.aliases = index.aliases.keys().cloned().collect();
-                RESIZE_SOURCE_UUID.text(&index.settings).clone_into(&mut seen.resized_from);
+                RESIZE_SOURCE_UUID
+                    .text(&index.settings)
+                    .clone_into(&mut seen.resized_from);
             }
-            (&seen.name, &seen.uuid, seen.is_open, seen.is_hidden, seen.primaries_active, &seen.leader_cluster).hash(&mut hasher);
+            (
+                &seen.name,
+                &seen.uuid,
+                seen.is_open,
+                seen.is_hidden,
+                seen.primaries_active,
+                &seen.leader_cluster,
+            )
+                .hash(&mut hasher);
             seen
         })
         .collect();
@@ -144,7 +212,10 @@ fn primaries_active(state: &ClusterState, index: &IndexMetadata) -> bool {
     (0..index.number_of_shards()).all(|shard| state.is_primary_started(&index.uuid, shard))
 }
 
-async fn describe_index(services: &Services, index: &IndexMetadata) -> Result<wire::DescribeIndexResponse> {
+async fn describe_index(
+    services: &Services,
+    index: &IndexMetadata,
+) -> Result<wire::DescribeIndexResponse> {
     let state = services.cluster.state();
     Ok(wire::DescribeIndexResponse {
         metadata: to_bytes(&index.without_overrides())?,
@@ -153,16 +224,33 @@ async fn describe_index(services: &Services, index: &IndexMetadata) -> Result<wi
         cluster_name: state.cluster_name.clone(),
         position: lineage::write(state.position().as_ref()),
         follows: chain(services, index).await,
-        policy: state.lifecycle.managed.get(&index.uuid).map(|managed| managed.policy.id.clone()).unwrap_or_default(),
+        policy: state
+            .lifecycle
+            .managed
+            .get(&index.uuid)
+            .map(|managed| managed.policy.id.clone())
+            .unwrap_or_default(),
     })
 }
 
-/// Returns the upstream leaders of an index, nearest first, as `cluster uuid/index uuid`. The chain ends before an unreachable leader.
+/// Returns the upstream leaders of an index, nearest first, as `cluster uuid/index uuid`. The chain
+/// ends before an unreachable leader.
 async fn chain(services: &Services, index: &IndexMetadata) -> Vec<String> {
     let state = services.cluster.state();
-    let Some(entry) = state.replications.get(&index.name).filter(|entry| entry.follows(index)) else { return Vec::new() };
-    let Ok(remote) = services.remotes.get(&state, &entry.leader_alias) else { return Vec::new() };
-    match remote.describe_index(describe_request(&state, entry), CHAIN_LIMIT).await {
+    let Some(entry) = state
+        .replications
+        .get(&index.name)
+        .filter(|entry| entry.follows(index))
+    else {
+        return Vec::new();
+    };
+    let Ok(remote) = services.remotes.get(&state, &entry.leader_alias) else {
+        return Vec::new();
+    };
+    match remote
+        .describe_index(describe_request(&state, entry), CHAIN_LIMIT)
+        .await
+    {
         Ok(response) => {
             let mut chain = vec![format!("{}/{}", response.cluster_uuid, entry.leader_uuid)];
             chain.extend(response.follows);
@@ -173,10 +261,18 @@ async fn chain(services: &Services, index: &IndexMetadata) -> Vec<String> {
 }
 
 /// Returns the request for the metadata of the leader index.
-pub(crate) fn describe_request(state: &ClusterState, entry: &ReplicationEntry) -> wire::DescribeIndexRequest {
+pub(crate) fn describe_request(
+    state: &ClusterState,
+    entry: &ReplicationEntry,
+) -> wire::DescribeIndexRequest {
     let index = entry.leader_index.clone();
     let role = roles::leader_role(entry.roles.as_ref());
-    wire::DescribeIndexRequest { index, role, feature_level: state.feature_level, ..Default::default() }
+    wire::DescribeIndexRequest {
+        index,
+        role,
+        feature_level: state.feature_level,
+        ..Default::default()
+    }
 }
 
 /// Parses the index metadata in a response.
@@ -189,6 +285,8 @@ pub fn metadata_of(response: &wire::DescribeIndexResponse) -> Result<IndexMetada
 
 /// Parses the metadata of a leader index.
 pub fn read_metadata(json: &[u8]) -> Result<IndexMetadata> {
-    let unreadable = |error| Error::Corrupt { reason: format!("the leader's index metadata cannot be read: {error}") };
+    let unreadable = |error| Error::Corrupt {
+        reason: format!("the leader's index metadata cannot be read: {error}"),
+    };
     serde_json::from_slice(json).map_err(unreadable)
 }

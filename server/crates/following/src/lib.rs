@@ -1,10 +1,13 @@
 //! Cross-cluster replication: one index follows one source.
 //!
-//! - *What it is*: the API that starts, pauses and promotes follower indices, and the tasks that pull from their leaders.
+//! - *What it is*: the API that starts, pauses and promotes follower indices, and the tasks that
+//!   pull from their leaders.
 //! - *Types to know*: [`CcrServices`], [`Source`], [`api`], [`follower`], [`leader`].
-//! - **Invariants**: a follower index takes writes only from its shard tasks. Operations arrive in the leader's order, with its sequence
-//!   numbers and op terms. Which node runs a task is derived from the cluster state, never stored.
-//! - *How it fails*: transient errors are retried with backoff; others pause the index with a reason.
+//! - **Invariants**: a follower index takes writes only from its shard tasks. Operations arrive in
+//!   the leader's order, with its sequence numbers and op terms. Which node runs a task is derived
+//!   from the cluster state, never stored.
+//! - *How it fails*: transient errors are retried with backoff; others pause the index with a
+//!   reason.
 //! - *How it is tested*: pure parts by unit tests, the whole with two clusters in `cluster-tests`.
 #![warn(missing_docs)]
 
@@ -47,8 +50,8 @@ pub mod write_aliases;
 
 pub use native::Native;
 pub use services::{
-    CcrServices, FailoverHooks, InSyncSet, PromotionSafety, Sink, Source, StatusSections, SyncStateCache, SyncStateReports,
-    SynchronousRules,
+    CcrServices, FailoverHooks, InSyncSet, PromotionSafety, Sink, Source, StatusSections,
+    SyncStateCache, SyncStateReports, SynchronousRules,
 };
 
 /// Starts the tasks that follow indices and carry out auto-follow rules.

@@ -5,13 +5,17 @@ use tandem_state::streams::split_backing_name;
 
 /// Whether a pattern matches an index by its name or by that of its data stream.
 pub fn matches(asked: &str, index: &str) -> bool {
-    pattern::matches(asked, index) || split_backing_name(index).is_some_and(|(stream, _)| pattern::matches(asked, stream))
+    pattern::matches(asked, index)
+        || split_backing_name(index).is_some_and(|(stream, _)| pattern::matches(asked, stream))
 }
 
-/// Whether patterns can match a leader index. A backing index is hidden, but counts as visible unless its data stream starts with a dot.
+/// Whether patterns can match a leader index. A backing index is hidden, but counts as visible
+/// unless its data stream starts with a dot.
 pub fn is_visible(index: &tandem_proto::history::WatchedIndex) -> bool {
-    let is_visible =
-        split_backing_name(&index.name).map_or(!index.is_hidden && !index.name.starts_with('.'), |(stream, _)| !stream.starts_with('.'));
+    let is_visible = split_backing_name(&index.name).map_or(
+        !index.is_hidden && !index.name.starts_with('.'),
+        |(stream, _)| !stream.starts_with('.'),
+    );
     index.is_open && is_visible && !tandem_state::alter::is_staged(&index.name)
 }
 
@@ -24,12 +28,21 @@ pub fn violations(name: &str) -> Vec<String> {
         }
     };
     say(name.to_lowercase() != name, "must be lowercase");
-    say(name.contains(|c: char| "\\/*?\"<>| ,".contains(c)), "must not contain the following characters [ , \", *, \\, <, |, ,, >, /, ?]");
+    say(
+        name.contains(|c: char| "\\/*?\"<>| ,".contains(c)),
+        "must not contain the following characters [ , \", *, \\, <, |, ,, >, /, ?]",
+    );
     say(name.contains(['#', ':']), "must not contain '#' or ':'");
     say(name == "." || name == "..", "must not be '.' or '..'");
-    say(name.starts_with(['_', '-', '+']), "must not start with '_' or '-' or '+'");
+    say(
+        name.starts_with(['_', '-', '+']),
+        "must not start with '_' or '-' or '+'",
+    );
     say(name.len() > 255, "must not be longer than 255 bytes");
-    say(name.starts_with('.') && split_backing_name(name).is_none(), "must not start with '.'");
+    say(
+        name.starts_with('.') && split_backing_name(name).is_none(),
+        "must not start with '.'",
+    );
     found
 }
 
@@ -47,7 +60,10 @@ pub fn pattern_violations(pattern: &str) -> Vec<String> {
         "must not contain the following characters [ , \", *, \\, <, |, ,, >, /, ?]",
     );
     say(pattern.contains(['#', ':']), "must not contain '#' or ':'");
-    say(pattern.starts_with(['_', '-']), "must not start with '_' or '-'");
+    say(
+        pattern.starts_with(['_', '-']),
+        "must not start with '_' or '-'",
+    );
     found
 }
 
@@ -67,11 +83,20 @@ mod tests {
     #[test]
     fn a_pattern_allows_wildcards_and_uppercase_but_few_special_characters() {
         assert!(pattern_violations("Logs-*").is_empty());
-        assert_eq!(pattern_violations(""), ["Autofollow pattern:  must not be empty"]);
+        assert_eq!(
+            pattern_violations(""),
+            ["Autofollow pattern:  must not be empty"]
+        );
         assert_eq!(pattern_violations("_a:b?").len(), 3);
         assert_eq!(bulk_pattern_violation("a*/?"), None);
-        assert_eq!(bulk_pattern_violation(" ").as_deref(), Some("pattern is required"));
-        assert_eq!(bulk_pattern_violation("a b").as_deref(), Some("pattern contains invalid characters: a b"));
+        assert_eq!(
+            bulk_pattern_violation(" ").as_deref(),
+            Some("pattern is required")
+        );
+        assert_eq!(
+            bulk_pattern_violation("a b").as_deref(),
+            Some("pattern contains invalid characters: a b")
+        );
     }
 
     #[test]

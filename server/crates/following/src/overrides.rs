@@ -1,14 +1,20 @@
 //! Validates the settings that override the leader's in a new follower.
 
-use tandem_common::settings::catalogue::{LEADER_INDEX, NUMBER_OF_ROUTING_SHARDS, NUMBER_OF_SHARDS, ROUTING_PARTITION_SIZE, RULES_OF};
+use tandem_common::settings::catalogue::{
+    LEADER_INDEX, NUMBER_OF_ROUTING_SHARDS, NUMBER_OF_SHARDS, ROUTING_PARTITION_SIZE, RULES_OF,
+};
 use tandem_common::{Error, Result, Settings};
 use tandem_state::{IndexMetadata, settings as index_settings};
 
 /// The settings that determine document routing.
-pub(crate) const ROUTING: &[&str] =
-    &[NUMBER_OF_SHARDS.definition().key, NUMBER_OF_ROUTING_SHARDS.definition().key, ROUTING_PARTITION_SIZE.definition().key];
+pub(crate) const ROUTING: &[&str] = &[
+    NUMBER_OF_SHARDS.definition().key,
+    NUMBER_OF_ROUTING_SHARDS.definition().key,
+    ROUTING_PARTITION_SIZE.definition().key,
+];
 
-/// Validates overrides like the settings of any new index, except that the leader index setting is accepted and ignored.
+/// Validates overrides like the settings of any new index, except that the leader index setting is
+/// accepted and ignored.
 ///
 /// # Errors
 /// Unknown or private settings, bad values.
@@ -26,7 +32,9 @@ pub fn check(overrides: &Settings) -> Result<()> {
 pub(crate) fn refuse_other_rules(overrides: &Settings) -> Result<()> {
     // `get` would pass over a `null`.
     if overrides.iter().any(|(key, _)| key == RULES_OF.key) {
-        return Err(Error::illegal_argument(format!("cannot override [{RULES_OF}]: an administrator changes it at the leader")));
+        return Err(Error::illegal_argument(format!(
+            "cannot override [{RULES_OF}]: an administrator changes it at the leader"
+        )));
     }
     Ok(())
 }
@@ -45,9 +53,15 @@ pub fn refuse_files(overrides: &Settings) -> Result<()> {
 /// # Errors
 /// An override differs from the leader's value.
 pub fn refuse_other_shards(overrides: &Settings, leader: &IndexMetadata) -> Result<()> {
-    let other = |key: &&&str| overrides.text(key).is_some_and(|wanted| leader.settings.text(key) != Some(wanted));
+    let other = |key: &&&str| {
+        overrides
+            .text(key)
+            .is_some_and(|wanted| leader.settings.text(key) != Some(wanted))
+    };
     match ROUTING.iter().find(other) {
-        Some(key) => Err(Error::illegal_argument(format!("cannot modify setting [{key}] on restore"))),
+        Some(key) => Err(Error::illegal_argument(format!(
+            "cannot modify setting [{key}] on restore"
+        ))),
         None => Ok(()),
     }
 }
@@ -59,10 +73,16 @@ mod tests {
     #[test]
     fn the_first_file_that_is_named_is_missing() {
         let mut overrides = Settings::new();
-        overrides.set("index.analysis.filter.s.type", "synonym").set(LEADER_INDEX.key, "a:b");
+        overrides
+            .set("index.analysis.filter.s.type", "synonym")
+            .set(LEADER_INDEX.key, "a:b");
         assert!(refuse_files(&overrides).is_ok() && check(&overrides).is_ok());
         overrides.set("index.analysis.filter.s.synonyms_path", "no/such.txt");
-        let reason = "IOException while reading index.analysis.filter.s.synonyms_path: no/such.txt".to_owned();
-        assert_eq!(refuse_files(&overrides), Err(Error::ResourceNotFound { reason }));
+        let reason = "IOException while reading index.analysis.filter.s.synonyms_path: no/such.txt"
+            .to_owned();
+        assert_eq!(
+            refuse_files(&overrides),
+            Err(Error::ResourceNotFound { reason })
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! What is reported about a follower, whatever its source: its status, its promotion and its verification.
+//! What is reported about a follower, whatever its source: its status, its promotion and its
+//! verification.
 
 use crate::sections::{DelayStatus, RestLeaderStatus, SynchronousState, SynchronousStatus};
 use serde::{Deserialize, Serialize};
@@ -161,7 +162,8 @@ pub enum ShardStatus {
 pub struct LeaderContact {
     /// Whether the leader responded to this status request.
     pub is_reachable: bool,
-    /// When the leader last returned a batch of operations, even an empty one, in epoch milliseconds.
+    /// When the leader last returned a batch of operations, even an empty one, in epoch
+    /// milliseconds.
     pub answered_millis: Option<i64>,
     /// The last error that interrupted replication, unless replication has continued since.
     pub failure: Option<Error>,
@@ -183,7 +185,8 @@ pub struct Promoted {
     pub shards: Vec<PromotedShard>,
     /// What the index needs and this cluster does not have.
     pub lacks: Lacks,
-    /// Whether the leader's writes waited for this follower, as of the last contact; `None` if it was never synchronous.
+    /// Whether the leader's writes waited for this follower, as of the last contact; `None` if it
+    /// was never synchronous.
     pub synchronous: Option<SynchronousState>,
     /// Why acknowledged writes may be missing although the checkpoints do not show it.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -191,13 +194,15 @@ pub struct Promoted {
 }
 
 impl Promoted {
-    /// Notes that neither the checkpoints nor the last contact with the leader show that it has every acknowledged write.
+    /// Notes that neither the checkpoints nor the last contact with the leader show that it has
+    /// every acknowledged write.
     pub fn put_in_doubt(&mut self, why: &str) {
         self.warning = Some(why.to_owned());
         self.revoke_complete();
     }
 
-    /// Notes that the last contact with the leader proves nothing. If the leader has answered now, its checkpoints decide.
+    /// Notes that the last contact with the leader proves nothing. If the leader has answered now,
+    /// its checkpoints decide.
     pub fn doubt_last_contact(&mut self, why: &str) {
         if !self.leader_answered {
             self.put_in_doubt(why);
@@ -207,7 +212,11 @@ impl Promoted {
     }
 
     fn revoke_complete(&mut self) {
-        if let Some(synchronous) = self.synchronous.as_mut().filter(|synchronous| synchronous.state == PartState::Complete.as_str()) {
+        if let Some(synchronous) = self
+            .synchronous
+            .as_mut()
+            .filter(|synchronous| synchronous.state == PartState::Complete.as_str())
+        {
             *synchronous = SynchronousState::new(PartState::Joining, None);
         }
     }
@@ -268,7 +277,8 @@ pub struct Difference {
     pub follower_documents: u64,
 }
 
-/// How closely a follower is compared. A source whose leader computes digests always compares in full.
+/// How closely a follower is compared. A source whose leader computes digests always compares in
+/// full.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Depth {
     /// The numbers of documents.
@@ -283,10 +293,23 @@ mod tests {
 
     #[test]
     fn a_doubt_about_the_last_contact_is_settled_by_a_leader_that_answers() {
-        for (leader_answered, leader_checkpoint, state) in [(true, 7, "complete"), (true, 9, "joining"), (false, 7, "joining")] {
-            let shards = vec![PromotedShard { leader_checkpoint, follower_checkpoint: 7, ..PromotedShard::default() }];
+        for (leader_answered, leader_checkpoint, state) in [
+            (true, 7, "complete"),
+            (true, 9, "joining"),
+            (false, 7, "joining"),
+        ] {
+            let shards = vec![PromotedShard {
+                leader_checkpoint,
+                follower_checkpoint: 7,
+                ..PromotedShard::default()
+            }];
             let synchronous = Some(SynchronousState::new(PartState::Complete, None));
-            let mut promoted = Promoted { leader_answered, shards, synchronous, ..Promoted::default() };
+            let mut promoted = Promoted {
+                leader_answered,
+                shards,
+                synchronous,
+                ..Promoted::default()
+            };
             promoted.doubt_last_contact("why");
             assert_eq!(promoted.synchronous.unwrap().state, state);
             assert_eq!(promoted.warning.is_none(), leader_answered);

@@ -1,5 +1,5 @@
-//! Plans and starts the delta resync of an existing index: for failback onto the old leader, and for a follower whose leader no longer
-//! retains the operations that it needs.
+//! Plans and starts the delta resync of an existing index: for failback onto the old leader, and
+//! for a follower whose leader no longer retains the operations that it needs.
 
 use super::calls::{describe_to_start, leader_policy};
 use super::services::StartRequest;
@@ -18,7 +18,9 @@ use tandem_shard::{HistoryState, Lineage};
 use tandem_state::command::{Command, FollowAgain, SyncFollower, WantedDeltas};
 use tandem_state::pause_cause::{PauseCause, RESTORED};
 use tandem_state::snapshots::RESTORED_HISTORY_PREFIX;
-use tandem_state::{ClusterState, IndexMetadata, IndexState, ReplicationEntry, ShardDelta, UseRoles};
+use tandem_state::{
+    ClusterState, IndexMetadata, IndexState, ReplicationEntry, ShardDelta, UseRoles,
+};
 
 /// How long comparing the history of one shard may take.
 const COMPARE_LIMIT: Duration = Duration::from_secs(10);
@@ -94,10 +96,13 @@ pub(crate) enum Obstacle {
 }
 
 impl Obstacle {
-    /// Returns the error for the client. It never advises deleting an index that may hold writes lost in a failover.
+    /// Returns the error for the client. It never advises deleting an index that may hold writes
+    /// lost in a failover.
     pub(crate) fn error(self, index: &str) -> Error {
         Error::illegal_argument(match self {
-            Obstacle::NameTaken => format!("Cant use same index again for replication. Delete the index:{index}"),
+            Obstacle::NameTaken => {
+                format!("Cant use same index again for replication. Delete the index:{index}")
+            }
             Obstacle::Closed => format!(
                 "Cant use same index again for replication while it is closed. Open the index:{index}, then use _bulk_start or _start"
             ),
@@ -105,7 +110,8 @@ impl Obstacle {
     }
 }
 
-/// Returns the error that an auto-follow rule reports for an existing index. A resync drops writes, so only an operator may start one.
+/// Returns the error that an auto-follow rule reports for an existing index. A resync drops writes,
+/// so only an operator may start one.
 pub(crate) fn left_to_operator(leader_index: &str, index: &str) -> Error {
     let call = if leader_index == index {
         "POST /_plugins/_replication/_bulk_start".to_owned()
@@ -118,7 +124,8 @@ pub(crate) fn left_to_operator(leader_index: &str, index: &str) -> Error {
     ))
 }
 
-/// Returns the obstacle, if any, to starting replication onto the existing index `name`. Changes nothing.
+/// Returns the obstacle, if any, to starting replication onto the existing index `name`. Changes
+/// nothing.
 ///
 /// # Errors
 /// The leader index cannot be followed; a shard or its leader does not answer.
@@ -135,10 +142,27 @@ pub(crate) async fn examine(
     }
     let leader_alias = Some(alias.to_owned());
     let leader_index = Some(leader_index.to_owned());
-    let request =
-        StartRequest { follower_index: name.to_owned(), leader_alias, leader_index, roles: roles.cloned(), ..StartRequest::default() };
+    let request = StartRequest {
+        follower_index: name.to_owned(),
+        leader_alias,
+        leader_index,
+        roles: roles.cloned(),
+        ..StartRequest::default()
+    };
     let (response, index) = describe_to_start(services, context, &request).await?;
-    obstacle(services, context, &state, state.index(name)?, &Leader { alias, answer: &response, index: &index, roles }).await
+    obstacle(
+        services,
+        context,
+        &state,
+        state.index(name)?,
+        &Leader {
+            alias,
+            answer: &response,
+            index: &index,
+            roles,
+        },
+    )
+    .await
 }
 
 /// Returns the obstacle, if any, to making `here` follow `leader`.
@@ -149,16 +173,22 @@ async fn obstacle(
     here: &IndexMetadata,
     leader: &Leader<'_>,
 ) -> Result<Option<Obstacle>> {
-    if state.replications.contains_key(&here.name) || here.number_of_shards() != leader.index.number_of_shards() {
+    if state.replications.contains_key(&here.name)
+        || here.number_of_shards() != leader.index.number_of_shards()
+    {
         return Ok(Some(Obstacle::NameTaken));
     }
     if here.state == IndexState::Close {
         return Ok(Some(Obstacle::Closed));
     }
-    Ok((!shares_history(services, context, state, here, leader).await?).then_some(Obstacle::NameTaken))
+    Ok(
+        (!shares_history(services, context, state, here, leader).await?)
+            .then_some(Obstacle::NameTaken),
+    )
 }
 
-/// Whether the index that now has the name of a follower's leader was restored from a snapshot of it.
+/// Whether the index that now has the name of a follower's leader was restored from a snapshot of
+/// it.
 ///
 /// # Errors
 /// A shard or its leader does not answer.
@@ -174,13 +204,19 @@ pub(crate) async fn is_restored(
             && here.number_of_shards() == leader.index.number_of_shards()
             && leader.index.name == entry.leader_index
     };
-    match state.index_by_uuid(&entry.follower_uuid).filter(is_comparable) {
-        Some(here) if leader.answer.cluster_uuid == entry.leader_cluster => shares_history(services, context, state, here, leader).await,
+    match state
+        .index_by_uuid(&entry.follower_uuid)
+        .filter(is_comparable)
+    {
+        Some(here) if leader.answer.cluster_uuid == entry.leader_cluster => {
+            shares_history(services, context, state, here, leader).await
+        }
         _ => Ok(false),
     }
 }
 
-/// Whether a follower has paused itself for a restore. The leader's metadata no longer shows one after a promotion.
+/// Whether a follower has paused itself for a restore. The leader's metadata no longer shows one
+/// after a promotion.
 pub fn has_seen_restore(entry: &ReplicationEntry) -> bool {
     entry.pause_cause() == Some(PauseCause::LeaderRestored)
 }
@@ -221,12 +257,18 @@ pub async fn shares_history(
     Ok(true)
 }
 
-/// Makes an existing index the follower of a leader with which it shares history. The index keeps serving searches but rejects writes from
-/// now on.
+/// Makes an existing index the follower of a leader with which it shares history. The index keeps
+/// serving searches but rejects writes from now on.
 ///
 /// # Errors
-/// `illegal_argument_exception` if the index is already a follower, is closed, shares no history, or has a conflicting field type.
-pub(crate) async fn start(services: &CcrServices, context: &Context, request: &StartRequest, leader: &Leader<'_>) -> Result<()> {
+/// `illegal_argument_exception` if the index is already a follower, is closed, shares no history,
+/// or has a conflicting field type.
+pub(crate) async fn start(
+    services: &CcrServices,
+    context: &Context,
+    request: &StartRequest,
+    leader: &Leader<'_>,
+) -> Result<()> {
     let state = services.cluster.state();
     let name = &request.follower_index;
     let here = state.index(name)?;
@@ -238,14 +280,23 @@ pub(crate) async fn start(services: &CcrServices, context: &Context, request: &S
     }
     super::analysis::check_follower(services, context, leader.index, &request.settings).await?;
     let command = command(&state, here, request, leader)?;
-    services.cluster.submit(context, Command::FollowAgain(Box::new(command))).await.map(|_| ())
+    services
+        .cluster
+        .submit(context, Command::FollowAgain(Box::new(command)))
+        .await
+        .map(|_| ())
 }
 
 /// Builds the command that makes `here` follow `leader`, with which it shares history.
 ///
 /// # Errors
 /// The overrides are invalid, or a field has conflicting types.
-pub fn command(state: &ClusterState, here: &IndexMetadata, request: &StartRequest, leader: &Leader<'_>) -> Result<FollowAgain> {
+pub fn command(
+    state: &ClusterState,
+    here: &IndexMetadata,
+    request: &StartRequest,
+    leader: &Leader<'_>,
+) -> Result<FollowAgain> {
     let name = &here.name;
     overrides::check(&request.settings)?;
     check_mappings(here, leader.index)?;
@@ -269,8 +320,8 @@ pub fn command(state: &ClusterState, here: &IndexMetadata, request: &StartReques
     })
 }
 
-/// Checks that the mappings of two indices are compatible: after a delta resync, the store holds documents of both. The leader has
-/// checked its mapping against its own analyzers and limits.
+/// Checks that the mappings of two indices are compatible: after a delta resync, the store holds
+/// documents of both. The leader has checked its mapping against its own analyzers and limits.
 pub fn check_mappings(here: &IndexMetadata, leader: &IndexMetadata) -> Result<()> {
     let [ours, theirs] = [here, leader].map(|index| {
         let mut mapping = index.mapping.to_json();
@@ -288,8 +339,9 @@ pub fn check_mappings(here: &IndexMetadata, leader: &IndexMetadata) -> Result<()
     Ok(())
 }
 
-/// Decides which shards of a paused follower need a delta resync. `gone` lists the shards whose missing operations the leader no longer
-/// retains. Returns `None` if a shard shares no history with the leader, so the index needs a new bootstrap.
+/// Decides which shards of a paused follower need a delta resync. `gone` lists the shards whose
+/// missing operations the leader no longer retains. Returns `None` if a shard shares no history
+/// with the leader, so the index needs a new bootstrap.
 ///
 /// # Errors
 /// Resuming could discard data and `force` is not set; a shard or its leader does not respond.
@@ -300,22 +352,32 @@ pub(crate) async fn plan(
     gone: &[u32],
     force: bool,
 ) -> Result<Option<WantedDeltas>> {
-    let follower = state.index_by_uuid(&entry.follower_uuid).ok_or_else(|| Error::IndexNotFound { index: entry.leader_index.clone() })?;
+    let follower =
+        state
+            .index_by_uuid(&entry.follower_uuid)
+            .ok_or_else(|| Error::IndexNotFound {
+                index: entry.leader_index.clone(),
+            })?;
     let mut shards = Vec::new();
     // Force replaces a lossless resync with one that may drop operations.
-    for shard in (0..follower.number_of_shards()).filter(|shard| !waits(entry, *shard) || (force && is_lossless(entry, *shard))) {
+    for shard in (0..follower.number_of_shards())
+        .filter(|shard| !waits(entry, *shard) || (force && is_lossless(entry, *shard)))
+    {
         let compared = compare(services, context, state, &ShardPair::of(entry, shard)).await?;
         let gone = gone.contains(&shard);
         if compared.by_operations && !gone {
             continue;
         }
-        // The task of a delayed shard follows a fork by itself, and keeps the delay if it can. For a restore it pauses.
-        let is_delayed_fork = compared.forked && compared.is_fork_described && state.holds_back(follower);
+        // The task of a delayed shard follows a fork by itself, and keeps the delay if it can. For
+        // a restore it pauses.
+        let is_delayed_fork =
+            compared.forked && compared.is_fork_described && state.holds_back(follower);
         let is_restored = leader.is_restored() || (is_delayed_fork && compared.is_after_restore);
         if is_delayed_fork && !(is_restored && force) {
             continue;
         }
-        // A fork from a failover is followed automatically. A restore from a snapshot needs an operator's decision.
+        // A fork from a failover is followed automatically. A restore from a snapshot needs an
+        // operator's decision.
         if compared.forked && is_restored && !force {
             return Err(restored(&follower.name));
         }
@@ -332,10 +394,16 @@ pub(crate) async fn plan(
 /// Builds the delta resync request for these shards.
 pub(crate) fn wanted(shards: Vec<u32>, leader: &IndexMetadata) -> WantedDeltas {
     let mapping = (!shards.is_empty()).then(|| Mapping::clone(&leader.mapping));
-    WantedDeltas { id: rng::next_u64(), shards, mapping, is_lossless: false }
+    WantedDeltas {
+        id: rng::next_u64(),
+        shards,
+        mapping,
+        is_lossless: false,
+    }
 }
 
-/// Returns the error for resuming, without force, after the leader has dropped operations that are missing here.
+/// Returns the error for resuming, without force, after the leader has dropped operations that are
+/// missing here.
 pub(crate) fn history_gone(index: &str) -> Error {
     Error::ResourceNotFound {
         reason: format!(
@@ -353,22 +421,48 @@ fn diverged_error(index: &str) -> Error {
 
 /// Returns whether a shard has a pending delta resync.
 pub fn waits(entry: &ReplicationEntry, shard: u32) -> bool {
-    entry.deltas.get(&shard).is_some_and(|delta| delta.wanted().is_some())
+    entry
+        .deltas
+        .get(&shard)
+        .is_some_and(|delta| delta.wanted().is_some())
 }
 
 /// Returns whether a shard has a pending delta resync that must drop none of its operations.
 pub(crate) fn is_lossless(entry: &ReplicationEntry, shard: u32) -> bool {
-    matches!(entry.deltas.get(&shard), Some(ShardDelta::Wanted { is_lossless: true, .. }))
+    matches!(
+        entry.deltas.get(&shard),
+        Some(ShardDelta::Wanted {
+            is_lossless: true,
+            ..
+        })
+    )
 }
 
 /// Runs the history comparison on the node of the shard's primary.
-async fn compare(services: &CcrServices, context: &Context, state: &ClusterState, pair: &ShardPair) -> Result<Compared> {
+async fn compare(
+    services: &CcrServices,
+    context: &Context,
+    state: &ClusterState,
+    pair: &ShardPair,
+) -> Result<Compared> {
     let node = state.primary_node(&pair.uuid, pair.shard);
-    let inactive = || Error::UnavailableShards { reason: format!("[{}][{}] primary shard is not active", pair.uuid, pair.shard) };
+    let inactive = || Error::UnavailableShards {
+        reason: format!(
+            "[{}][{}] primary shard is not active",
+            pair.uuid, pair.shard
+        ),
+    };
     if !state.is_primary_started(&pair.uuid, pair.shard) {
         return Err(inactive());
     }
-    ask(services, context, node.ok_or_else(inactive)?, CompareHistory(pair.clone()), COMPARE_LIMIT * 2).await
+    ask(
+        services,
+        context,
+        node.ok_or_else(inactive)?,
+        CompareHistory(pair.clone()),
+        COMPARE_LIMIT * 2,
+    )
+    .await
 }
 
 tandem_action::requests! {
@@ -383,13 +477,20 @@ tandem_action::requests! {
     }
 }
 
-/// Whether a restore has begun one of the histories of `leader` that `own` has never had. Unlike the metadata of the leader index, this
-/// still shows after a later promotion. Pure.
+/// Whether a restore has begun one of the histories of `leader` that `own` has never had. Unlike
+/// the metadata of the leader index, this still shows after a later promotion. Pure.
 pub(crate) fn is_after_restore(own: &Lineage, leader: &Lineage) -> bool {
     fn histories(lineage: &Lineage) -> impl Iterator<Item = &HistoryId> {
-        lineage.forks.iter().map(|fork| &fork.parent).chain([&lineage.history])
+        lineage
+            .forks
+            .iter()
+            .map(|fork| &fork.parent)
+            .chain([&lineage.history])
     }
-    histories(leader).any(|history| history.as_str().starts_with(RESTORED_HISTORY_PREFIX) && histories(own).all(|had| had != history))
+    histories(leader).any(|history| {
+        history.as_str().starts_with(RESTORED_HISTORY_PREFIX)
+            && histories(own).all(|had| had != history)
+    })
 }
 
 /// Returns the history of a local primary, and how its leader shard compares it with its own.
@@ -410,7 +511,11 @@ pub(crate) async fn ask_leader_to_compare(
         lineage: to_bytes(&history.lineage)?,
         max_seq_no: history.max_seq_no.0,
     };
-    let response = services.remotes.get(&state, &pair.leader_alias)?.compare_history(request, COMPARE_LIMIT).await?;
+    let response = services
+        .remotes
+        .get(&state, &pair.leader_alias)?
+        .compare_history(request, COMPARE_LIMIT)
+        .await?;
     Ok((history, response))
 }
 
@@ -423,7 +528,9 @@ mod tests {
     fn a_restore_shows_in_the_lineage_until_the_follower_has_had_its_history() {
         let lineage = |names: &str| {
             let mut lineage = Lineage::new(HistoryId("first".into()));
-            names.split_whitespace().for_each(|name| lineage.fork(HistoryId(name.into()), SeqNo(9)));
+            names
+                .split_whitespace()
+                .for_each(|name| lineage.fork(HistoryId(name.into()), SeqNo(9)));
             lineage
         };
         let table = [
@@ -431,11 +538,19 @@ mod tests {
             ("", "restored-1", true),
             ("", "restored-1 promoted", true),
             ("restored-1", "restored-1 promoted", false),
-            ("restored-1 promoted", "restored-1 promoted restored-2 back", true),
+            (
+                "restored-1 promoted",
+                "restored-1 promoted restored-2 back",
+                true,
+            ),
             ("restored-1", "promoted", false),
         ];
         for (own, leader, expected) in table {
-            assert_eq!(is_after_restore(&lineage(own), &lineage(leader)), expected, "[{own}] behind [{leader}]");
+            assert_eq!(
+                is_after_restore(&lineage(own), &lineage(leader)),
+                expected,
+                "[{own}] behind [{leader}]"
+            );
         }
     }
 }

@@ -49,7 +49,10 @@ pub struct Attempt {
 impl RuleStats {
     /// Returns the leader indices whose replication failed to start and will be retried.
     pub fn failed_indices(&self) -> impl Iterator<Item = &str> {
-        self.attempts.iter().filter(|(_, attempt)| attempt.retry_millis > 0).map(|(name, _)| name.as_str())
+        self.attempts
+            .iter()
+            .filter(|(_, attempt)| attempt.retry_millis > 0)
+            .map(|(name, _)| name.as_str())
     }
 
     fn record(&mut self, leader_index: &str, attempt: Attempt) {
@@ -58,8 +61,15 @@ impl RuleStats {
         }
         self.attempts.insert(leader_index.to_owned(), attempt);
         while self.attempts.len() > ATTEMPTS_MAX {
-            let oldest = self.attempts.iter().min_by_key(|(_, attempt)| attempt.at_millis).map(|(name, _)| name.clone());
-            if oldest.and_then(|name| self.attempts.remove(&name)).is_none() {
+            let oldest = self
+                .attempts
+                .iter()
+                .min_by_key(|(_, attempt)| attempt.at_millis)
+                .map(|(name, _)| name.clone());
+            if oldest
+                .and_then(|name| self.attempts.remove(&name))
+                .is_none()
+            {
                 return;
             }
         }
@@ -85,7 +95,9 @@ impl RuleProgress {
     /// Retains the attempts for which `matters(leader_index, attempt)` is true.
     pub fn keep(&self, key: &str, matters: impl Fn(&str, &Attempt) -> bool) {
         if let Some(stats) = self.rules.lock().get_mut(key) {
-            stats.attempts.retain(|leader, attempt| matters(leader, attempt));
+            stats
+                .attempts
+                .retain(|leader, attempt| matters(leader, attempt));
         }
     }
 
@@ -100,12 +112,20 @@ impl RuleProgress {
 
     /// Records the outcome of a template sync.
     pub fn took_templates(&self, key: &str, failure: Option<Error>) {
-        self.rules.lock().entry(key.to_owned()).or_default().template_failure = failure;
+        self.rules
+            .lock()
+            .entry(key.to_owned())
+            .or_default()
+            .template_failure = failure;
     }
 
     /// Records an attempt to start replication, including one that was ruled out beforehand.
     pub fn record(&self, key: &str, leader_index: &str, attempt: Attempt) {
-        self.rules.lock().entry(key.to_owned()).or_default().record(leader_index, attempt);
+        self.rules
+            .lock()
+            .entry(key.to_owned())
+            .or_default()
+            .record(leader_index, attempt);
     }
 }
 

@@ -1,6 +1,8 @@
-//! The loop that keeps one shard in step with another cluster, and the rule for which of its errors pause it.
+//! The loop that keeps one shard in step with another cluster, and the rule for which of its errors
+//! pause it.
 //!
-//! A transient error is noted and retried with backoff. A permanent one pauses the work, unless its kind of work retries that too.
+//! A transient error is noted and retried with backoff. A permanent one pauses the work, unless its
+//! kind of work retries that too.
 
 use std::ops::ControlFlow;
 use std::time::Duration;
@@ -37,7 +39,11 @@ impl Retries {
 
     /// Decides what follows an error. Pure.
     pub fn on_error(self, error: &Error) -> OnError {
-        if error.is_permanent() && !(self.also_retries)(error) { OnError::Pause } else { OnError::Retry }
+        if error.is_permanent() && !(self.also_retries)(error) {
+            OnError::Pause
+        } else {
+            OnError::Retry
+        }
     }
 }
 
@@ -47,15 +53,18 @@ pub trait ShardWork: Send {
     /// How it is retried.
     fn retries(&self) -> Retries;
 
-    /// Makes one attempt, and resets `backoff` on progress. Breaks once the work is no longer this task's.
+    /// Makes one attempt, and resets `backoff` on progress. Breaks once the work is no longer this
+    /// task's.
     async fn attempt(&mut self, backoff: &mut Backoff) -> Result<ControlFlow<()>>;
 
-    /// Removes the cause of an error, so that the next attempt can follow at once. Otherwise returns the error that stands.
+    /// Removes the cause of an error, so that the next attempt can follow at once. Otherwise
+    /// returns the error that stands.
     async fn recover(&mut self, error: Error) -> Result<()> {
         Err(error)
     }
 
-    /// Whether something else deals with this error at present, so that it is retried even if it is permanent.
+    /// Whether something else deals with this error at present, so that it is retried even if it is
+    /// permanent.
     fn is_handled_elsewhere(&self, _error: &Error) -> bool {
         false
     }
@@ -66,8 +75,13 @@ pub trait ShardWork: Send {
     }
 }
 
-/// Runs `work` until it breaks or is paused. `note` gets every failure, and `pause` a permanent one; it returns whether it has succeeded.
-pub async fn run<F: Future<Output = bool>>(work: &mut dyn ShardWork, note: impl Fn(&Error), pause: impl Fn(Error) -> F) {
+/// Runs `work` until it breaks or is paused. `note` gets every failure, and `pause` a permanent
+/// one; it returns whether it has succeeded.
+pub async fn run<F: Future<Output = bool>>(
+    work: &mut dyn ShardWork,
+    note: impl Fn(&Error),
+    pause: impl Fn(Error) -> F,
+) {
     let retries = work.retries();
     let mut backoff = retries.backoff();
     loop {
@@ -78,10 +92,15 @@ pub async fn run<F: Future<Output = bool>>(work: &mut dyn ShardWork, note: impl 
         };
 
         note(&error);
-        let Err(error) = work.recover(error).await else { continue };
+        let Err(error) = work.recover(error).await else {
+            continue;
+        };
 
         // If the pause is not committed, the work goes on and meets the error again.
-        if retries.on_error(&error) == OnError::Pause && !work.is_handled_elsewhere(&error) && pause(error.clone()).await {
+        if retries.on_error(&error) == OnError::Pause
+            && !work.is_handled_elsewhere(&error)
+            && pause(error.clone()).await
+        {
             return;
         }
         work.wait_to_retry(&error, &mut backoff).await;

@@ -163,21 +163,45 @@ tandem_action::requests! {
 fn traffic(services: &CcrServices, state: &ClusterState) -> BTreeMap<String, RemoteTraffic> {
     let of_remotes = services.remotes.list(state).into_iter().map(|remote| {
         let counts = remote.byte_counts();
-        (remote.alias().to_owned(), RemoteTraffic { received_bytes: counts.received(), sent_bytes: counts.sent() })
+        (
+            remote.alias().to_owned(),
+            RemoteTraffic {
+                received_bytes: counts.received(),
+                sent_bytes: counts.sent(),
+            },
+        )
     });
     of_remotes.collect()
 }
 
 fn copies(services: &CcrServices, state: &ClusterState) -> Vec<(String, CopyingStats)> {
     let mut found = Vec::new();
-    for (name, entry) in state.replications.iter().filter(|(_, entry)| entry.is_running()) {
-        let Some(index) = state.indices.get(name).filter(|index| entry.follows(index) && !index.all_shards_have_started()) else {
+    for (name, entry) in state
+        .replications
+        .iter()
+        .filter(|(_, entry)| entry.is_running())
+    {
+        let Some(index) = state
+            .indices
+            .get(name)
+            .filter(|index| entry.follows(index) && !index.all_shards_have_started())
+        else {
             continue;
         };
-        let progress = (0..index.number_of_shards()).filter_map(|shard| services.indices.recovery_progress(&(index.uuid.clone(), shard)));
+        let progress = (0..index.number_of_shards()).filter_map(|shard| {
+            services
+                .indices
+                .recovery_progress(&(index.uuid.clone(), shard))
+        });
         found.extend(progress.map(|progress| {
             let numbers = progress.get();
-            (name.clone(), CopyingStats { bytes_total: numbers.bytes_total, bytes_recovered: numbers.bytes_recovered })
+            (
+                name.clone(),
+                CopyingStats {
+                    bytes_total: numbers.bytes_total,
+                    bytes_recovered: numbers.bytes_recovered,
+                },
+            )
         }));
     }
     found
@@ -186,9 +210,17 @@ fn copies(services: &CcrServices, state: &ClusterState) -> Vec<(String, CopyingS
 fn leaders(services: &CcrServices, state: &ClusterState) -> Vec<(String, LeaderStats)> {
     let mut found = Vec::new();
     for (key, reads) in services.indices.leader_reads().recent() {
-        let Some(index) = state.index_by_uuid(&key.0) else { continue };
-        let Ok((shard, _)) = services.indices.active_primary(&key) else { continue };
-        let leases = shard.leases().iter().filter(|lease| lease.id.starts_with(LEASE_PREFIX)).count() as u64;
+        let Some(index) = state.index_by_uuid(&key.0) else {
+            continue;
+        };
+        let Ok((shard, _)) = services.indices.active_primary(&key) else {
+            continue;
+        };
+        let leases = shard
+            .leases()
+            .iter()
+            .filter(|lease| lease.id.starts_with(LEASE_PREFIX))
+            .count() as u64;
         if leases == 0 {
             continue;
         }
@@ -207,21 +239,39 @@ fn leaders(services: &CcrServices, state: &ClusterState) -> Vec<(String, LeaderS
 fn followers(services: &CcrServices, state: &ClusterState) -> Vec<(String, FollowerStats)> {
     let mut found = Vec::new();
     for (name, entry) in &state.replications {
-        let Some(index) = state.indices.get(name).filter(|index| entry.follows(index)) else { continue };
-        // A paused follower cannot know what its leader has written, so the time since the pause counts as lag.
-        let still = entry.still_since_millis.map_or(0.0, |since| (clock::wall_millis() - since).max(0) as f64 / 1_000.0);
+        let Some(index) = state.indices.get(name).filter(|index| entry.follows(index)) else {
+            continue;
+        };
+        // A paused follower cannot know what its leader has written, so the time since the pause
+        // counts as lag.
+        let still = entry.still_since_millis.map_or(0.0, |since| {
+            (clock::wall_millis() - since).max(0) as f64 / 1_000.0
+        });
         for number in 0..index.number_of_shards() {
             let key = (index.uuid.clone(), number);
-            let Some((shard, Role::Follower, _)) = services.indices.active(&key) else { continue };
+            let Some((shard, Role::Follower, _)) = services.indices.active(&key) else {
+                continue;
+            };
             let progress = services.follow_progress(&key).unwrap_or_default();
             let known = progress.get();
-            let (here, leader, still) = match services.source_of(entry).leader_numbers(services, &key) {
-                Some((numbers, lag)) => (numbers.follower_checkpoint, numbers.leader_checkpoint, still.max(lag.seconds)),
-                None => {
-                    let here = shard.confirmed_checkpoint().0;
-                    (here, known.leader_checkpoint.map_or(here, |checkpoint| checkpoint.0.max(here)), still)
-                }
-            };
+            let (here, leader, still) =
+                match services.source_of(entry).leader_numbers(services, &key) {
+                    Some((numbers, lag)) => (
+                        numbers.follower_checkpoint,
+                        numbers.leader_checkpoint,
+                        still.max(lag.seconds),
+                    ),
+                    None => {
+                        let here = shard.confirmed_checkpoint().0;
+                        (
+                            here,
+                            known
+                                .leader_checkpoint
+                                .map_or(here, |checkpoint| checkpoint.0.max(here)),
+                            still,
+                        )
+                    }
+                };
             let behind = leader > here;
             let stats = FollowerStats {
                 shards: 1,
@@ -235,7 +285,11 @@ fn followers(services: &CcrServices, state: &ClusterState) -> Vec<(String, Follo
                 write_millis: known.write_millis,
                 bytes_behind: if behind { known.bytes_behind } else { 0 },
                 seconds_behind: known.seconds_behind().max(still),
-                unheard: u64::from(progress.failure().is_some_and(|(error, _)| services.source_of(entry).is_unheard(&error))),
+                unheard: u64::from(
+                    progress
+                        .failure()
+                        .is_some_and(|(error, _)| services.source_of(entry).is_unheard(&error)),
+                ),
             };
             found.push((name.clone(), stats));
         }
@@ -245,7 +299,10 @@ fn followers(services: &CcrServices, state: &ClusterState) -> Vec<(String, Follo
 
 /// Returns the largest lag of this node's follower shards, if it has any.
 pub fn local_lag_seconds(services: &CcrServices) -> Option<f64> {
-    followers(services, &services.cluster.state()).into_iter().map(|(_, stats)| stats.seconds_behind).reduce(f64::max)
+    followers(services, &services.cluster.state())
+        .into_iter()
+        .map(|(_, stats)| stats.seconds_behind)
+        .reduce(f64::max)
 }
 
 /// Collects the statistics of all nodes, skipping those that do not respond.
@@ -253,12 +310,20 @@ async fn everywhere(services: &CcrServices, context: &Context) -> Vec<Replicatio
     let nodes: Vec<NodeId> = services.cluster.state().nodes.keys().cloned().collect();
     let asked = nodes.iter().map(|node| async move {
         let response = ask(services, context, node, GetStats, STATS_TIMEOUT).await;
-        response.inspect_err(|error| log::debug!(%node, %error, "a node did not send its statistics")).ok()
+        response
+            .inspect_err(|error| log::debug!(%node, %error, "a node did not send its statistics"))
+            .ok()
     });
-    tandem_common::join_all(asked).await.into_iter().flatten().collect()
+    tandem_common::join_all(asked)
+        .await
+        .into_iter()
+        .flatten()
+        .collect()
 }
 
-fn by_index<F: AddAssign + Copy + Default>(parts: impl Iterator<Item = (String, F)>) -> BTreeMap<String, F> {
+fn by_index<F: AddAssign + Copy + Default>(
+    parts: impl Iterator<Item = (String, F)>,
+) -> BTreeMap<String, F> {
     let mut sums = BTreeMap::new();
     for (index, stats) in parts {
         *sums.entry(index).or_insert_with(F::default) += stats;
@@ -268,14 +333,26 @@ fn by_index<F: AddAssign + Copy + Default>(parts: impl Iterator<Item = (String, 
 
 /// Returns whether any node is running a bulk replication task.
 pub(crate) async fn bulk_is_running(services: &CcrServices, context: &Context) -> bool {
-    everywhere(services, context).await.iter().any(|node| node.bulk_is_running)
+    everywhere(services, context)
+        .await
+        .iter()
+        .any(|node| node.bulk_is_running)
 }
 
 /// Returns the statistics of reads by follower clusters, by index name.
 #[tandem_common::boxed]
-pub async fn leader_stats(services: &CcrServices, context: &Context) -> BTreeMap<String, LeaderStats> {
+pub async fn leader_stats(
+    services: &CcrServices,
+    context: &Context,
+) -> BTreeMap<String, LeaderStats> {
     let is_shown = roles::shown(services, context);
-    by_index(everywhere(services, context).await.into_iter().flat_map(|node| node.leaders).filter(|(index, _)| is_shown(index)))
+    by_index(
+        everywhere(services, context)
+            .await
+            .into_iter()
+            .flat_map(|node| node.leaders)
+            .filter(|(index, _)| is_shown(index)),
+    )
 }
 
 /// The replication state of a follower index.
@@ -331,11 +408,21 @@ pub async fn follower_stats(services: &CcrServices, context: &Context) -> Follow
         traffic.extend(node.traffic);
     }
     let state = services.cluster.state();
-    let aliases = state.replications.iter().map(|(index, entry)| (index.clone(), entry.leader_alias.clone())).collect();
+    let aliases = state
+        .replications
+        .iter()
+        .map(|(index, entry)| (index.clone(), entry.leader_alias.clone()))
+        .collect();
     let copies = by_index(copies.into_iter());
     let connects = by_index(connects.into_iter());
     let traffic = by_index(traffic.into_iter());
-    let mut stats = FollowerStatsResponse { copies, connects, traffic, aliases, ..derive_states(&state, by_index(followers.into_iter())) };
+    let mut stats = FollowerStatsResponse {
+        copies,
+        connects,
+        traffic,
+        aliases,
+        ..derive_states(&state, by_index(followers.into_iter()))
+    };
     let is_shown = roles::shown(services, context);
     stats.states.retain(|index, _| is_shown(index));
     stats.indices.retain(|index, _| is_shown(index));
@@ -347,12 +434,24 @@ pub async fn follower_stats(services: &CcrServices, context: &Context) -> Follow
 
 /// Returns the statistics of every follower index that has an active primary, whoever asks.
 #[tandem_common::boxed]
-pub async fn stats_by_follower(services: &CcrServices, context: &Context) -> BTreeMap<String, FollowerStats> {
-    by_index(everywhere(services, context).await.into_iter().flat_map(|node| node.followers))
+pub async fn stats_by_follower(
+    services: &CcrServices,
+    context: &Context,
+) -> BTreeMap<String, FollowerStats> {
+    by_index(
+        everywhere(services, context)
+            .await
+            .into_iter()
+            .flat_map(|node| node.followers),
+    )
 }
 
-/// Derives the state of each follower index, and separates the statistics of syncing indices from the rest. Pure.
-fn derive_states(state: &ClusterState, stats: BTreeMap<String, FollowerStats>) -> FollowerStatsResponse {
+/// Derives the state of each follower index, and separates the statistics of syncing indices from
+/// the rest. Pure.
+fn derive_states(
+    state: &ClusterState,
+    stats: BTreeMap<String, FollowerStats>,
+) -> FollowerStatsResponse {
     let stands = |(name, entry): (&String, &Arc<ReplicationEntry>)| {
         let stands = match entry.plugin_state() {
             ReplicationState::Running if stats.contains_key(name) => FollowerState::Syncing,
@@ -363,8 +462,15 @@ fn derive_states(state: &ClusterState, stats: BTreeMap<String, FollowerStats>) -
         (name.clone(), stands)
     };
     let states: BTreeMap<_, _> = state.replications.iter().map(stands).collect();
-    let (indices, still) = stats.into_iter().partition(|(name, _)| states.get(name) == Some(&FollowerState::Syncing));
-    FollowerStatsResponse { states, indices, still, ..FollowerStatsResponse::default() }
+    let (indices, still) = stats
+        .into_iter()
+        .partition(|(name, _)| states.get(name) == Some(&FollowerState::Syncing));
+    FollowerStatsResponse {
+        states,
+        indices,
+        still,
+        ..FollowerStatsResponse::default()
+    }
 }
 
 /// Returns the auto-follow rules with their statistics, ordered by rule key.
@@ -378,8 +484,12 @@ pub async fn rule_stats(services: &CcrServices, context: &Context) -> Vec<(Follo
     let is_shown = roles::shown(services, context);
     let of = |(key, rule): (&String, &Arc<FollowRule>)| {
         let mut stats = known.remove(key).unwrap_or_default();
-        stats.attempts.retain(|leader, attempt| attempt.failure.is_none() || !is_followed(&state, rule, leader, &attempt.follower_index));
-        stats.attempts.retain(|_, attempt| is_shown(&attempt.follower_index));
+        stats.attempts.retain(|leader, attempt| {
+            attempt.failure.is_none() || !is_followed(&state, rule, leader, &attempt.follower_index)
+        });
+        stats
+            .attempts
+            .retain(|_, attempt| is_shown(&attempt.follower_index));
         (FollowRule::clone(rule), stats)
     };
     state.follow_rules.iter().map(of).collect()
@@ -391,9 +501,28 @@ mod tests {
 
     #[test]
     fn shard_statistics_are_summed_per_index_and_the_largest_lag_is_reported() {
-        let part = |seconds_behind| FollowerStats { shards: 1, leader_checkpoint: -1, seconds_behind, ..FollowerStats::default() };
-        let sums = by_index([("a".to_owned(), part(1.0)), ("b".to_owned(), part(0.0)), ("a".to_owned(), part(3.0))].into_iter());
-        assert_eq!((sums["a"].shards, sums["a"].leader_checkpoint, sums["a"].seconds_behind), (2, -2, 3.0));
+        let part = |seconds_behind| FollowerStats {
+            shards: 1,
+            leader_checkpoint: -1,
+            seconds_behind,
+            ..FollowerStats::default()
+        };
+        let sums = by_index(
+            [
+                ("a".to_owned(), part(1.0)),
+                ("b".to_owned(), part(0.0)),
+                ("a".to_owned(), part(3.0)),
+            ]
+            .into_iter(),
+        );
+        assert_eq!(
+            (
+                sums["a"].shards,
+                sums["a"].leader_checkpoint,
+                sums["a"].seconds_behind
+            ),
+            (2, -2, 3.0)
+        );
         assert_eq!(sums["b"].shards, 1);
     }
 }

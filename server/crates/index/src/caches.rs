@@ -1,7 +1,8 @@
 //! What the searchers of a shard keep in the node's cache, by kind.
 //!
-//! Whatever is kept for a segment and grows with it belongs into one of these groups. That bounds it, shows it in the statistics, and lets
-//! `_cache/clear` free it. The groups also reach the segments that only a scroll still has, and the searchers of restricted users.
+//! Whatever is kept for a segment and grows with it belongs into one of these groups. That bounds
+//! it, shows it in the statistics, and lets `_cache/clear` free it. The groups also reach the
+//! segments that only a scroll still has, and the searchers of restricted users.
 
 use crate::searcher::ShardSearcher;
 use crate::verified::checksum_memory;
@@ -32,14 +33,16 @@ pub struct SegmentMemory {
     pub stored_blocks: u64,
     /// The matches of recurring filters.
     pub filters: u64,
-    /// All else in the cache: live documents, global ordinals, term lists, counts, restricted searchers.
+    /// All else in the cache: live documents, global ordinals, term lists, counts, restricted
+    /// searchers.
     pub others: u64,
     /// The checksums of the blocks of the files. Only these are not in the cache.
     pub checksums: u64,
 }
 
 impl SegmentMemory {
-    /// Returns the sum without the matches of filters, which OpenSearch shows apart as its query cache.
+    /// Returns the sum without the matches of filters, which OpenSearch shows apart as its query
+    /// cache.
     pub fn without_filters(&self) -> u64 {
         self.columns + self.id_filters + self.stored_blocks + self.others + self.checksums
     }
@@ -57,9 +60,16 @@ impl AddAssign for SegmentMemory {
 }
 
 impl ShardSearcher {
-    /// Returns what all searchers of the shard keep in the cache, and the checksums of this one's files.
+    /// Returns what all searchers of the shard keep in the cache, and the checksums of this one's
+    /// files.
     pub fn segment_memory(&self) -> SegmentMemory {
-        let ShardCaches { columns, id_filters, stored_blocks, filters, others } = &*self.caches;
+        let ShardCaches {
+            columns,
+            id_filters,
+            stored_blocks,
+            filters,
+            others,
+        } = &*self.caches;
         let files = self.views().iter().flat_map(|view| view.files.iter());
         SegmentMemory {
             columns: columns.bytes(),
@@ -76,9 +86,18 @@ impl ShardSearcher {
         self.caches.filters.clear();
     }
 
-    /// Drops all else that [`Self::segment_memory`] counts in the cache. Running searches keep what they hold until they end.
+    /// Drops all else that [`Self::segment_memory`] counts in the cache. Running searches keep what
+    /// they hold until they end.
     pub fn clear_segment_memory(&self) {
-        let ShardCaches { columns, id_filters, stored_blocks, filters: _, others } = &*self.caches;
-        [columns, id_filters, stored_blocks, others].into_iter().for_each(CacheGroup::clear);
+        let ShardCaches {
+            columns,
+            id_filters,
+            stored_blocks,
+            filters: _,
+            others,
+        } = &*self.caches;
+        [columns, id_filters, stored_blocks, others]
+            .into_iter()
+            .for_each(CacheGroup::clear);
     }
 }

@@ -30,7 +30,8 @@ impl FieldData {
         let mut stream = index.terms().stream()?;
         while stream.advance() {
             let ord = u32::try_from(stream.term_ord()).map_err(failed)?;
-            let mut postings = index.read_postings_from_terminfo(stream.value(), IndexRecordOption::Basic)?;
+            let mut postings =
+                index.read_postings_from_terminfo(stream.value(), IndexRecordOption::Basic)?;
             while postings.doc() != TERMINATED {
                 if let Some((first, last)) = ends.get_mut(postings.doc() as usize) {
                     // Terms are visited in order.
@@ -50,7 +51,10 @@ impl FieldData {
 
     /// The lowest and the highest term ordinal of a document; `None` if it has no terms.
     pub fn ends(&self, doc: DocId) -> Option<(u64, u64)> {
-        self.ends.get(doc as usize).filter(|(first, _)| *first != NONE).map(|(first, last)| (u64::from(*first), u64::from(*last)))
+        self.ends
+            .get(doc as usize)
+            .filter(|(first, _)| *first != NONE)
+            .map(|(first, last)| (u64::from(*first), u64::from(*last)))
     }
 
     /// Returns the term with this ordinal.
@@ -73,7 +77,11 @@ impl FieldData {
             return Ok(Ok(ord));
         }
         let mut after = terms.range().ge(word.as_bytes()).into_stream()?;
-        Ok(Err(if after.advance() { after.term_ord() } else { terms.num_terms() as u64 }))
+        Ok(Err(if after.advance() {
+            after.term_ord()
+        } else {
+            terms.num_terms() as u64
+        }))
     }
 }
 
@@ -83,7 +91,11 @@ impl ShardSearcher {
     /// # Errors
     /// The index cannot be read.
     pub fn field_data(&self, segment: &SegmentReader, field: Field) -> Result<Arc<FieldData>> {
-        self.view(segment).field_data.get(field, |data: &FieldData| data.bytes() as usize, || FieldData::load(segment, field))
+        self.view(segment).field_data.get(
+            field,
+            |data: &FieldData| data.bytes() as usize,
+            || FieldData::load(segment, field),
+        )
     }
 
     /// Returns the bytes of loaded fielddata, by field path.
@@ -100,10 +112,21 @@ impl ShardSearcher {
         sums
     }
 
-    /// Drops the cached fielddata of the fields that match one of `patterns`, or of all fields if there is none.
+    /// Drops the cached fielddata of the fields that match one of `patterns`, or of all fields if
+    /// there is none.
     pub fn clear_field_data(&self, patterns: &[String]) {
-        let is_named = |field: &Field| patterns.iter().any(|pattern| matches(pattern, self.schema.path(*field)));
-        let named: Vec<Field> = self.schema.tantivy().fields().map(|(field, _)| field).filter(is_named).collect();
+        let is_named = |field: &Field| {
+            patterns
+                .iter()
+                .any(|pattern| matches(pattern, self.schema.path(*field)))
+        };
+        let named: Vec<Field> = self
+            .schema
+            .tantivy()
+            .fields()
+            .map(|(field, _)| field)
+            .filter(is_named)
+            .collect();
         for view in self.views() {
             if patterns.is_empty() {
                 view.field_data.clear();
@@ -112,7 +135,8 @@ impl ShardSearcher {
         }
     }
 
-    /// Returns the total size of a field's terms in all segments. Blocks if a segment has not been measured yet.
+    /// Returns the total size of a field's terms in all segments. Blocks if a segment has not been
+    /// measured yet.
     pub(crate) fn dictionary_bytes(&self, field: Field) -> Result<u64> {
         let mut sum = 0;
         for (segment, view) in self.searcher.segment_readers().iter().zip(self.views()) {

@@ -1,11 +1,13 @@
-//! A Bloom filter of the ids in a segment, which spares the lookup of an id that the segment does not have.
+//! A Bloom filter of the ids in a segment, which spares the lookup of an id that the segment does
+//! not have.
 //!
-//! A new random id is looked up in every segment, and at another place of each dictionary. Once the dictionaries outgrow the page cache,
-//! each of those lookups reads from the disk.
+//! A new random id is looked up in every segment, and at another place of each dictionary. Once the
+//! dictionaries outgrow the page cache, each of those lookups reads from the disk.
 //!
-//! A filter has no file. It is built from the verified dictionary, so damage fails the build instead of hiding a document, and segments
-//! of every release get one. It is an entry of the node's cache, and a segment without one is simply looked up. A build is due only
-//! after writes have paid for it with lookups, so generated ids and the first writes after a restart cause none.
+//! A filter has no file. It is built from the verified dictionary, so damage fails the build
+//! instead of hiding a document, and segments of every release get one. It is an entry of the
+//! node's cache, and a segment without one is simply looked up. A build is due only after writes
+//! have paid for it with lookups, so generated ids and the first writes after a restart cause none.
 
 use crate::columns::SegmentView;
 use crate::inverted::InvertedIndex;
@@ -19,18 +21,19 @@ use tandem_common::cache::{Cache, Reserved};
 use tandem_common::{Error, Result};
 use tantivy::DocId;
 
-/// These let 6 of 10,000 absent ids pass. Each of those may read hundreds of kilobytes, and in each of dozens of segments.
+/// These let 6 of 10,000 absent ids pass. Each of those may read hundreds of kilobytes, and in each
+/// of dozens of segments.
 const BYTES_PER_ID: usize = 2;
 const HASHES: u32 = 8;
 
 /// The dictionary of a smaller segment has a few pages, and is soon merged away.
 const DOCUMENTS_MIN: DocId = 1_024;
-/// A build is due after one lookup for this many documents. A block of the dictionary holds about a thousand random ids, so these lookups
-/// have read about as much as the build will.
+/// A build is due after one lookup for this many documents. A block of the dictionary holds about a
+/// thousand random ids, so these lookups have read about as much as the build will.
 const DOCUMENTS_PER_LOOKUP: u64 = 512;
 const LOOKUPS_MIN: u64 = 1_024;
-/// Each further build of a filter takes four times the lookups, this many times. So filters that do not fit into the cache together
-/// do not keep a thread busy with evicting each other.
+/// Each further build of a filter takes four times the lookups, this many times. So filters that do
+/// not fit into the cache together do not keep a thread busy with evicting each other.
 const BACKOFFS_MAX: u32 = 6;
 
 /// The ids that one step of a build adds.
@@ -41,7 +44,11 @@ pub struct IdFilter(BloomFilter<FixedState>);
 
 impl IdFilter {
     fn with_bytes(bytes: usize) -> Self {
-        IdFilter(BloomFilter::with_num_bits(bytes * 8).hasher(FixedState::default()).hashes(HASHES))
+        IdFilter(
+            BloomFilter::with_num_bits(bytes * 8)
+                .hasher(FixedState::default())
+                .hashes(HASHES),
+        )
     }
 
     /// False only if the segment has no document with this id.
@@ -65,12 +72,17 @@ pub(crate) struct IdFilterSlot {
 
 /// Returns the lookups after which a segment that has had this many builds gets another.
 fn lookups_for_build(documents: DocId, builds: u32) -> u64 {
-    (u64::from(documents) / DOCUMENTS_PER_LOOKUP).max(LOOKUPS_MIN) * 4_u64.pow(builds.min(BACKOFFS_MAX))
+    (u64::from(documents) / DOCUMENTS_PER_LOOKUP).max(LOOKUPS_MIN)
+        * 4_u64.pow(builds.min(BACKOFFS_MAX))
 }
 
 impl IdFilterSlot {
     pub(crate) fn new(cache: Arc<Cache>) -> Self {
-        IdFilterSlot { cache, lookups: AtomicU64::new(0), builds: AtomicU32::new(0) }
+        IdFilterSlot {
+            cache,
+            lookups: AtomicU64::new(0),
+            builds: AtomicU32::new(0),
+        }
     }
 
     fn is_due(&self, documents: DocId) -> bool {
@@ -96,7 +108,10 @@ impl SegmentView {
 impl ShardSearcher {
     /// Returns the slot of each segment, with the segment's number of documents.
     fn id_filter_slots(&self) -> impl Iterator<Item = (&IdFilterSlot, DocId)> {
-        self.views().iter().zip(self.searcher.segment_readers()).map(|(view, segment)| (&view.id_filter, segment.max_doc()))
+        self.views()
+            .iter()
+            .zip(self.searcher.segment_readers())
+            .map(|(view, segment)| (&view.id_filter, segment.max_doc()))
     }
 
     /// Records that writes look this many ids up in the segments.
@@ -108,25 +123,40 @@ impl ShardSearcher {
 
     /// Whether lookups have paid for a filter that is missing.
     pub fn is_id_filter_due(&self) -> bool {
-        self.id_filter_slots().any(|(slot, documents)| slot.is_due(documents))
+        self.id_filter_slots()
+            .any(|(slot, documents)| slot.is_due(documents))
     }
 
-    /// Begins the filter of the smallest segment for which one is due. Returns `None` if there is none, or the cache has no room for it.
-    /// Either way that filter is no longer due. Blocks.
+    /// Begins the filter of the smallest segment for which one is due. Returns `None` if there is
+    /// none, or the cache has no room for it. Either way that filter is no longer due. Blocks.
     ///
     /// # Errors
     /// The index cannot be read.
     pub fn begin_id_filter(&self) -> Result<Option<IdFilterBuild>> {
-        let due = self.id_filter_slots().enumerate().filter(|(_, (slot, documents))| slot.is_due(*documents));
-        let Some((ord, (slot, _))) = due.min_by_key(|(_, (_, documents))| *documents) else { return Ok(None) };
+        let due = self
+            .id_filter_slots()
+            .enumerate()
+            .filter(|(_, (slot, documents))| slot.is_due(*documents));
+        let Some((ord, (slot, _))) = due.min_by_key(|(_, (_, documents))| *documents) else {
+            return Ok(None);
+        };
         slot.lookups.store(0, Ordering::Relaxed);
         slot.builds.fetch_add(1, Ordering::Relaxed);
 
         let ids = Arc::clone(self.ids(ord)?);
         let bytes = ids.num_terms().max(1) * BYTES_PER_ID;
-        let Some(room) = self.caches.id_filters.reserve(bytes) else { return Ok(None) };
+        let Some(room) = self.caches.id_filters.reserve(bytes) else {
+            return Ok(None);
+        };
         let filter = IdFilter::with_bytes(bytes);
-        Ok(Some(IdFilterBuild { view: Arc::clone(&self.views()[ord]), ids, filter, room, added: 0, next: Vec::new() }))
+        Ok(Some(IdFilterBuild {
+            view: Arc::clone(&self.views()[ord]),
+            ids,
+            filter,
+            room,
+            added: 0,
+            next: Vec::new(),
+        }))
     }
 }
 
@@ -144,7 +174,10 @@ pub struct IdFilterBuild {
 impl IdFilterBuild {
     /// Whether `searcher` has the segment of this filter.
     pub fn is_for(&self, searcher: &ShardSearcher) -> bool {
-        searcher.views().iter().any(|view| Arc::ptr_eq(view, &self.view))
+        searcher
+            .views()
+            .iter()
+            .any(|view| Arc::ptr_eq(view, &self.view))
     }
 
     /// Adds the next ids. After the last one, it caches the filter and returns `None`. Blocks.
@@ -170,11 +203,18 @@ impl IdFilterBuild {
 
         // A filter that lacks an id would let a write duplicate its document.
         if self.added != self.ids.num_terms() {
-            return Err(Error::internal(format!("a dictionary of [{}] ids has listed [{}]", self.ids.num_terms(), self.added)));
+            return Err(Error::internal(format!(
+                "a dictionary of [{}] ids has listed [{}]",
+                self.ids.num_terms(),
+                self.added
+            )));
         }
         drop(self.room);
         let bytes = self.filter.bytes();
-        self.view.id_filter.cache.keep((), &Arc::new(self.filter), bytes);
+        self.view
+            .id_filter
+            .cache
+            .keep((), &Arc::new(self.filter), bytes);
         self.view.id_filter.lookups.store(0, Ordering::Relaxed);
         Ok(None)
     }
@@ -192,14 +232,34 @@ mod tests {
     fn searcher_with(ids: &[String]) -> ShardSearcher {
         let schema = Arc::new(ShardSchema::derive(Arc::default(), None));
         let index = Index::create_in_ram(schema.tantivy().clone());
-        let mut writer: IndexWriter<IndexDocument> = index.writer_with_num_threads(1, 15_000_000).unwrap();
+        let mut writer: IndexWriter<IndexDocument> =
+            index.writer_with_num_threads(1, 15_000_000).unwrap();
         for id in ids {
-            let meta = DocumentMeta { id, routing: None, seq_no: SeqNo(0), op_term: PrimaryTerm(1), version: 1, source: "{}".into() };
-            writer.add_document(schema.documents(ParsedDocument::default(), meta).remove(0)).unwrap();
+            let meta = DocumentMeta {
+                id,
+                routing: None,
+                seq_no: SeqNo(0),
+                op_term: PrimaryTerm(1),
+                version: 1,
+                source: "{}".into(),
+            };
+            writer
+                .add_document(schema.documents(ParsedDocument::default(), meta).remove(0))
+                .unwrap();
         }
         writer.commit().unwrap();
-        let shard = ShardId { index: "books".into(), index_uuid: IndexUuid("uuid".into()), shard: 0 };
-        ShardSearcher::new(shard, index.reader().unwrap().searcher(), schema, SeqNo(0), Default::default())
+        let shard = ShardId {
+            index: "books".into(),
+            index_uuid: IndexUuid("uuid".into()),
+            shard: 0,
+        };
+        ShardSearcher::new(
+            shard,
+            index.reader().unwrap().searcher(),
+            schema,
+            SeqNo(0),
+            Default::default(),
+        )
     }
 
     #[test]
@@ -207,8 +267,17 @@ mod tests {
         let ids = ["passes", "ruled out"].map(String::from);
         let searcher = searcher_with(&ids);
         let found = || {
-            let together: Vec<bool> = searcher.find_all(&ids).unwrap().iter().map(Option::is_some).collect();
-            assert!(ids.iter().map(|id| searcher.find(id).unwrap().is_some()).eq(together.iter().copied()));
+            let together: Vec<bool> = searcher
+                .find_all(&ids)
+                .unwrap()
+                .iter()
+                .map(Option::is_some)
+                .collect();
+            assert!(
+                ids.iter()
+                    .map(|id| searcher.find(id).unwrap().is_some())
+                    .eq(together.iter().copied())
+            );
             together
         };
         assert_eq!(found(), [true, true]);
@@ -216,13 +285,21 @@ mod tests {
         // No build makes such a filter. It shows which of the two has answered.
         let mut filter = IdFilter::with_bytes(64);
         filter.0.insert(ids[0].as_bytes());
-        searcher.views()[0].id_filter.cache.keep((), &Arc::new(filter), 64);
+        searcher.views()[0]
+            .id_filter
+            .cache
+            .keep((), &Arc::new(filter), 64);
         assert_eq!(found(), [true, false]);
     }
 
     #[test]
     fn a_build_takes_more_lookups_in_a_larger_segment_and_after_each_eviction() {
-        let table = [(2_000, 0, 1_024), (5_120_000, 0, 10_000), (5_120_000, 1, 40_000), (5_120_000, u32::MAX, 40_960_000)];
+        let table = [
+            (2_000, 0, 1_024),
+            (5_120_000, 0, 10_000),
+            (5_120_000, 1, 40_000),
+            (5_120_000, u32::MAX, 40_960_000),
+        ];
         for (documents, builds, lookups) in table {
             assert_eq!(lookups_for_build(documents, builds), lookups);
         }

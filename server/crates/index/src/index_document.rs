@@ -1,4 +1,5 @@
-//! A document that is being indexed. tantivy reads its values in place, so they are never copied into tantivy's own document type.
+//! A document that is being indexed. tantivy reads its values in place, so they are never copied
+//! into tantivy's own document type.
 
 use bytes::Bytes;
 use std::iter::Empty;
@@ -8,7 +9,8 @@ use tantivy::schema::Field;
 use tantivy::schema::document::{Document, ReferenceValue, ReferenceValueLeaf, Value};
 use tantivy::tokenizer::PreTokenizedString;
 
-/// The document type of the index. It is one pointer, because tantivy's writer allocates a queue for thousands of them at every commit.
+/// The document type of the index. It is one pointer, because tantivy's writer allocates a queue
+/// for thousands of them at every commit.
 #[derive(Debug)]
 pub struct IndexDocument(Box<Content>);
 
@@ -47,9 +49,11 @@ pub enum IndexValue {
     Bool(bool),
     /// An address; IPv4 is mapped to IPv6.
     Ip(Ipv6Addr),
-    /// The tokens of an analyzed text. In a field with frequencies but no positions, the position length of a token is its frequency.
+    /// The tokens of an analyzed text. In a field with frequencies but no positions, the position
+    /// length of a token is its frequency.
     Words(Box<PreTokenizedString>),
-    /// Follows the values of a multi-valued text field: the position gap between them. Only our own segment writer obeys it.
+    /// Follows the values of a multi-valued text field: the position gap between them. Only our own
+    /// segment writer obeys it.
     PositionGap(usize),
 }
 
@@ -58,7 +62,11 @@ impl IndexDocument {
     pub fn new(mut values: Vec<(Field, IndexValue)>, source: Option<(Field, Bytes)>) -> Self {
         // tantivy sorts the values too, which is cheap if they are already sorted.
         values.sort_by_key(|(field, _)| *field);
-        IndexDocument(Box::new(Content { values, source, overlaps: Overlaps::Counted }))
+        IndexDocument(Box::new(Content {
+            values,
+            source,
+            overlaps: Overlaps::Counted,
+        }))
     }
 
     pub(crate) fn insert(&mut self, field: Field, value: IndexValue) {
@@ -90,7 +98,10 @@ impl IndexDocument {
 
     /// Returns the fields in order, each with its values. Excludes the source.
     pub fn fields(&self) -> impl Iterator<Item = (Field, &[(Field, IndexValue)])> {
-        let of_one = self.0.values.chunk_by(|(field, _), (next, _)| field == next);
+        let of_one = self
+            .0
+            .values
+            .chunk_by(|(field, _), (next, _)| field == next);
         of_one.filter_map(|values| Some((values.first()?.0, values)))
     }
 }
@@ -125,7 +136,8 @@ impl<'a> Value<'a> for ValueRef<'a> {
                 IndexValue::PositionGap(_) => ReferenceValueLeaf::Null,
                 IndexValue::Words(words) => ReferenceValueLeaf::PreTokStr(words.clone()),
             },
-            // tantivy stores a string in one write, but bytes one at a time. Both read back the same.
+            // tantivy stores a string in one write, but bytes one at a time. Both read back the
+            // same.
             ValueRef::Source(source) => match std::str::from_utf8(source) {
                 Ok(text) => ReferenceValueLeaf::Str(text),
                 Err(_) => ReferenceValueLeaf::Bytes(source),
@@ -148,7 +160,9 @@ impl<'a> Iterator for Values<'a> {
         if let Some((field, source)) = self.source.take() {
             return Some((*field, ValueRef::Source(source)));
         }
-        self.values.next().map(|(field, value)| (*field, ValueRef::Value(Borrowed(value))))
+        self.values
+            .next()
+            .map(|(field, value)| (*field, ValueRef::Value(Borrowed(value))))
     }
 
     fn size_hint(&self) -> (usize, Option<usize>) {
@@ -162,6 +176,9 @@ impl Document for IndexDocument {
     type FieldsValuesIter<'a> = Values<'a>;
 
     fn iter_fields_and_values(&self) -> Values<'_> {
-        Values { source: self.0.source.as_ref(), values: self.0.values.iter() }
+        Values {
+            source: self.0.source.as_ref(),
+            values: self.0.values.iter(),
+        }
     }
 }

@@ -1,12 +1,15 @@
 //! The segments of a shard, as writing and searching see them.
 //!
-//! - *What it is*: how a mapping becomes tantivy's fields (`schema`), how a segment is written, and how its terms (`inverted`), doc
-//!   values (`columns`), vectors and stored documents are read.
-//! - *Types to know*: [`schema::ShardSchema`], [`searcher::ShardSearcher`], [`index_document::IndexDocument`].
-//! - **Invariants**: the schema only grows. A searcher never changes. Nothing here knows the translog. No result rests on a byte that
-//!   has not been [`verified`]. What is kept for a segment and grows with it is in one of the shard's [`caches`].
+//! - *What it is*: how a mapping becomes tantivy's fields (`schema`), how a segment is written, and
+//!   how its terms (`inverted`), doc values (`columns`), vectors and stored documents are read.
+//! - *Types to know*: [`schema::ShardSchema`], [`searcher::ShardSearcher`],
+//!   [`index_document::IndexDocument`].
+//! - **Invariants**: the schema only grows. A searcher never changes. Nothing here knows the
+//!   translog. No result rests on a byte that has not been [`verified`]. What is kept for a segment
+//!   and grows with it is in one of the shard's [`caches`].
 //! - *How it fails*: with `common::Error`, or with tantivy's error where tantivy is the caller.
-//! - *How it is tested*: unit and property tests against tantivy's own readers and writers; the tests of `shard` and `query`.
+//! - *How it is tested*: unit and property tests against tantivy's own readers and writers; the
+//!   tests of `shard` and `query`.
 #![warn(missing_docs)]
 
 pub mod caches;

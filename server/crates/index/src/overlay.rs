@@ -1,4 +1,5 @@
-//! A directory in memory that shows open segment files to tantivy, which opens segments only from a directory.
+//! A directory in memory that shows open segment files to tantivy, which opens segments only from a
+//! directory.
 
 use std::collections::HashMap;
 use std::io;
@@ -8,8 +9,8 @@ use std::sync::Arc;
 use tantivy::HasLen;
 use tantivy::directory::error::{DeleteError, OpenReadError, OpenWriteError};
 use tantivy::directory::{
-    Directory, FileHandle, FileSlice, ManagedDirectory, OwnedBytes, RamDirectory, TerminatingWrite as _, WatchCallback, WatchHandle,
-    WritePtr,
+    Directory, FileHandle, FileSlice, ManagedDirectory, OwnedBytes, RamDirectory,
+    TerminatingWrite as _, WatchCallback, WatchHandle, WritePtr,
 };
 use tantivy::index::SegmentId;
 
@@ -21,24 +22,43 @@ pub(crate) struct Overlay {
 }
 
 impl Overlay {
-    /// Lays files over `memory`. Each is given by its segment, its extension, and its bytes without the footer.
-    pub(crate) fn new<'e>(memory: RamDirectory, bodies: impl Iterator<Item = (SegmentId, &'e str, FileSlice)>) -> tantivy::Result<Self> {
-        // tantivy expects a footer at the end of every file. An empty file consists of just that footer.
-        ManagedDirectory::wrap(Box::new(memory.clone()))?.open_write(Path::new("footer"))?.terminate()?;
+    /// Lays files over `memory`. Each is given by its segment, its extension, and its bytes without
+    /// the footer.
+    pub(crate) fn new<'e>(
+        memory: RamDirectory,
+        bodies: impl Iterator<Item = (SegmentId, &'e str, FileSlice)>,
+    ) -> tantivy::Result<Self> {
+        // tantivy expects a footer at the end of every file. An empty file consists of just that
+        // footer.
+        ManagedDirectory::wrap(Box::new(memory.clone()))?
+            .open_write(Path::new("footer"))?
+            .terminate()?;
         let footer = OwnedBytes::new(memory.atomic_read(Path::new("footer"))?);
 
         let mut files: HashMap<PathBuf, Arc<dyn FileHandle>> = HashMap::new();
         for (segment, extension, body) in bodies {
             let name = format!("{}.{extension}", segment.uuid_string());
-            files.insert(name.into(), Arc::new(WithFooter { body, footer: footer.clone() }));
+            files.insert(
+                name.into(),
+                Arc::new(WithFooter {
+                    body,
+                    footer: footer.clone(),
+                }),
+            );
         }
-        Ok(Overlay { files: Arc::new(files), memory })
+        Ok(Overlay {
+            files: Arc::new(files),
+            memory,
+        })
     }
 }
 
 impl Directory for Overlay {
     fn get_file_handle(&self, path: &Path) -> Result<Arc<dyn FileHandle>, OpenReadError> {
-        self.files.get(path).cloned().map_or_else(|| self.memory.get_file_handle(path), Ok)
+        self.files
+            .get(path)
+            .cloned()
+            .map_or_else(|| self.memory.get_file_handle(path), Ok)
     }
 
     fn delete(&self, path: &Path) -> Result<(), DeleteError> {

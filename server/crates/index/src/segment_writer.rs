@@ -1,10 +1,12 @@
 //! Writes a segment in the format of tantivy.
 //!
-//! tantivy has its own segment writer, which takes any document, keeps the terms of all fields in one table, and its doc values in another.
-//! This one collects each field's values once, in [`Numbers`] or [`Texts`], and derives both postings and column from them. Stored fields
-//! are left to tantivy. Both writers produce identical bytes, which tests check, except that this one shares other nodes of a term
-//! dictionary, and gives IP addresses other codes. It also marks texts without tokens, can leave overlapping tokens out of a field's
-//! length, and takes term frequencies.
+//! tantivy has its own segment writer, which takes any document, keeps the terms of all fields in
+//! one table, and its doc values in another. This one collects each field's values once, in
+//! [`Numbers`] or [`Texts`], and derives both postings and column from them. Stored fields are left
+//! to tantivy. Both writers produce identical bytes, which tests check, except that this one shares
+//! other nodes of a term dictionary, and gives IP addresses other codes. It also marks texts
+//! without tokens, can leave overlapping tokens out of a field's length, and takes term
+//! frequencies.
 
 pub(crate) mod addresses;
 mod bit_packer;
@@ -62,7 +64,9 @@ impl Values {
     fn begin(index: &Index, entry: &FieldEntry) -> tantivy::Result<Self> {
         Ok(match entry.field_type() {
             _ if !entry.is_indexed() && !entry.is_fast() => Values::Unused,
-            FieldType::Str(options) => Values::Texts(Box::new(Texts::begin(index, entry.name(), options)?)),
+            FieldType::Str(options) => {
+                Values::Texts(Box::new(Texts::begin(index, entry.name(), options)?))
+            }
             FieldType::IpAddr(_) => Values::Addresses(Numbers::default()),
             other => Values::Numbers(other.value_type(), Numbers::default()),
         })
@@ -70,14 +74,20 @@ impl Values {
 
     /// Adds all values of a document in this field.
     ///
-    /// After a rejoin under an earlier release, a field can have another type than its mapping. Such a value is left out, so that its
-    /// document is found by its other fields. Returns `None` for another kind of number, which tantivy's own columns refuse too.
+    /// After a rejoin under an earlier release, a field can have another type than its mapping.
+    /// Such a value is left out, so that its document is found by its other fields. Returns `None`
+    /// for another kind of number, which tantivy's own columns refuse too.
     fn add(&mut self, doc: DocId, values: &[(Field, IndexValue)]) -> Option<Words> {
         match self {
             Values::Unused => {}
             Values::Numbers(field_type, numbers) => {
                 for (_, value) in values {
-                    let is_number = || matches!(value, IndexValue::Long(_) | IndexValue::Unsigned(_) | IndexValue::Double(_));
+                    let is_number = || {
+                        matches!(
+                            value,
+                            IndexValue::Long(_) | IndexValue::Unsigned(_) | IndexValue::Double(_)
+                        )
+                    };
                     match ordered_bits(*field_type, value) {
                         Some(bits) => numbers.add(doc, bits),
                         None if is_number() && *field_type != Type::Bool => return None,
@@ -87,7 +97,9 @@ impl Values {
             }
             Values::Addresses(addresses) => {
                 for (_, value) in values {
-                    let IndexValue::Ip(address) = value else { continue };
+                    let IndexValue::Ip(address) = value else {
+                        continue;
+                    };
                     addresses.add(doc, address.to_bits());
                 }
             }
@@ -129,7 +141,9 @@ impl SegmentWriter {
             settings.docstore_compress_dedicated_thread,
         )?;
         Ok(SegmentWriter {
-            fields: std::iter::repeat_with(|| None).take(schema.num_fields()).collect(),
+            fields: std::iter::repeat_with(|| None)
+                .take(schema.num_fields())
+                .collect(),
             norms: FieldNormsWriter::for_schema(&schema),
             stored,
             max_doc: 0,
@@ -147,9 +161,15 @@ impl SegmentWriter {
             let is_text = matches!(&open.values, Values::Texts(texts) if texts.is_text());
             let Some(words) = open.values.add(doc, values) else {
                 let name = self.schema.get_field_name(field);
-                return Err(TantivyError::SchemaError(format!("the field [{name}] is indexed as another type than its mapping has")));
+                return Err(TantivyError::SchemaError(format!(
+                    "the field [{name}] is indexed as another type than its mapping has"
+                )));
             };
-            let length = if words.overlaps == 0 || document.counts_overlaps(field) { words.count } else { words.count - words.overlaps };
+            let length = if words.overlaps == 0 || document.counts_overlaps(field) {
+                words.count
+            } else {
+                words.count - words.overlaps
+            };
             if has_norms {
                 self.norms.record(doc, field, length);
             }
@@ -168,17 +188,27 @@ impl SegmentWriter {
             vacant @ None => {
                 let entry = self.schema.get_field_entry(field);
                 let values = Values::begin(self.segment.index(), entry)?;
-                vacant.insert(OpenField { values, has_norms: entry.is_indexed() && entry.has_fieldnorms() })
+                vacant.insert(OpenField {
+                    values,
+                    has_norms: entry.is_indexed() && entry.has_fieldnorms(),
+                })
             }
         })
     }
 
-    /// Records that the current document has a text in `field` of which the analyzer has left no token.
+    /// Records that the current document has a text in `field` of which the analyzer has left no
+    /// token.
     fn mark_wordless(&mut self, field: Field) -> tantivy::Result<()> {
-        let (Ok(names), doc, term) = (self.schema.get_field(FIELD_NAMES), self.max_doc, wordless(self.schema.get_field_name(field))) else {
+        let (Ok(names), doc, term) = (
+            self.schema.get_field(FIELD_NAMES),
+            self.max_doc,
+            wordless(self.schema.get_field_name(field)),
+        ) else {
             return Ok(());
         };
-        self.open(names)?.values.add(doc, &[(names, IndexValue::Text(term))]);
+        self.open(names)?
+            .values
+            .add(doc, &[(names, IndexValue::Text(term))]);
         Ok(())
     }
 
@@ -189,7 +219,12 @@ impl SegmentWriter {
 
     /// How many bytes it takes.
     pub fn bytes(&self) -> usize {
-        let values: usize = self.fields.iter().flatten().map(|field| field.values.bytes()).sum();
+        let values: usize = self
+            .fields
+            .iter()
+            .flatten()
+            .map(|field| field.values.bytes())
+            .sum();
         values + self.norms.mem_usage() + self.stored.mem_usage()
     }
 
@@ -197,14 +232,21 @@ impl SegmentWriter {
     pub fn finish(mut self) -> tantivy::Result<Segment> {
         let segment = self.segment;
         self.norms.fill_up_to_max_doc(self.max_doc);
-        self.norms.serialize(FieldNormsSerializer::from_write(segment.open_write(SegmentComponent::FieldNorms)?)?, None)?;
+        self.norms.serialize(
+            FieldNormsSerializer::from_write(segment.open_write(SegmentComponent::FieldNorms)?)?,
+            None,
+        )?;
         let mut files = InvertedFiles::create(&segment)?;
         let mut columns = Columns::new(self.max_doc);
         for ((field, entry), open) in self.schema.fields().zip(self.fields) {
             match open.map_or(Values::Unused, |open| open.values) {
                 Values::Unused => columns.add_empty(entry)?,
-                Values::Numbers(_, numbers) => numbers.write((field, entry), &mut files, &mut columns)?,
-                Values::Addresses(addresses) => addresses.write((field, entry), &mut files, &mut columns)?,
+                Values::Numbers(_, numbers) => {
+                    numbers.write((field, entry), &mut files, &mut columns)?
+                }
+                Values::Addresses(addresses) => {
+                    addresses.write((field, entry), &mut files, &mut columns)?
+                }
                 Values::Texts(texts) => texts.write((field, entry), &mut files, &mut columns)?,
             }
         }
@@ -217,7 +259,8 @@ impl SegmentWriter {
     }
 }
 
-/// Adds `documents` to the index of `writer` as one segment, written as a shard writes it. For tests that need no shard.
+/// Adds `documents` to the index of `writer` as one segment, written as a shard writes it. For
+/// tests that need no shard.
 ///
 /// # Errors
 /// The segment cannot be written.
@@ -226,9 +269,15 @@ pub fn add_segment(
     documents: impl IntoIterator<Item = IndexDocument>,
 ) -> tantivy::Result<()> {
     let mut written = SegmentWriter::begin(writer.new_segment())?;
-    documents.into_iter().try_for_each(|document| written.add(&document))?;
+    documents
+        .into_iter()
+        .try_for_each(|document| written.add(&document))?;
     let max_doc = written.max_doc();
-    writer.add_segment(writer.index().new_segment_meta(written.finish()?.id(), max_doc))
+    writer.add_segment(
+        writer
+            .index()
+            .new_segment_meta(written.finish()?.id(), max_doc),
+    )
 }
 
 #[cfg(test)]

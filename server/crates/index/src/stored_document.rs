@@ -20,7 +20,8 @@ enum StoredValue {
 }
 
 impl StoredDocument {
-    /// Reads the document at the start of `bytes`: the number of its values, and the field, type, length and bytes of each.
+    /// Reads the document at the start of `bytes`: the number of its values, and the field, type,
+    /// length and bytes of each.
     pub(crate) fn decode(mut bytes: &[u8]) -> Option<Self> {
         let values = (0..take_number(&mut bytes)?).map(|_| {
             let ([field @ .., kind], mut rest) = bytes.split_first_chunk::<5>()?;
@@ -39,10 +40,13 @@ impl StoredDocument {
 
     /// The string values of a field.
     pub fn texts(&self, field: Field) -> impl Iterator<Item = &str> {
-        self.0.iter().filter(move |(of, _)| *of == field).filter_map(|(_, value)| match value {
-            StoredValue::Text(text) => Some(text.as_str()),
-            StoredValue::Bytes(_) => None,
-        })
+        self.0
+            .iter()
+            .filter(move |(of, _)| *of == field)
+            .filter_map(|(_, value)| match value {
+                StoredValue::Text(text) => Some(text.as_str()),
+                StoredValue::Bytes(_) => None,
+            })
     }
 
     /// The first string value of a field.
@@ -60,19 +64,28 @@ impl StoredDocument {
 
     /// Keeps only the string values of a field that `keeps` accepts.
     pub(crate) fn retain_texts(&mut self, field: Field, keeps: &dyn Fn(&str) -> bool) {
-        self.0.retain(|(of, value)| *of != field || matches!(value, StoredValue::Text(text) if keeps(text)));
+        self.0.retain(|(of, value)| {
+            *of != field || matches!(value, StoredValue::Text(text) if keeps(text))
+        });
     }
 
     /// The first value of a field as bytes, whatever its stored type.
     pub fn bytes(&self, field: Field) -> Option<&[u8]> {
-        self.0.iter().find(|(of, _)| *of == field).map(|(_, value)| match value {
-            StoredValue::Text(text) => text.as_bytes(),
-            StoredValue::Bytes(bytes) => bytes.as_slice(),
-        })
+        self.0
+            .iter()
+            .find(|(of, _)| *of == field)
+            .map(|(_, value)| match value {
+                StoredValue::Text(text) => text.as_bytes(),
+                StoredValue::Bytes(bytes) => bytes.as_slice(),
+            })
     }
 
     /// Replaces the values of a field.
-    pub fn rewrite(&mut self, field: Field, rewritten: &dyn Fn(&[u8]) -> Result<Bytes, Error>) -> Result<(), Error> {
+    pub fn rewrite(
+        &mut self,
+        field: Field,
+        rewritten: &dyn Fn(&[u8]) -> Result<Bytes, Error>,
+    ) -> Result<(), Error> {
         for (_, value) in self.0.iter_mut().filter(|(of, _)| *of == field) {
             let bytes = match &*value {
                 StoredValue::Text(text) => text.as_bytes(),
@@ -121,15 +134,29 @@ mod tests {
         let source = builder.add_bytes_field("source", STORED);
         let id = builder.add_text_field("id", STRING | STORED);
         let index = Index::create_in_ram(builder.build());
-        let mut writer: IndexWriter<IndexDocument> = index.writer_with_num_threads(1, 15_000_000).unwrap();
+        let mut writer: IndexWriter<IndexDocument> =
+            index.writer_with_num_threads(1, 15_000_000).unwrap();
         let text = |text: &str| (id, IndexValue::Text(text.to_owned()));
-        writer.add_document(IndexDocument::new(vec![text("a"), text("b")], Some((source, Bytes::from_static(b"{\"n\":1}"))))).unwrap();
-        writer.add_document(IndexDocument::new(vec![text("c")], Some((source, Bytes::from_static(b"\xff\x00"))))).unwrap();
-        writer.add_document(IndexDocument::new(Vec::new(), None)).unwrap();
+        writer
+            .add_document(IndexDocument::new(
+                vec![text("a"), text("b")],
+                Some((source, Bytes::from_static(b"{\"n\":1}"))),
+            ))
+            .unwrap();
+        writer
+            .add_document(IndexDocument::new(
+                vec![text("c")],
+                Some((source, Bytes::from_static(b"\xff\x00"))),
+            ))
+            .unwrap();
+        writer
+            .add_document(IndexDocument::new(Vec::new(), None))
+            .unwrap();
         writer.commit().unwrap();
         let searcher = index.reader().unwrap().searcher();
         let store = searcher.segment_reader(0).get_store_reader(0).unwrap();
-        let stored = |doc: u32| StoredDocument::decode(&store.get_document_bytes(doc).unwrap()).unwrap();
+        let stored =
+            |doc: u32| StoredDocument::decode(&store.get_document_bytes(doc).unwrap()).unwrap();
         assert_eq!(stored(0).texts(id).collect::<Vec<_>>(), ["a", "b"]);
         assert_eq!(stored(1).text(id), Some("c"));
         assert_eq!(stored(0).into_bytes(source), "{\"n\":1}");

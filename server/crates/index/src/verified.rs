@@ -1,7 +1,8 @@
 //! Bytes of segment files that are verified block by block, when they are first read.
 //!
-//! tantivy asks a file for a range and gets all of it verified. For a term dictionary or a column that range is the whole structure, however
-//! little of it a lookup needs. Our own readers therefore take such a range as [`LazyBytes`], and name the bytes that they are about to use.
+//! tantivy asks a file for a range and gets all of it verified. For a term dictionary or a column
+//! that range is the whole structure, however little of it a lookup needs. Our own readers
+//! therefore take such a range as [`LazyBytes`], and name the bytes that they are about to use.
 
 use std::cell::Cell;
 use std::io;
@@ -15,7 +16,8 @@ use tantivy::directory::{FileHandle, FileSlice, OwnedBytes};
 /// The bytes that one checksum covers. A terabyte of segments takes 160 MB of memory.
 pub const BLOCK_BYTES: usize = 32 << 10;
 
-/// Returns the memory that the store takes for a file of this length: a checksum and a flag for each block.
+/// Returns the memory that the store takes for a file of this length: a checksum and a flag for
+/// each block.
 pub(crate) fn checksum_memory(file_bytes: usize) -> u64 {
     (file_bytes / BLOCK_BYTES * (size_of::<u32>() + size_of::<AtomicBool>())) as u64
 }
@@ -28,7 +30,8 @@ pub trait BlockVerifier: Send + Sync {
     /// Verifies and marks the blocks of `range`. `mapped` is the content of the file.
     ///
     /// # Errors
-    /// A block is damaged or unreadable. The store has then failed, and voids the results of all its reads.
+    /// A block is damaged or unreadable. The store has then failed, and voids the results of all
+    /// its reads.
     fn verify(&self, mapped: &[u8], range: Range<usize>) -> io::Result<()>;
 
     /// Returns the error of the first damage that was found in the store.
@@ -43,7 +46,8 @@ pub struct ChecksummedFile {
     verifier: Arc<dyn BlockVerifier>,
 }
 
-/// What [`LazyBytes::open`] exchanges with the file behind a [`FileSlice`], which tells neither its file nor its offset.
+/// What [`LazyBytes::open`] exchanges with the file behind a [`FileSlice`], which tells neither its
+/// file nor its offset.
 #[derive(Default)]
 enum Handover {
     #[default]
@@ -59,24 +63,38 @@ thread_local! {
 impl ChecksummedFile {
     /// Wraps the mapped bytes of a file.
     pub fn new(bytes: OwnedBytes, verifier: Arc<dyn BlockVerifier>) -> Self {
-        Self { bytes, verified: verifier.verified(), verifier }
+        Self {
+            bytes,
+            verified: verifier.verified(),
+            verifier,
+        }
     }
 
     #[inline]
     fn is_verified(&self, block: usize) -> bool {
-        self.verified.get(block).is_some_and(|verified| verified.load(Ordering::Relaxed))
+        self.verified
+            .get(block)
+            .is_some_and(|verified| verified.load(Ordering::Relaxed))
     }
 
     #[inline]
     fn verify(&self, range: Range<usize>) -> io::Result<()> {
         let first = range.start / BLOCK_BYTES;
         let last = range.end.saturating_sub(1) / BLOCK_BYTES;
-        if range.len() <= BLOCK_BYTES && self.is_verified(first) && self.is_verified(last) { Ok(()) } else { self.verify_slowly(range) }
+        if range.len() <= BLOCK_BYTES && self.is_verified(first) && self.is_verified(last) {
+            Ok(())
+        } else {
+            self.verify_slowly(range)
+        }
     }
 
     #[cold]
     fn verify_slowly(&self, range: Range<usize>) -> io::Result<()> {
-        if range.is_empty() { Ok(()) } else { self.verifier.verify(&self.bytes, range) }
+        if range.is_empty() {
+            Ok(())
+        } else {
+            self.verifier.verify(&self.bytes, range)
+        }
     }
 }
 
@@ -90,8 +108,12 @@ impl FileHandle for ChecksummedFile {
     fn read_bytes(&self, range: Range<usize>) -> io::Result<OwnedBytes> {
         if matches!(HANDOVER.take(), Handover::Asked) {
             let place = Place::new(self.clone(), range.start);
-            HANDOVER.set(Handover::Given(LazyBytes { bytes: self.bytes.slice(range), place: Some(place) }));
-            // The caller may not be `LazyBytes::open` itself, and must not get the unverified bytes.
+            HANDOVER.set(Handover::Given(LazyBytes {
+                bytes: self.bytes.slice(range),
+                place: Some(place),
+            }));
+            // The caller may not be `LazyBytes::open` itself, and must not get the unverified
+            // bytes.
             return Err(io::ErrorKind::WouldBlock.into());
         }
         self.verify(range.clone())?;
@@ -108,7 +130,8 @@ impl std::fmt::Debug for ChecksummedFile {
 /// A range of a segment file, of which each block is verified when it is first read.
 pub struct LazyBytes {
     bytes: OwnedBytes,
-    /// `None` if the bytes need no verification: they are in memory, or their file is small and was verified whole.
+    /// `None` if the bytes need no verification: they are in memory, or their file is small and was
+    /// verified whole.
     place: Option<Place>,
 }
 
@@ -122,7 +145,11 @@ struct Place {
 
 impl Place {
     fn new(file: ChecksummedFile, start: usize) -> Self {
-        Self { file, start, verified_until: AtomicUsize::new(start / BLOCK_BYTES) }
+        Self {
+            file,
+            start,
+            verified_until: AtomicUsize::new(start / BLOCK_BYTES),
+        }
     }
 }
 
@@ -166,8 +193,14 @@ impl LazyBytes {
 
     /// Returns a part, which must exist, without reading it.
     pub fn slice(&self, range: Range<usize>) -> Self {
-        let place = self.place.as_ref().map(|place| Place::new(place.file.clone(), place.start + range.start));
-        Self { bytes: self.bytes.slice(range), place }
+        let place = self
+            .place
+            .as_ref()
+            .map(|place| Place::new(place.file.clone(), place.start + range.start));
+        Self {
+            bytes: self.bytes.slice(range),
+            place,
+        }
     }
 
     /// Verifies a range, as far as it exists.
@@ -177,7 +210,10 @@ impl LazyBytes {
     #[inline]
     pub fn verify(&self, range: Range<usize>) -> io::Result<()> {
         match &self.place {
-            Some(place) => place.file.verify(place.start.wrapping_add(range.start)..place.start.wrapping_add(range.end.min(self.len()))),
+            Some(place) => place.file.verify(
+                place.start.wrapping_add(range.start)
+                    ..place.start.wrapping_add(range.end.min(self.len())),
+            ),
             None => Ok(()),
         }
     }
@@ -189,7 +225,9 @@ impl LazyBytes {
     #[inline]
     pub fn read(&self, range: Range<usize>) -> io::Result<&[u8]> {
         self.verify(range.clone())?;
-        self.bytes.get(range).ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
+        self.bytes
+            .get(range)
+            .ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
     }
 
     /// As [`Self::read`], for all bytes.
@@ -209,15 +247,24 @@ impl LazyBytes {
     /// There are fewer; see [`BlockVerifier::verify`].
     pub fn read_last<const N: usize>(&self) -> io::Result<[u8; N]> {
         let bytes = self.read(self.len().saturating_sub(N)..self.len())?;
-        bytes.try_into().map_err(|_| io::ErrorKind::UnexpectedEof.into())
+        bytes
+            .try_into()
+            .map_err(|_| io::ErrorKind::UnexpectedEof.into())
     }
 
-    /// Starts to read an existing range from the disk, with the rest of its blocks if those are yet to be verified.
+    /// Starts to read an existing range from the disk, with the rest of its blocks if those are yet
+    /// to be verified.
     pub(crate) fn will_need(&self, range: Range<usize>) {
         match &self.place {
             Some(Place { file, start, .. }) if !self.has_verified(range.clone()) => {
                 let first = (start + range.start) / BLOCK_BYTES * BLOCK_BYTES;
-                fs::will_need(&file.bytes[first..file.bytes.len().min((start + range.end).next_multiple_of(BLOCK_BYTES))]);
+                fs::will_need(
+                    &file.bytes[first
+                        ..file
+                            .bytes
+                            .len()
+                            .min((start + range.end).next_multiple_of(BLOCK_BYTES))],
+                );
             }
             _ => fs::will_need(&self.bytes[range]),
         }
@@ -228,17 +275,25 @@ impl LazyBytes {
         if range.is_empty() {
             return true;
         }
-        let Some(place) = &self.place else { return true };
+        let Some(place) = &self.place else {
+            return true;
+        };
         let end = place.start + range.end.min(self.len());
-        ((place.start + range.start) / BLOCK_BYTES..end.div_ceil(BLOCK_BYTES)).all(|block| place.file.is_verified(block))
+        ((place.start + range.start) / BLOCK_BYTES..end.div_ceil(BLOCK_BYTES))
+            .all(|block| place.file.is_verified(block))
     }
 
-    /// Whether every block has been verified, so that a loop may read [`Self::unverified`] without asking for each step.
+    /// Whether every block has been verified, so that a loop may read [`Self::unverified`] without
+    /// asking for each step.
     pub fn is_verified(&self) -> bool {
-        let Some(place) = &self.place else { return true };
+        let Some(place) = &self.place else {
+            return true;
+        };
         let known = place.verified_until.load(Ordering::Relaxed);
         let end = (place.start + self.len()).div_ceil(BLOCK_BYTES);
-        let until = (known..end).find(|block| !place.file.is_verified(*block)).unwrap_or(end);
+        let until = (known..end)
+            .find(|block| !place.file.is_verified(*block))
+            .unwrap_or(end);
         if until > known {
             place.verified_until.store(until, Ordering::Relaxed);
         }
@@ -251,12 +306,15 @@ impl LazyBytes {
         &self.bytes
     }
 
-    /// Fails if any read of the store has met damage. A reader that cannot return an error gives a neutral value instead, so a caller
-    /// whose result the store does not void asks here afterwards.
+    /// Fails if any read of the store has met damage. A reader that cannot return an error gives a
+    /// neutral value instead, so a caller whose result the store does not void asks here
+    /// afterwards.
     ///
     /// # Errors
     /// See [`BlockVerifier::check_store`].
     pub fn check_store(&self) -> io::Result<()> {
-        self.place.as_ref().map_or(Ok(()), |place| place.file.verifier.check_store())
+        self.place
+            .as_ref()
+            .map_or(Ok(()), |place| place.file.verifier.check_store())
     }
 }

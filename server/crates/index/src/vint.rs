@@ -1,6 +1,7 @@
 //! tantivy's integers of variable length.
 
-/// Reads a tantivy `VInt`: seven bits per byte, lowest first, with the top bit set in the last byte.
+/// Reads a tantivy `VInt`: seven bits per byte, lowest first, with the top bit set in the last
+/// byte.
 pub fn take_number(bytes: &mut &[u8]) -> Option<u64> {
     let mut value = 0u64;
     for shift in (0..64).step_by(7) {

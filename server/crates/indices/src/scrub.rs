@@ -1,5 +1,5 @@
-//! The background scrub. It verifies the segment files of one copy after another, and so finds damage in data that nobody reads. A damaged
-//! copy fails, and allocation replaces it.
+//! The background scrub. It verifies the segment files of one copy after another, and so finds
+//! damage in data that nobody reads. A damaged copy fails, and allocation replaces it.
 
 use super::{IndicesService, ShardKey, Slot};
 use std::sync::Arc;
@@ -21,31 +21,51 @@ pub fn start(indices: &Arc<IndicesService>, tasks: &Tasks, settings: &Arc<Settin
     let settings = Arc::clone(settings);
     let current = move || (cluster.state(), Arc::clone(&settings));
     let of_rate = current.clone();
-    let throttle = Throttle::new(Pacing::Deferred, move || u64::try_from(SCRUB_BYTES_PER_SECOND.get(&of_rate())).unwrap_or(0));
+    let throttle = Throttle::new(Pacing::Deferred, move || {
+        u64::try_from(SCRUB_BYTES_PER_SECOND.get(&of_rate())).unwrap_or(0)
+    });
     tasks.spawn("scrub", async move {
         loop {
             clock::sleep(POLL_INTERVAL).await;
             for key in due(&indices, SCRUB_INTERVAL.get(&current())) {
-                let Some(interval) = SCRUB_INTERVAL.get(&current()) else { break };
+                let Some(interval) = SCRUB_INTERVAL.get(&current()) else {
+                    break;
+                };
                 scrub(&indices, &key, interval, &throttle).await;
             }
         }
     });
 }
 
-/// Returns the active copies whose scrub may be due. A copy that has just opened knows from its own record whether it is.
+/// Returns the active copies whose scrub may be due. A copy that has just opened knows from its own
+/// record whether it is.
 fn due(indices: &IndicesService, interval: Option<Duration>) -> Vec<ShardKey> {
-    let Some(interval) = interval else { return Vec::new() };
+    let Some(interval) = interval else {
+        return Vec::new();
+    };
     let is_due = |slot: &Slot| match slot.scrubbed_millis {
         Some(last) => u128::from(clock::wall_millis().abs_diff(last)) >= interval.as_millis(),
         None => clock::now().saturating_duration_since(slot.created) >= interval.min(FIRST_DELAY),
     };
-    indices.slots.lock().iter().filter(|(_, slot)| slot.active.is_some() && is_due(slot)).map(|(key, _)| key.clone()).collect()
+    indices
+        .slots
+        .lock()
+        .iter()
+        .filter(|(_, slot)| slot.active.is_some() && is_due(slot))
+        .map(|(key, _)| key.clone())
+        .collect()
 }
 
 /// Scrubs a copy if it is still open, and notes when its last scrub began.
 async fn scrub(indices: &IndicesService, key: &ShardKey, interval: Duration, throttle: &Throttle) {
-    let Some(shard) = indices.slots.lock().get(key).and_then(|slot| slot.shard.clone()) else { return };
+    let Some(shard) = indices
+        .slots
+        .lock()
+        .get(key)
+        .and_then(|slot| slot.shard.clone())
+    else {
+        return;
+    };
     let began_millis = match shard.scrub(interval, throttle).await {
         Ok(began_millis) => {
             log::debug!(shard = %shard.shard_id(), "scrub completed");

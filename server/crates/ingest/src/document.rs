@@ -1,6 +1,7 @@
 //! A document in a pipeline, and access to its fields by dotted paths.
 //!
-//! As in OpenSearch, the metadata are entries of the same map as the fields. That map is the `ctx` of scripts.
+//! As in OpenSearch, the metadata are entries of the same map as the fields. That map is the `ctx`
+//! of scripts.
 
 use bytes::Bytes;
 use std::sync::Arc;
@@ -16,7 +17,15 @@ use tandem_state::{ClusterState, index_names};
 /// The key of what Tandem adds to the results of OpenSearch's processors.
 const NOTES: &str = "tandem";
 /// The keys of the metadata.
-pub(crate) const METADATA: [&str; 7] = ["_index", "_id", "_routing", "_version", "_version_type", "_if_seq_no", "_if_primary_term"];
+pub(crate) const METADATA: [&str; 7] = [
+    "_index",
+    "_id",
+    "_routing",
+    "_version",
+    "_version_type",
+    "_if_seq_no",
+    "_if_primary_term",
+];
 
 /// The metadata of a document.
 #[derive(Clone, Debug, Default)]
@@ -60,8 +69,10 @@ impl Document {
             let reason = "Compressor detection can only be called on some xcontent bytes or compressed xcontent bytes".to_owned();
             return Err(Error::NotXContent { reason });
         }
-        json::parse_tree(source)
-            .map_err(|cause| Error::Parse { reason: "Failed to parse content to map".into(), cause: Some(Box::new(cause)) })
+        json::parse_tree(source).map_err(|cause| Error::Parse {
+            reason: "Failed to parse content to map".into(),
+            cause: Some(Box::new(cause)),
+        })
     }
 
     /// Creates a document from a source.
@@ -80,11 +91,21 @@ impl Document {
             metadata.if_seq_no.into(),
             metadata.if_primary_term.into(),
         ];
-        for (key, value) in METADATA[2..].iter().zip(optional).filter(|(_, value)| !value.is_null()) {
+        for (key, value) in METADATA[2..]
+            .iter()
+            .zip(optional)
+            .filter(|(_, value)| !value.is_null())
+        {
             fields.set_entry(key, value)?;
         }
         ingest.set_entry("timestamp", Value::date_millis(clock::wall_millis()))?;
-        Ok(Document { fields, ingest, scripts: Arc::clone(&state.scripts), allowance: Allowance::UNUSED, annotated: Vec::new() })
+        Ok(Document {
+            fields,
+            ingest,
+            scripts: Arc::clone(&state.scripts),
+            allowance: Allowance::UNUSED,
+            annotated: Vec::new(),
+        })
     }
 
     /// Returns `_index`.
@@ -93,7 +114,10 @@ impl Document {
     /// It is missing or not a string.
     pub fn index(&self) -> Result<String> {
         let index = self.fields.get("_index").unwrap_or_default();
-        index.as_str().map(str::to_owned).ok_or_else(|| Error::illegal_argument("metadata field [_index] must be a string"))
+        index
+            .as_str()
+            .map(str::to_owned)
+            .ok_or_else(|| Error::illegal_argument("metadata field [_index] must be a string"))
     }
 
     /// Removes the metadata from the fields.
@@ -103,14 +127,24 @@ impl Document {
     pub fn take_metadata(&mut self) -> Result<Metadata> {
         let index = self.index()?;
         self.fields.remove_entry("_index");
-        let take = |key: &str| self.fields.remove_entry(key).filter(|value| !value.is_null());
+        let take = |key: &str| {
+            self.fields
+                .remove_entry(key)
+                .filter(|value| !value.is_null())
+        };
         let text = |key: &str| match take(key) {
-            Some(value) if value.as_str().is_none() && value.as_i64().is_none() => Err(cannot_cast(key, &value, STRING)),
+            Some(value) if value.as_str().is_none() && value.as_i64().is_none() => {
+                Err(cannot_cast(key, &value, STRING))
+            }
             value => value.map(|value| value.to_text()).transpose(),
         };
         let number = |key: &str| {
-            let read =
-                |value: Value| value.as_i64().or_else(|| value.as_str()?.parse().ok()).ok_or_else(|| cannot_cast(key, &value, NUMBER));
+            let read = |value: Value| {
+                value
+                    .as_i64()
+                    .or_else(|| value.as_str()?.parse().ok())
+                    .ok_or_else(|| cannot_cast(key, &value, NUMBER))
+            };
             take(key).map(read).transpose()
         };
         Ok(Metadata {
@@ -124,7 +158,8 @@ impl Document {
         })
     }
 
-    /// Serializes the fields as JSON. A number that is unchanged from `original` keeps its original text.
+    /// Serializes the fields as JSON. A number that is unchanged from `original` keeps its original
+    /// text.
     ///
     /// # Errors
     /// The document is too large, or a script has stored an object that JSON cannot represent.
@@ -132,15 +167,25 @@ impl Document {
         self.fields.to_source(original).map(Bytes::from)
     }
 
-    /// Like [`Document::source`], without Tandem's notes if the mapping of `index` refuses the document with them.
+    /// Like [`Document::source`], without Tandem's notes if the mapping of `index` refuses the
+    /// document with them.
     ///
     /// # Errors
     /// As for [`Document::source`].
-    pub fn source_for(&self, state: &ClusterState, index: &str, original: &Node<'_>) -> Result<Bytes> {
+    pub fn source_for(
+        &self,
+        state: &ClusterState,
+        index: &str,
+        original: &Node<'_>,
+    ) -> Result<Bytes> {
         let source = self.source(Some(original))?;
         let is_refused = || {
-            index_names::write_index(state, index)
-                .is_ok_and(|index| index.mapping.parse_document("id", &source, ParseMode::Strict).is_err())
+            index_names::write_index(state, index).is_ok_and(|index| {
+                index
+                    .mapping
+                    .parse_document("id", &source, ParseMode::Strict)
+                    .is_err()
+            })
         };
         if self.annotated.is_empty() || !is_refused() {
             return Ok(source);
@@ -163,14 +208,20 @@ impl Document {
     pub(crate) fn charge(&mut self, bytes: usize) -> Result<()> {
         self.allowance = self.allowance.plus(bytes);
         if self.allowance.is_exceeded() {
-            let reason = format!("the processors of the document have exceeded their limit of [{}] bytes of memory", Allowance::BYTES_MAX);
+            let reason = format!(
+                "the processors of the document have exceeded their limit of [{}] bytes of memory",
+                Allowance::BYTES_MAX
+            );
             return Err(Error::illegal_argument(reason));
         }
         Ok(())
     }
 
     /// Returns the map in which a path starts, the keys that lead to its parent, and its last key.
-    fn locate<'p>(&self, path: &'p str) -> Result<(Value, impl Iterator<Item = &'p str> + use<'p>, &'p str)> {
+    fn locate<'p>(
+        &self,
+        path: &'p str,
+    ) -> Result<(Value, impl Iterator<Item = &'p str> + use<'p>, &'p str)> {
         if path.is_empty() {
             return Err(Error::illegal_argument("path cannot be null nor empty"));
         }
@@ -180,26 +231,38 @@ impl Document {
         };
         let rest = rest.trim_end_matches('.');
         if rest.is_empty() {
-            return Err(Error::illegal_argument(format!("path [{path}] is not valid")));
+            return Err(Error::illegal_argument(format!(
+                "path [{path}] is not valid"
+            )));
         }
-        let (parents, last) = rest.rsplit_once('.').map_or((None, rest), |(parents, last)| (Some(parents), last));
-        Ok((root.clone(), parents.into_iter().flat_map(|parents| parents.split('.')), last))
+        let (parents, last) = rest
+            .rsplit_once('.')
+            .map_or((None, rest), |(parents, last)| (Some(parents), last));
+        Ok((
+            root.clone(),
+            parents.into_iter().flat_map(|parents| parents.split('.')),
+            last,
+        ))
     }
 
     /// Returns a field, or `None` if it is missing.
     pub(crate) fn find(&self, path: &str) -> Option<Value> {
         let (root, parents, last) = self.locate(path).ok()?;
-        parents.chain([last]).try_fold(root, |parent, key| match parent.list_length() {
-            Some(_) => parent.item_at(key.parse().ok()?),
-            None if parent.is_map() => parent.get(key),
-            None => None,
-        })
+        parents
+            .chain([last])
+            .try_fold(root, |parent, key| match parent.list_length() {
+                Some(_) => parent.item_at(key.parse().ok()?),
+                None if parent.is_map() => parent.get(key),
+                None => None,
+            })
     }
 
     /// Returns a field, or an error that names the missing part of the path.
     pub(crate) fn get(&self, path: &str) -> Result<Value> {
         let (root, parents, last) = self.locate(path)?;
-        parents.chain([last]).try_fold(root, |parent, key| child(&parent, key, path))
+        parents
+            .chain([last])
+            .try_fold(root, |parent, key| child(&parent, key, path))
     }
 
     /// Sets a field, creating any missing parent maps.
@@ -211,7 +274,8 @@ impl Document {
         self.put(path, value)
     }
 
-    /// Like [`Document::set`], for a value whose memory is already charged or that was already part of the document.
+    /// Like [`Document::set`], for a value whose memory is already charged or that was already part
+    /// of the document.
     pub(crate) fn put(&mut self, path: &str, value: Value) -> Result<()> {
         self.charge(path.len())?;
         let (mut parent, parents, last) = self.locate(path)?;
@@ -230,29 +294,57 @@ impl Document {
             None if parent.is_null() => "null parent".to_owned(),
             None => format!("parent object of type [{}]", class_of(&parent)),
         };
-        Err(Error::illegal_argument(format!("cannot set [{last}] with {kind} as part of path [{path}]")))
+        Err(Error::illegal_argument(format!(
+            "cannot set [{last}] with {kind} as part of path [{path}]"
+        )))
     }
 
-    /// Appends values to a field, converting it to a list. A single value stays a scalar if all new values are skipped as duplicates.
-    pub(crate) fn append(&mut self, path: &str, values: Vec<Value>, duplicates: Duplicates) -> Result<()> {
-        let Some(known) = self.find(path) else { return self.set(path, Value::list(values)?) };
+    /// Appends values to a field, converting it to a list. A single value stays a scalar if all new
+    /// values are skipped as duplicates.
+    pub(crate) fn append(
+        &mut self,
+        path: &str,
+        values: Vec<Value>,
+        duplicates: Duplicates,
+    ) -> Result<()> {
+        let Some(known) = self.find(path) else {
+            return self.set(path, Value::list(values)?);
+        };
         let is_list = known.list_length().is_some();
-        let list = if is_list { known } else { Value::list(vec![known])? };
+        let list = if is_list {
+            known
+        } else {
+            Value::list(vec![known])?
+        };
         for value in values {
-            budget::spend(if duplicates == Duplicates::Keep { 1 } else { list.list_length().unwrap_or(1) });
+            budget::spend(if duplicates == Duplicates::Keep {
+                1
+            } else {
+                list.list_length().unwrap_or(1)
+            });
             if duplicates == Duplicates::Keep || !list.has_item(&value) {
                 self.charge(value.estimated_bytes()?)?;
                 list.push_item(value)?;
             }
         }
-        if is_list || (duplicates == Duplicates::Skip && list.list_length() == Some(1)) { Ok(()) } else { self.put(path, list) }
+        if is_list || (duplicates == Duplicates::Skip && list.list_length() == Some(1)) {
+            Ok(())
+        } else {
+            self.put(path, list)
+        }
     }
 
     /// Removes a field, and returns it.
     pub(crate) fn remove(&mut self, path: &str) -> Option<Value> {
         let (root, mut parents, last) = self.locate(path).ok()?;
-        let parent = parents.try_fold(root, |parent, key| child(&parent, key, path)).ok()?;
-        if parent.is_map() { parent.remove_entry(last) } else { parent.remove_item(last.parse().ok()?) }
+        let parent = parents
+            .try_fold(root, |parent, key| child(&parent, key, path))
+            .ok()?;
+        if parent.is_map() {
+            parent.remove_entry(last)
+        } else {
+            parent.remove_item(last.parse().ok()?)
+        }
     }
 }
 
@@ -270,21 +362,34 @@ const NUMBER: &str = "java.lang.Number";
 
 fn child(parent: &Value, key: &str, path: &str) -> Result<Value> {
     let reason = match parent.list_length() {
-        Some(length) => return Ok(parent.item_at(position(key, length, path)?).unwrap_or_default()),
+        Some(length) => {
+            return Ok(parent
+                .item_at(position(key, length, path)?)
+                .unwrap_or_default());
+        }
         None if parent.is_null() => format!("cannot resolve [{key}] from null"),
-        None if !parent.is_map() => format!("cannot resolve [{key}] from object of type [{}]", class_of(parent)),
+        None if !parent.is_map() => format!(
+            "cannot resolve [{key}] from object of type [{}]",
+            class_of(parent)
+        ),
         None => match parent.get(key) {
             Some(value) => return Ok(value),
             None => format!("field [{key}] not present"),
         },
     };
-    Err(Error::illegal_argument(format!("{reason} as part of path [{path}]")))
+    Err(Error::illegal_argument(format!(
+        "{reason} as part of path [{path}]"
+    )))
 }
 
 fn position(key: &str, length: usize, path: &str) -> Result<usize> {
     let number: i32 = key.parse().map_err(|_| Error::IllegalArgument {
-        reason: format!("[{key}] is not an integer, cannot be used as an index as part of path [{path}]"),
-        cause: Some(Box::new(Error::NumberFormat { input: key.to_owned() })),
+        reason: format!(
+            "[{key}] is not an integer, cannot be used as an index as part of path [{path}]"
+        ),
+        cause: Some(Box::new(Error::NumberFormat {
+            input: key.to_owned(),
+        })),
     })?;
     usize::try_from(number).ok().filter(|position| *position < length).ok_or_else(|| {
         Error::illegal_argument(format!("[{number}] is out of bounds for array with length [{length}] as part of path [{path}]"))
@@ -293,10 +398,17 @@ fn position(key: &str, length: usize, path: &str) -> Result<usize> {
 
 /// Returns the Java class that a value has in OpenSearch.
 pub(crate) fn class_of(value: &Value) -> &'static str {
-    if value.is_map() { "java.util.HashMap" } else { value.class_name() }
+    if value.is_map() {
+        "java.util.HashMap"
+    } else {
+        value.class_name()
+    }
 }
 
 /// Returns the error for a field that cannot be cast to a Java class.
 pub(crate) fn cannot_cast(path: &str, value: &Value, class: &str) -> Error {
-    Error::illegal_argument(format!("field [{path}] of type [{}] cannot be cast to [{class}]", class_of(value)))
+    Error::illegal_argument(format!(
+        "field [{path}] of type [{}] cannot be cast to [{class}]",
+        class_of(value)
+    ))
 }

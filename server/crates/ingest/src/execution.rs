@@ -18,7 +18,12 @@ const DOCUMENT_TIME_MAX: Duration = Duration::from_secs(30);
 /// Loops and pipelines that call each other can multiply the processors that run on a document.
 const STEPS_MAX: usize = 5_000_000;
 /// The keys of `_ingest` that a failure handler sees.
-const FAILURE_KEYS: [&str; 4] = ["on_failure_message", "on_failure_processor_type", "on_failure_processor_tag", "on_failure_pipeline"];
+const FAILURE_KEYS: [&str; 4] = [
+    "on_failure_message",
+    "on_failure_processor_type",
+    "on_failure_processor_tag",
+    "on_failure_pipeline",
+];
 
 /// The outcome of a pipeline for a document.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,7 +38,8 @@ pub enum Verdict {
 pub struct Execution<'a> {
     service: &'a IngestService,
     state: &'a ClusterState,
-    /// The pipelines that have been looked up, so that the service's lock is not taken for each document.
+    /// The pipelines that have been looked up, so that the service's lock is not taken for each
+    /// document.
     known: BTreeMap<String, Arc<Entry<Pipeline>>>,
     /// A simulation is not counted in the statistics.
     pub(crate) is_simulated: bool,
@@ -65,7 +71,18 @@ impl<'a> Execution<'a> {
         let known = BTreeMap::new();
         let stack = Vec::new();
         let deadline = clock::now();
-        Self { service, state, known, is_simulated: false, trace: None, stack, depth: 0, deadline, steps: 0, is_spent: false }
+        Self {
+            service,
+            state,
+            known,
+            is_simulated: false,
+            trace: None,
+            stack,
+            depth: 0,
+            deadline,
+            steps: 0,
+            is_spent: false,
+        }
     }
 
     /// Runs a stored pipeline.
@@ -73,22 +90,35 @@ impl<'a> Execution<'a> {
     /// # Errors
     /// There is no such pipeline, or a processor fails and no handler catches the failure.
     pub fn run(&mut self, id: &str, document: &mut Document) -> Result<Verdict> {
-        let entry = self.entry(id).ok_or_else(|| Error::illegal_argument(format!("pipeline with id [{id}] does not exist")))?;
+        let entry = self.entry(id).ok_or_else(|| {
+            Error::illegal_argument(format!("pipeline with id [{id}] does not exist"))
+        })?;
         let pipeline = compiled(id, &entry)?;
         let service = self.service;
         let metrics = [&service.total, &entry.metrics[0]];
         let _running = metrics.map(|metric| metric.begin());
-        self.run_compiled(pipeline, document).inspect_err(|_| metrics.iter().for_each(|metric| metric.fail()))
+        self.run_compiled(pipeline, document)
+            .inspect_err(|_| metrics.iter().for_each(|metric| metric.fail()))
     }
 
-    pub(crate) fn run_compiled(&mut self, pipeline: Arc<Pipeline>, document: &mut Document) -> Result<Verdict> {
+    pub(crate) fn run_compiled(
+        &mut self,
+        pipeline: Arc<Pipeline>,
+        document: &mut Document,
+    ) -> Result<Verdict> {
         (self.deadline, self.steps, self.is_spent) = (clock::now() + DOCUMENT_TIME_MAX, 0, false);
-        self.pipeline(pipeline, document).map_err(|failure| failure.error)
+        self.pipeline(pipeline, document)
+            .map_err(|failure| failure.error)
     }
 
     pub(crate) fn entry(&mut self, id: &str) -> Option<Arc<Entry<Pipeline>>> {
         if !self.known.contains_key(id) {
-            self.known.insert(id.to_owned(), self.service.pipelines.get(&self.state.ingest_pipelines, id)?);
+            self.known.insert(
+                id.to_owned(),
+                self.service
+                    .pipelines
+                    .get(&self.state.ingest_pipelines, id)?,
+            );
         }
         self.known.get(id).cloned()
     }
@@ -97,7 +127,8 @@ impl<'a> Execution<'a> {
         let outer = swap_ingest_entry(document, "pipeline", Some(pipeline.id.as_str().into()));
         self.stack.push(Arc::clone(&pipeline));
         let outcome = self.all(&pipeline.processors, document);
-        let outcome = outcome.or_else(|failure| self.handle(failure, &pipeline.on_failure, document));
+        let outcome =
+            outcome.or_else(|failure| self.handle(failure, &pipeline.on_failure, document));
         self.stack.pop();
         swap_ingest_entry(document, "pipeline", outer);
         outcome
@@ -121,8 +152,12 @@ impl<'a> Execution<'a> {
 
     fn guarded(&mut self, processor: &Processor, document: &mut Document) -> Outcome {
         // As in OpenSearch, a failing condition does not count as a failure of its processor.
-        let holds =
-            self.check_limits(document).and_then(|()| processor.condition.as_ref().map_or(Ok(true), |script| script.holds(document)));
+        let holds = self.check_limits(document).and_then(|()| {
+            processor
+                .condition
+                .as_ref()
+                .map_or(Ok(true), |script| script.holds(document))
+        });
         match holds {
             Ok(true) => {}
             Ok(false) => {
@@ -131,12 +166,22 @@ impl<'a> Execution<'a> {
             }
             Err(error) => {
                 self.record(processor, Status::Error, Some(&error), None);
-                return Err(self.failure(processor, error, if processor.condition.is_some() { "conditional" } else { processor.kind }));
+                return Err(self.failure(
+                    processor,
+                    error,
+                    if processor.condition.is_some() {
+                        "conditional"
+                    } else {
+                        processor.kind
+                    },
+                ));
             }
         }
         let running = (!self.is_simulated).then(|| processor.metric.begin());
         let outcome = self.step(processor, document);
-        let Err(failure) = outcome else { return outcome };
+        let Err(failure) = outcome else {
+            return outcome;
+        };
         if running.is_some() {
             processor.metric.fail();
         }
@@ -172,24 +217,40 @@ impl<'a> Execution<'a> {
         match &outcome {
             Ok(Verdict::Keep) => self.record(processor, Status::Success, None, Some(&*document)),
             Ok(Verdict::Drop) => self.record(processor, Status::Dropped, None, None),
-            Err(error) if processor.ignore_failure => self.record(processor, Status::ErrorIgnored, Some(error), Some(&*document)),
+            Err(error) if processor.ignore_failure => self.record(
+                processor,
+                Status::ErrorIgnored,
+                Some(error),
+                Some(&*document),
+            ),
             Err(error) => self.record(processor, Status::Error, Some(error), None),
         }
         outcome.map_err(|error| self.failure(processor, error, processor.kind))
     }
 
     fn nested(&mut self, id: &str) -> Result<(Arc<Entry<Pipeline>>, Arc<Pipeline>)> {
-        let missing = || Error::IllegalState { reason: format!("Pipeline processor configured for non-existent pipeline [{id}]") };
+        let missing = || Error::IllegalState {
+            reason: format!("Pipeline processor configured for non-existent pipeline [{id}]"),
+        };
         let entry = self.entry(id).ok_or_else(missing)?;
         if self.stack.iter().any(|running| running.id == id) {
-            return Err(Error::IllegalState { reason: format!("Cycle detected for pipeline: {id}") });
+            return Err(Error::IllegalState {
+                reason: format!("Cycle detected for pipeline: {id}"),
+            });
         }
         let pipeline = compiled(id, &entry)?;
         Ok((entry, pipeline))
     }
 
-    fn for_each(&mut self, field: &Field, inner: &Processor, document: &mut Document) -> Result<Verdict> {
-        let Some(list) = field.list(document, "loop over its elements")? else { return Ok(Verdict::Keep) };
+    fn for_each(
+        &mut self,
+        field: &Field,
+        inner: &Processor,
+        document: &mut Document,
+    ) -> Result<Verdict> {
+        let Some(list) = field.list(document, "loop over its elements")? else {
+            return Ok(Verdict::Keep);
+        };
         let mut items = list.items().unwrap_or_default();
         for item in &mut items {
             let outer = document.ingest.get("_value").unwrap_or_default();
@@ -200,10 +261,17 @@ impl<'a> Execution<'a> {
                 return Ok(Verdict::Drop);
             }
         }
-        document.put(&field.path, Value::list(items)?).map(|()| Verdict::Keep)
+        document
+            .put(&field.path, Value::list(items)?)
+            .map(|()| Verdict::Keep)
     }
 
-    fn handle(&mut self, failure: Box<Failure>, handlers: &[Processor], document: &mut Document) -> Outcome {
+    fn handle(
+        &mut self,
+        failure: Box<Failure>,
+        handlers: &[Processor],
+        document: &mut Document,
+    ) -> Outcome {
         if handlers.is_empty() || self.is_spent || document.charge(0).is_err() {
             return Err(failure);
         }
@@ -217,8 +285,11 @@ impl<'a> Execution<'a> {
             Some(failure.tag.as_deref().into()),
             failure.pipeline.as_deref().map(Value::from),
         ];
-        let outer: Vec<Option<Value>> =
-            FAILURE_KEYS.iter().zip(values).map(|(key, value)| swap_ingest_entry(document, key, value)).collect();
+        let outer: Vec<Option<Value>> = FAILURE_KEYS
+            .iter()
+            .zip(values)
+            .map(|(key, value)| swap_ingest_entry(document, key, value))
+            .collect();
         let outcome = self.all(handlers, document);
         for (key, value) in FAILURE_KEYS.iter().zip(outer) {
             swap_ingest_entry(document, key, value);
@@ -229,14 +300,22 @@ impl<'a> Execution<'a> {
     fn check_limits(&mut self, document: &mut Document) -> Result<()> {
         self.steps += 1;
         let checked = if self.depth > NESTING_MAX {
-            Err(Error::illegal_argument(format!("processors and pipelines are nested more than [{NESTING_MAX}] levels deep")))
+            Err(Error::illegal_argument(format!(
+                "processors and pipelines are nested more than [{NESTING_MAX}] levels deep"
+            )))
         } else if clock::now() > self.deadline {
             let limit = units::format_time(DOCUMENT_TIME_MAX);
-            Err(Error::illegal_argument(format!("the processors of the document have exceeded their time limit of [{limit}]")))
+            Err(Error::illegal_argument(format!(
+                "the processors of the document have exceeded their time limit of [{limit}]"
+            )))
         } else if self.steps > STEPS_MAX {
-            Err(Error::illegal_argument(format!("more than [{STEPS_MAX}] processors have run on the document")))
+            Err(Error::illegal_argument(format!(
+                "more than [{STEPS_MAX}] processors have run on the document"
+            )))
         } else if self.is_spent {
-            Err(Error::illegal_argument("the processors of the document have exceeded a limit"))
+            Err(Error::illegal_argument(
+                "the processors of the document have exceeded a limit",
+            ))
         } else {
             document.charge(0)
         };
@@ -245,11 +324,26 @@ impl<'a> Execution<'a> {
     }
 
     fn failure(&self, processor: &Processor, error: Error, kind: &'static str) -> Box<Failure> {
-        let pipeline = if self.stack.len() > 1 { self.stack.last().map(|pipeline| pipeline.id.clone()) } else { None };
-        Box::new(Failure { error, kind, tag: processor.tag.clone(), pipeline })
+        let pipeline = if self.stack.len() > 1 {
+            self.stack.last().map(|pipeline| pipeline.id.clone())
+        } else {
+            None
+        };
+        Box::new(Failure {
+            error,
+            kind,
+            tag: processor.tag.clone(),
+            pipeline,
+        })
     }
 
-    fn record(&mut self, processor: &Processor, status: Status, error: Option<&Error>, document: Option<&Document>) {
+    fn record(
+        &mut self,
+        processor: &Processor,
+        status: Status,
+        error: Option<&Error>,
+        document: Option<&Document>,
+    ) {
         if let Some(trace) = &mut self.trace {
             trace.record(processor, status, error, document);
         }
@@ -257,7 +351,10 @@ impl<'a> Execution<'a> {
 }
 
 pub(crate) fn compiled(id: &str, entry: &Entry<Pipeline>) -> Result<Arc<Pipeline>> {
-    entry.compiled.get_or_init(|| Pipeline::compile(id, &entry.definition, None).map(Arc::new)).clone()
+    entry
+        .compiled
+        .get_or_init(|| Pipeline::compile(id, &entry.definition, None).map(Arc::new))
+        .clone()
 }
 
 /// Sets or removes an entry of `_ingest`, and returns the previous value.

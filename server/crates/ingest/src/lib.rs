@@ -1,13 +1,16 @@
-//! Ingest pipelines, which change a document before it is indexed, and search pipelines, which change a search request and its hits.
+//! Ingest pipelines, which change a document before it is indexed, and search pipelines, which
+//! change a search request and its hits.
 //!
-//! - *What it is*: a catalogue of processors, and the code that compiles a definition from the cluster state and runs it. It reads no
-//!   index and sends no request.
+//! - *What it is*: a catalogue of processors, and the code that compiles a definition from the
+//!   cluster state and runs it. It reads no index and sends no request.
 //! - *Types to know*: [`IngestService`], [`Execution`], [`Document`].
-//! - **Invariants**: a compiled pipeline depends only on its definition; stored scripts and nested pipelines are looked up when it runs.
-//!   The time, growth and nesting of one document's run are bounded, and no failure handler can catch those limits.
-//! - *How it fails*: an invalid definition is rejected with the processor's type, tag and option. A document fails with its processor's
-//!   error.
-//! - *How it is tested*: by scenarios that also pass on OpenSearch, and by table-driven tests of the parsers.
+//! - **Invariants**: a compiled pipeline depends only on its definition; stored scripts and nested
+//!   pipelines are looked up when it runs. The time, growth and nesting of one document's run are
+//!   bounded, and no failure handler can catch those limits.
+//! - *How it fails*: an invalid definition is rejected with the processor's type, tag and option. A
+//!   document fails with its processor's error.
+//! - *How it is tested*: by scenarios that also pass on OpenSearch, and by table-driven tests of
+//!   the parsers.
 #![warn(missing_docs)]
 
 mod config;

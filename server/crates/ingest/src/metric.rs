@@ -22,7 +22,10 @@ pub(crate) struct Running<'a> {
 impl Metric {
     pub(crate) fn begin(&self) -> Running<'_> {
         self.current.fetch_add(1, Relaxed);
-        Running { metric: self, began: clock::now() }
+        Running {
+            metric: self,
+            began: clock::now(),
+        }
     }
 
     pub(crate) fn fail(&self) {
@@ -30,15 +33,26 @@ impl Metric {
     }
 
     pub(crate) fn runs(&self) -> RunsJson {
-        let [count, nanos, current, failed] = [&self.count, &self.nanos, &self.current, &self.failed].map(|counter| counter.load(Relaxed));
-        RunsJson { count, time_in_millis: nanos / 1_000_000, current, failed }
+        let [count, nanos, current, failed] =
+            [&self.count, &self.nanos, &self.current, &self.failed]
+                .map(|counter| counter.load(Relaxed));
+        RunsJson {
+            count,
+            time_in_millis: nanos / 1_000_000,
+            current,
+            failed,
+        }
     }
 }
 
 impl Drop for Running<'_> {
     fn drop(&mut self) {
-        let nanos = clock::now().saturating_duration_since(self.began).as_nanos();
-        self.metric.nanos.fetch_add(u64::try_from(nanos).unwrap_or(0), Relaxed);
+        let nanos = clock::now()
+            .saturating_duration_since(self.began)
+            .as_nanos();
+        self.metric
+            .nanos
+            .fetch_add(u64::try_from(nanos).unwrap_or(0), Relaxed);
         self.metric.count.fetch_add(1, Relaxed);
         self.metric.current.fetch_sub(1, Relaxed);
     }

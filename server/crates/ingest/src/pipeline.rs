@@ -12,7 +12,8 @@ use tandem_common::{Error, Result, budget};
 use tandem_script::{Script, contexts};
 use tandem_state::definitions::all_processors;
 
-/// The maximum nesting depth of processors, both in a definition and at run time, where nested pipelines add to the depth.
+/// The maximum nesting depth of processors, both in a definition and at run time, where nested
+/// pipelines add to the depth.
 pub(crate) const NESTING_MAX: usize = 100;
 
 /// A compiled pipeline.
@@ -45,26 +46,47 @@ pub(crate) enum Step {
 /// Checks a definition before it is stored.
 ///
 /// # Errors
-/// The definition is invalid (the error names the processor), or has more than `processors_max` processors.
-pub fn validate(id: &str, definition: &Value, scripts: &StoredScripts, processors_max: usize) -> Result<()> {
+/// The definition is invalid (the error names the processor), or has more than `processors_max`
+/// processors.
+pub fn validate(
+    id: &str,
+    definition: &Value,
+    scripts: &StoredScripts,
+    processors_max: usize,
+) -> Result<()> {
     Pipeline::checked(id, definition, scripts, processors_max).map(|_| ())
 }
 
 impl Pipeline {
-    pub(crate) fn checked(id: &str, definition: &Value, scripts: &StoredScripts, processors_max: usize) -> Result<Pipeline> {
+    pub(crate) fn checked(
+        id: &str,
+        definition: &Value,
+        scripts: &StoredScripts,
+        processors_max: usize,
+    ) -> Result<Pipeline> {
         let pipeline = Pipeline::compile(id, definition, Some(scripts))?;
         let count = count(&pipeline.processors) + count(&pipeline.on_failure);
         if count > processors_max {
-            let reason = format!("Cannot use more than the maximum processors allowed. Number of processors being configured is [{count}]");
+            let reason = format!(
+                "Cannot use more than the maximum processors allowed. Number of processors being configured is [{count}]"
+            );
             return Err(Error::IllegalState {
-                reason: format!("{reason} which exceeds the maximum allowed configuration of [{processors_max}] processors."),
+                reason: format!(
+                    "{reason} which exceeds the maximum allowed configuration of [{processors_max}] processors."
+                ),
             });
         }
         Ok(pipeline)
     }
 
-    pub(crate) fn compile(id: &str, definition: &Value, scripts: Option<&StoredScripts>) -> Result<Pipeline> {
-        let options = definition.as_object().ok_or_else(|| Error::parse(format!("pipeline [{id}] must be an object")))?;
+    pub(crate) fn compile(
+        id: &str,
+        definition: &Value,
+        scripts: Option<&StoredScripts>,
+    ) -> Result<Pipeline> {
+        let options = definition
+            .as_object()
+            .ok_or_else(|| Error::parse(format!("pipeline [{id}] must be an object")))?;
         let mut config = Config::new(options, scripts);
         config.optional_text("description")?;
         config.int("version")?;
@@ -74,20 +96,38 @@ impl Pipeline {
         let on_failure = compile_list(handlers.unwrap_or_default(), scripts, 0)?;
         config.finish(&format!("pipeline [{id}]"))?;
         if handlers.is_some() && on_failure.is_empty() {
-            return Err(Error::parse(format!("pipeline [{id}] cannot have an empty on_failure option defined")));
+            return Err(Error::parse(format!(
+                "pipeline [{id}] cannot have an empty on_failure option defined"
+            )));
         }
-        Ok(Pipeline { id: id.to_owned(), processors, on_failure })
+        Ok(Pipeline {
+            id: id.to_owned(),
+            processors,
+            on_failure,
+        })
     }
 }
 
 fn count(processors: &[Processor]) -> usize {
-    processors.iter().map(|processor| 1 + count(&processor.on_failure)).sum()
+    processors
+        .iter()
+        .map(|processor| 1 + count(&processor.on_failure))
+        .sum()
 }
 
-fn compile_list(items: &[Value], scripts: Option<&StoredScripts>, depth: usize) -> Result<Vec<Processor>> {
+fn compile_list(
+    items: &[Value],
+    scripts: Option<&StoredScripts>,
+    depth: usize,
+) -> Result<Vec<Processor>> {
     let mut processors = Vec::with_capacity(items.len());
     for item in items {
-        let entries = item.as_object().ok_or_else(|| Error::parse(format!("processor isn't a map, but of type [{}]", class_of(item))))?;
+        let entries = item.as_object().ok_or_else(|| {
+            Error::parse(format!(
+                "processor isn't a map, but of type [{}]",
+                class_of(item)
+            ))
+        })?;
         for (kind, options) in entries {
             processors.push(compile_processor(kind, options, scripts, depth)?);
         }
@@ -95,7 +135,12 @@ fn compile_list(items: &[Value], scripts: Option<&StoredScripts>, depth: usize) 
     Ok(processors)
 }
 
-fn compile_processor(kind: &str, options: &Value, scripts: Option<&StoredScripts>, depth: usize) -> Result<Processor> {
+fn compile_processor(
+    kind: &str,
+    options: &Value,
+    scripts: Option<&StoredScripts>,
+    depth: usize,
+) -> Result<Processor> {
     budget::tick();
     let refuse = |reason: String| Error::InProcessor {
         error: Box::new(Error::parse(reason)),
@@ -105,14 +150,27 @@ fn compile_processor(kind: &str, options: &Value, scripts: Option<&StoredScripts
     };
     let short: Map<String, Value>;
     let options = match options {
-        _ if depth >= NESTING_MAX => return Err(refuse(format!("processors are nested more than [{NESTING_MAX}] levels deep"))),
+        _ if depth >= NESTING_MAX => {
+            return Err(refuse(format!(
+                "processors are nested more than [{NESTING_MAX}] levels deep"
+            )));
+        }
         Value::Object(options) => options,
         Value::String(_) if kind == "script" => {
             short = Map::from_iter([("source".to_owned(), options.clone())]);
             &short
         }
-        Value::Null => return Err(refuse(format!("the config of processor [{kind}] cannot be null"))),
-        other => return Err(refuse(format!("property isn't a map, but of type [{}]", class_of(other)))),
+        Value::Null => {
+            return Err(refuse(format!(
+                "the config of processor [{kind}] cannot be null"
+            )));
+        }
+        other => {
+            return Err(refuse(format!(
+                "property isn't a map, but of type [{}]",
+                class_of(other)
+            )));
+        }
     };
     let mut config = Config::new(options, scripts);
     config.tag = config.optional_text("tag")?;
@@ -128,7 +186,16 @@ fn compile_processor(kind: &str, options: &Value, scripts: Option<&StoredScripts
     let (kind, step) = step(kind, &mut config, depth).map_err(|error| config.place(error, None))?;
     config.finish(&format!("processor [{kind}]"))?;
     let tag = config.tag.map(str::to_owned);
-    Ok(Processor { kind, tag, description, condition, ignore_failure, on_failure, step, metric: Metric::default() })
+    Ok(Processor {
+        kind,
+        tag,
+        description,
+        condition,
+        ignore_failure,
+        on_failure,
+        step,
+        metric: Metric::default(),
+    })
 }
 
 fn condition(config: &mut Config<'_>) -> Result<Option<IngestScript>> {
@@ -151,15 +218,27 @@ fn step(kind: &str, config: &mut Config<'_>, depth: usize) -> Result<(&'static s
             let field = Field::read(config)?;
             let inner = config.map("processor")?;
             let inner = config.present("processor", inner)?;
-            let only_entry = if inner.len() == 1 { inner.iter().next() } else { None };
+            let only_entry = if inner.len() == 1 {
+                inner.iter().next()
+            } else {
+                None
+            };
             let Some((kind, options)) = only_entry else {
                 return Err(config.refuse("processor", "Must specify exactly one processor type"));
             };
-            ("foreach", Step::ForEach(field, Box::new(compile_processor(kind, options, config.scripts, depth + 1)?)))
+            (
+                "foreach",
+                Step::ForEach(
+                    field,
+                    Box::new(compile_processor(kind, options, config.scripts, depth + 1)?),
+                ),
+            )
         }
         _ => {
             let known = processors::CATALOGUE.iter().find(|(name, _)| *name == kind);
-            let (name, build) = known.ok_or_else(|| Error::parse(format!("No processor type exists with name [{kind}]")))?;
+            let (name, build) = known.ok_or_else(|| {
+                Error::parse(format!("No processor type exists with name [{kind}]"))
+            })?;
             (*name, Step::Change(build(config)?))
         }
     })
@@ -167,8 +246,12 @@ fn step(kind: &str, config: &mut Config<'_>, depth: usize) -> Result<(&'static s
 
 /// Returns what this node lacks to run a valid definition. It blocks.
 pub fn warnings(definition: &Value) -> BTreeSet<String> {
-    let lookups = all_processors(definition).into_iter().filter(|(kind, _)| *kind == "geoip");
-    lookups.filter_map(|(_, options)| Some(processors::missing_database(options)?.to_string())).collect()
+    let lookups = all_processors(definition)
+        .into_iter()
+        .filter(|(kind, _)| *kind == "geoip");
+    lookups
+        .filter_map(|(_, options)| Some(processors::missing_database(options)?.to_string()))
+        .collect()
 }
 
 #[cfg(test)]
@@ -178,8 +261,16 @@ mod tests {
 
     #[test]
     fn nesting_is_bounded() {
-        let nested = (0..NESTING_MAX).fold(json!({"drop": {}}), |inner, _| json!({"foreach": {"field": "f", "processor": inner}}));
-        let refused = validate("p", &json!({"processors": [nested]}), &StoredScripts::new(), usize::MAX);
+        let nested = (0..NESTING_MAX).fold(
+            json!({"drop": {}}),
+            |inner, _| json!({"foreach": {"field": "f", "processor": inner}}),
+        );
+        let refused = validate(
+            "p",
+            &json!({"processors": [nested]}),
+            &StoredScripts::new(),
+            usize::MAX,
+        );
         assert!(refused.unwrap_err().to_string().contains("levels deep"));
     }
 }

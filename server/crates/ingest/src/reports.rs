@@ -1,4 +1,5 @@
-//! The sections about pipelines in a node's statistics and information. Nodes send the statistics to each other as they are shown.
+//! The sections about pipelines in a node's statistics and information. Nodes send the statistics
+//! to each other as they are shown.
 
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -88,9 +89,18 @@ pub(crate) struct ProcessorTypeJson {
 }
 
 pub(crate) fn types(names: impl IntoIterator<Item = &'static str>) -> Vec<ProcessorTypeJson> {
-    names.into_iter().map(|name| ProcessorTypeJson { r#type: name }).collect()
+    names
+        .into_iter()
+        .map(|name| ProcessorTypeJson { r#type: name })
+        .collect()
 }
 
 pub(crate) fn named_processor(name: String, kind: &str, stats: RunsJson) -> NamedProcessor {
-    BTreeMap::from([(name, ProcessorStatsJson { r#type: kind.to_owned(), stats })])
+    BTreeMap::from([(
+        name,
+        ProcessorStatsJson {
+            r#type: kind.to_owned(),
+            stats,
+        },
+    )])
 }

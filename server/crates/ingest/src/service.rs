@@ -2,7 +2,10 @@
 
 use super::metric::Metric;
 use super::pipeline::Pipeline;
-use super::reports::{IngestStatsJson, PipelineStatsJson, SearchPipelineStatsJson, SearchPipelinesStatsJson, named_processor};
+use super::reports::{
+    IngestStatsJson, PipelineStatsJson, SearchPipelineStatsJson, SearchPipelinesStatsJson,
+    named_processor,
+};
 use super::search::SearchPipeline;
 use parking_lot::Mutex;
 use serde_json::Value;
@@ -56,15 +59,27 @@ pub(crate) struct Entry<T> {
 
 impl<T> Cache<T> {
     /// Returns the entry for the current definition of `id` in `definitions`.
-    pub(crate) fn get(&self, definitions: &BTreeMap<String, Arc<Value>>, id: &str) -> Option<Arc<Entry<T>>> {
+    pub(crate) fn get(
+        &self,
+        definitions: &BTreeMap<String, Arc<Value>>,
+        id: &str,
+    ) -> Option<Arc<Entry<T>>> {
         let definition = definitions.get(id)?;
         let mut entries = self.0.lock();
         let known = entries.get(id);
-        if let Some(known) = known.filter(|known| Arc::ptr_eq(&known.definition, definition) || known.definition == *definition) {
+        if let Some(known) = known.filter(|known| {
+            Arc::ptr_eq(&known.definition, definition) || known.definition == *definition
+        }) {
             return Some(Arc::clone(known));
         }
-        let metrics = known.map(|known| Arc::clone(&known.metrics)).unwrap_or_default();
-        let entry = Arc::new(Entry { definition: Arc::clone(definition), compiled: OnceLock::new(), metrics });
+        let metrics = known
+            .map(|known| Arc::clone(&known.metrics))
+            .unwrap_or_default();
+        let entry = Arc::new(Entry {
+            definition: Arc::clone(definition),
+            compiled: OnceLock::new(),
+            metrics,
+        });
         entries.retain(|id, _| definitions.contains_key(id));
         entries.insert(id.to_owned(), Arc::clone(&entry));
         Some(entry)
@@ -76,9 +91,16 @@ impl IngestService {
     ///
     /// # Errors
     /// The work fails, or has waited too long for a thread.
-    pub async fn in_turn<T: Send + 'static>(&self, work: impl FnOnce() -> Result<T> + Send + 'static) -> Result<T> {
-        let Some(Ok(turn)) = clock::timeout(TURN_WAIT, Arc::clone(&self.turns).acquire_owned()).await else {
-            return Err(Error::Rejected { reason: format!("all [{THREADS_MAX}] threads for pipelines are busy") });
+    pub async fn in_turn<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        let Some(Ok(turn)) =
+            clock::timeout(TURN_WAIT, Arc::clone(&self.turns).acquire_owned()).await
+        else {
+            return Err(Error::Rejected {
+                reason: format!("all [{THREADS_MAX}] threads for pipelines are busy"),
+            });
         };
         blocking::run_stoppable(Lane::Express, move || {
             let _turn = turn;
@@ -89,42 +111,86 @@ impl IngestService {
 
     /// Frees the pipelines that have been deleted, with their statistics.
     pub fn forget_deleted(&self, state: &ClusterState) {
-        self.pipelines.0.lock().retain(|id, _| state.ingest_pipelines.contains_key(id));
-        self.search_pipelines.0.lock().retain(|id, _| state.search_pipelines.contains_key(id));
+        self.pipelines
+            .0
+            .lock()
+            .retain(|id, _| state.ingest_pipelines.contains_key(id));
+        self.search_pipelines
+            .0
+            .lock()
+            .retain(|id, _| state.search_pipelines.contains_key(id));
     }
 
     /// Returns the section `ingest` of this node's statistics.
     pub fn stats(&self, state: &ClusterState) -> IngestStatsJson {
         let mut pipelines = BTreeMap::new();
         for id in state.ingest_pipelines.keys() {
-            let Some(entry) = self.pipelines.get(&state.ingest_pipelines, id) else { continue };
-            let compiled = entry.compiled.get().and_then(|compiled| compiled.as_ref().ok());
-            let processors = listed_processors(&entry.definition["processors"]).enumerate().map(|(position, (kind, options))| {
-                let metric = compiled.and_then(|pipeline| pipeline.processors.get(position)).map(|processor| processor.metric.runs());
-                let pipeline_name = if kind == "pipeline" { options["name"].as_str() } else { None };
-                let parts = [Some(kind), pipeline_name, options["tag"].as_str()];
-                let name = parts.into_iter().flatten().collect::<Vec<_>>().join(":");
-                let shown = if options["if"].is_null() { kind } else { "conditional" };
-                named_processor(name, shown, metric.unwrap_or_default())
-            });
-            pipelines.insert(id.clone(), PipelineStatsJson { runs: entry.metrics[0].runs(), processors: processors.collect() });
+            let Some(entry) = self.pipelines.get(&state.ingest_pipelines, id) else {
+                continue;
+            };
+            let compiled = entry
+                .compiled
+                .get()
+                .and_then(|compiled| compiled.as_ref().ok());
+            let processors = listed_processors(&entry.definition["processors"])
+                .enumerate()
+                .map(|(position, (kind, options))| {
+                    let metric = compiled
+                        .and_then(|pipeline| pipeline.processors.get(position))
+                        .map(|processor| processor.metric.runs());
+                    let pipeline_name = if kind == "pipeline" {
+                        options["name"].as_str()
+                    } else {
+                        None
+                    };
+                    let parts = [Some(kind), pipeline_name, options["tag"].as_str()];
+                    let name = parts.into_iter().flatten().collect::<Vec<_>>().join(":");
+                    let shown = if options["if"].is_null() {
+                        kind
+                    } else {
+                        "conditional"
+                    };
+                    named_processor(name, shown, metric.unwrap_or_default())
+                });
+            pipelines.insert(
+                id.clone(),
+                PipelineStatsJson {
+                    runs: entry.metrics[0].runs(),
+                    processors: processors.collect(),
+                },
+            );
         }
-        IngestStatsJson { total: self.total.runs(), pipelines }
+        IngestStatsJson {
+            total: self.total.runs(),
+            pipelines,
+        }
     }
 
     /// Returns the section `search_pipeline` of this node's statistics.
     pub fn search_stats(&self, state: &ClusterState) -> SearchPipelinesStatsJson {
         let mut pipelines = BTreeMap::new();
         for id in state.search_pipelines.keys() {
-            let Some(entry) = self.search_pipelines.get(&state.search_pipelines, id) else { continue };
-            let Ok(pipeline) = entry.search_pipeline(id) else { continue };
+            let Some(entry) = self.search_pipelines.get(&state.search_pipelines, id) else {
+                continue;
+            };
+            let Ok(pipeline) = entry.search_pipeline(id) else {
+                continue;
+            };
             let [request, response] = &*entry.metrics;
             let [request_processors, response_processors] = pipeline.stats();
-            let stats =
-                SearchPipelineStatsJson { request: request.runs(), response: response.runs(), request_processors, response_processors };
+            let stats = SearchPipelineStatsJson {
+                request: request.runs(),
+                response: response.runs(),
+                request_processors,
+                response_processors,
+            };
             pipelines.insert(id.clone(), stats);
         }
         let [request, response] = &self.search_totals;
-        SearchPipelinesStatsJson { total_request: request.runs(), total_response: response.runs(), pipelines }
+        SearchPipelinesStatsJson {
+            total_request: request.runs(),
+            total_response: response.runs(),
+            pipelines,
+        }
     }
 }

@@ -80,12 +80,23 @@ pub(crate) struct Trace {
 }
 
 impl Trace {
-    pub(crate) fn record(&mut self, processor: &Processor, status: Status, error: Option<&Error>, document: Option<&Document>) {
-        self.bytes = self.bytes.saturating_add(RESULT_BYTES + error.map_or(0, |error| error.to_string().len()));
+    pub(crate) fn record(
+        &mut self,
+        processor: &Processor,
+        status: Status,
+        error: Option<&Error>,
+        document: Option<&Document>,
+    ) {
+        self.bytes = self
+            .bytes
+            .saturating_add(RESULT_BYTES + error.map_or(0, |error| error.to_string().len()));
         if self.bytes > RESPONSE_BYTES_MAX {
             return;
         }
-        let (document, status, error) = match document.map(|document| shown(document, &mut self.bytes)).transpose() {
+        let (document, status, error) = match document
+            .map(|document| shown(document, &mut self.bytes))
+            .transpose()
+        {
             Ok(document) => (document, status, error.cloned()),
             Err(error) => (None, Status::Error, Some(error)),
         };
@@ -96,7 +107,10 @@ impl Trace {
             Status::Skipped => "skipped",
             Status::Dropped => "dropped",
         };
-        let condition = processor.condition.as_ref().map(|script| json!({"condition": script.name(), "result": status != Status::Skipped}));
+        let condition = processor
+            .condition
+            .as_ref()
+            .map(|script| json!({"condition": script.name(), "result": status != Status::Skipped}));
         let header = [
             ("processor_type", json!(processor.kind)),
             ("status", json!(name)),
@@ -104,47 +118,81 @@ impl Trace {
             ("tag", json!(processor.tag)),
             ("if", json!(condition)),
         ];
-        let header = header.into_iter().filter(|(_, value)| !value.is_null()).map(|(key, value)| (key.to_owned(), value)).collect();
-        self.results.push(ProcessorResult { header, status, error, document });
+        let header = header
+            .into_iter()
+            .filter(|(_, value)| !value.is_null())
+            .map(|(key, value)| (key.to_owned(), value))
+            .collect();
+        self.results.push(ProcessorResult {
+            header,
+            status,
+            error,
+            document,
+        });
     }
 }
 
 /// Runs a simulation. It blocks.
 ///
 /// # Errors
-/// The request or the pipeline is invalid, or the response would be too large. Failures of documents are in the response.
-pub fn run(service: &IngestService, state: &ClusterState, request: &SimulateRequest) -> Result<Vec<Simulated>> {
+/// The request or the pipeline is invalid, or the response would be too large. Failures of
+/// documents are in the response.
+pub fn run(
+    service: &IngestService,
+    state: &ClusterState,
+    request: &SimulateRequest,
+) -> Result<Vec<Simulated>> {
     let deadline = clock::now() + DEFAULT_TIMEOUT;
     let mut execution = Execution::new(service, state);
     execution.is_simulated = true;
-    let config = Config::new(request.body.as_object().ok_or_else(|| Error::parse("the request body must be an object"))?, None);
+    let config = Config::new(
+        request
+            .body
+            .as_object()
+            .ok_or_else(|| Error::parse("the request body must be an object"))?,
+        None,
+    );
     let pipeline = match &request.id {
         Some(id) => {
-            let entry = execution.entry(id).ok_or_else(|| Error::illegal_argument(format!("pipeline [{id}] does not exist")))?;
+            let entry = execution.entry(id).ok_or_else(|| {
+                Error::illegal_argument(format!("pipeline [{id}] does not exist"))
+            })?;
             compiled(id, &entry)?
         }
         None => {
             config.map("pipeline")?;
-            Arc::new(Pipeline::checked("_simulate_pipeline", config.required("pipeline")?, &state.scripts, request.processors_max)?)
+            Arc::new(Pipeline::checked(
+                "_simulate_pipeline",
+                config.required("pipeline")?,
+                &state.scripts,
+                request.processors_max,
+            )?)
         }
     };
     let docs = config.list("docs")?;
     let docs = config.present("docs", docs)?;
     if docs.is_empty() {
-        return Err(Error::illegal_argument("must specify at least one document in [docs]"));
+        return Err(Error::illegal_argument(
+            "must specify at least one document in [docs]",
+        ));
     }
     let mut outcomes = Vec::with_capacity(docs.len());
     let mut bytes = 0;
     for doc in docs {
         let mut document = read_document(doc, state)?;
-        execution.trace = request.verbose.then(|| Trace { bytes, ..Trace::default() });
+        execution.trace = request.verbose.then(|| Trace {
+            bytes,
+            ..Trace::default()
+        });
         let verdict = execution.run_compiled(Arc::clone(&pipeline), &mut document);
         outcomes.push(match (execution.trace.take(), verdict) {
             (Some(trace), _) => {
                 bytes = trace.bytes;
                 Simulated::Traced(trace.results)
             }
-            (None, Ok(Verdict::Keep)) => shown(&document, &mut bytes).map_or_else(Simulated::Failed, Simulated::Kept),
+            (None, Ok(Verdict::Keep)) => {
+                shown(&document, &mut bytes).map_or_else(Simulated::Failed, Simulated::Kept)
+            }
             (None, Ok(Verdict::Drop)) => Simulated::Dropped,
             (None, Err(error)) => {
                 bytes += RESULT_BYTES + error.to_string().len();
@@ -157,14 +205,18 @@ pub fn run(service: &IngestService, state: &ClusterState, request: &SimulateRequ
             )));
         }
         if clock::now() > deadline {
-            return Err(Error::Timeout { reason: "the simulation has timed out".to_owned() });
+            return Err(Error::Timeout {
+                reason: "the simulation has timed out".to_owned(),
+            });
         }
     }
     Ok(outcomes)
 }
 
 fn read_document(doc: &Value, state: &ClusterState) -> Result<Document> {
-    let options = doc.as_object().ok_or_else(|| Error::illegal_argument("malformed [docs] section, should include an inner object"))?;
+    let options = doc.as_object().ok_or_else(|| {
+        Error::illegal_argument("malformed [docs] section, should include an inner object")
+    })?;
     let config = Config::new(options, None);
     config.map("_source")?;
     let source = json::to_bytes(config.required("_source")?)?;
@@ -175,10 +227,11 @@ fn read_document(doc: &Value, state: &ClusterState) -> Result<Document> {
     };
     let number = |key: &str| match &doc[key] {
         Value::Null => Ok(None),
-        value => value
-            .as_i64()
-            .map(Some)
-            .ok_or_else(|| Error::illegal_argument(format!("Failed to parse parameter [{key}], only int or long is accepted"))),
+        value => value.as_i64().map(Some).ok_or_else(|| {
+            Error::illegal_argument(format!(
+                "Failed to parse parameter [{key}], only int or long is accepted"
+            ))
+        }),
     };
     let metadata = Metadata {
         index: text("_index")?.unwrap_or_else(|| "_index".to_owned()),
@@ -195,11 +248,15 @@ fn read_document(doc: &Value, state: &ClusterState) -> Result<Document> {
 
 /// Converts a document to its form in the response, and adds its size to `bytes`.
 fn shown(document: &Document, bytes: &mut usize) -> Result<Value> {
-    *bytes = bytes.saturating_add(document.fields.estimated_bytes()? + document.ingest.estimated_bytes()?);
+    *bytes = bytes
+        .saturating_add(document.fields.estimated_bytes()? + document.ingest.estimated_bytes()?);
     let mut source = document.fields.to_json()?;
     let mut shown = Map::new();
     for key in METADATA {
-        let value = source.as_object_mut().and_then(|fields| fields.shift_remove(key)).filter(|value| !value.is_null());
+        let value = source
+            .as_object_mut()
+            .and_then(|fields| fields.shift_remove(key))
+            .filter(|value| !value.is_null());
         shown.extend(value.map(|value| (key.to_owned(), Value::from(plain_text(&value)))));
     }
     shown.insert("_source".to_owned(), source);

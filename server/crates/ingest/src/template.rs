@@ -22,8 +22,8 @@ impl Template {
         Ok(Template::Mustache(template, names))
     }
 
-    /// Renders the template and charges the result to the document. For options with many templates, whose results are all in memory at
-    /// once.
+    /// Renders the template and charges the result to the document. For options with many
+    /// templates, whose results are all in memory at once.
     pub(crate) fn render_charged(&self, document: &mut Document) -> Result<String> {
         let text = self.render(document)?;
         document.charge(text.len())?;
@@ -37,7 +37,9 @@ impl Template {
         };
         let mut model = Map::new();
         for name in names {
-            let (first, rest) = name.split_once('.').map_or((name.as_str(), None), |(first, rest)| (first, Some(rest)));
+            let (first, rest) = name
+                .split_once('.')
+                .map_or((name.as_str(), None), |(first, rest)| (first, Some(rest)));
             match first {
                 "_ingest" => pick_below(&document.ingest, first, rest, &mut model)?,
                 "_source" => pick_below(&document.fields, first, rest, &mut model)?,
@@ -48,23 +50,34 @@ impl Template {
     }
 }
 
-/// Copies the value at `path` from a map into the model, so that the rest of the document needs no conversion.
+/// Copies the value at `path` from a map into the model, so that the rest of the document needs no
+/// conversion.
 fn pick(map: &Value, path: &str, model: &mut Map<String, Json>) -> Result<()> {
     if let Some(value) = map.get(path) {
         return pick_below(&value, path, None, model);
     }
-    let Some((first, rest)) = path.split_once('.') else { return Ok(()) };
-    map.get(first).map_or(Ok(()), |value| pick_below(&value, first, Some(rest), model))
+    let Some((first, rest)) = path.split_once('.') else {
+        return Ok(());
+    };
+    map.get(first)
+        .map_or(Ok(()), |value| pick_below(&value, first, Some(rest), model))
 }
 
-fn pick_below(value: &Value, key: &str, rest: Option<&str>, model: &mut Map<String, Json>) -> Result<()> {
+fn pick_below(
+    value: &Value,
+    key: &str,
+    rest: Option<&str>,
+    model: &mut Map<String, Json>,
+) -> Result<()> {
     let rest = if value.is_map() { rest } else { None };
     let Some(rest) = rest else {
         model.insert(key.to_owned(), value.to_json()?);
         return Ok(());
     };
     let inner = model.entry(key).or_insert_with(|| Json::Object(Map::new()));
-    inner.as_object_mut().map_or(Ok(()), |inner| pick(value, rest, inner))
+    inner
+        .as_object_mut()
+        .map_or(Ok(()), |inner| pick(value, rest, inner))
 }
 
 /// A value whose strings and keys may be templates.
@@ -79,9 +92,16 @@ impl ValueTemplate {
     pub(crate) fn new(value: &Json) -> Result<ValueTemplate> {
         Ok(match value {
             Json::String(text) => ValueTemplate::Text(Template::new(text)?),
-            Json::Array(items) => ValueTemplate::List(items.iter().map(ValueTemplate::new).collect::<Result<_>>()?),
+            Json::Array(items) => ValueTemplate::List(
+                items
+                    .iter()
+                    .map(ValueTemplate::new)
+                    .collect::<Result<_>>()?,
+            ),
             Json::Object(fields) => {
-                let entries = fields.iter().map(|(key, value)| Ok((Template::new(key)?, ValueTemplate::new(value)?)));
+                let entries = fields
+                    .iter()
+                    .map(|(key, value)| Ok((Template::new(key)?, ValueTemplate::new(value)?)));
                 ValueTemplate::Map(entries.collect::<Result<_>>()?)
             }
             scalar => ValueTemplate::Scalar(Value::from_json(scalar)),
@@ -93,7 +113,12 @@ impl ValueTemplate {
         match self {
             ValueTemplate::Scalar(value) => Ok(value.clone()),
             ValueTemplate::Text(template) => template.render_charged(document).map(Value::from),
-            ValueTemplate::List(items) => Value::list(items.iter().map(|item| item.render(document)).collect::<Result<_>>()?),
+            ValueTemplate::List(items) => Value::list(
+                items
+                    .iter()
+                    .map(|item| item.render(document))
+                    .collect::<Result<_>>()?,
+            ),
             ValueTemplate::Map(entries) => {
                 let map = Value::new_map();
                 for (key, value) in entries {

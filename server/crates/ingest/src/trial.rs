@@ -1,4 +1,5 @@
-//! Tries what a pipeline needs of this node, for the readiness of a follower cluster. Nothing is counted in the statistics.
+//! Tries what a pipeline needs of this node, for the readiness of a follower cluster. Nothing is
+//! counted in the statistics.
 
 use super::execution::compiled;
 use super::processors::{database_file, require_database};
@@ -13,11 +14,21 @@ use tandem_state::definitions::all_processors;
 /// # Errors
 /// There is no such pipeline, it does not compile, or a processor fails.
 pub fn run_pipeline(service: &IngestService, state: &ClusterState, id: &str) -> Result<()> {
-    run_pipelines(service, state, &[id], &Metadata { index: "trial".to_owned(), ..Metadata::default() }, b"{}")?;
+    run_pipelines(
+        service,
+        state,
+        &[id],
+        &Metadata {
+            index: "trial".to_owned(),
+            ..Metadata::default()
+        },
+        b"{}",
+    )?;
     Ok(())
 }
 
-/// Runs stored pipelines on a document. Returns its new source, unless they drop it or send it to another index. It blocks.
+/// Runs stored pipelines on a document. Returns its new source, unless they drop it or send it to
+/// another index. It blocks.
 ///
 /// # Errors
 /// As [`run_pipeline`].
@@ -33,8 +44,12 @@ pub fn run_pipelines(
     let original = Document::parse_source(source)?;
     let mut document = Document::new(&original, metadata, state)?;
     for id in ids {
-        let entry = execution.entry(id).ok_or_else(|| Error::illegal_argument(format!("pipeline with id [{id}] does not exist")))?;
-        if execution.run_compiled(compiled(id, &entry)?, &mut document)? == Verdict::Drop || document.index()? != metadata.index {
+        let entry = execution.entry(id).ok_or_else(|| {
+            Error::illegal_argument(format!("pipeline with id [{id}] does not exist"))
+        })?;
+        if execution.run_compiled(compiled(id, &entry)?, &mut document)? == Verdict::Drop
+            || document.index()? != metadata.index
+        {
             return Ok(None);
         }
     }
@@ -42,9 +57,14 @@ pub fn run_pipelines(
     document.source(Some(&original)).map(Some)
 }
 
-/// Returns the geoip databases that a pipeline names, also in processors that an empty document does not reach.
+/// Returns the geoip databases that a pipeline names, also in processors that an empty document
+/// does not reach.
 pub fn databases_of(definition: &serde_json::Value) -> Vec<&str> {
-    all_processors(definition).into_iter().filter(|(kind, _)| *kind == "geoip").map(|(_, options)| database_file(options)).collect()
+    all_processors(definition)
+        .into_iter()
+        .filter(|(kind, _)| *kind == "geoip")
+        .map(|(_, options)| database_file(options))
+        .collect()
 }
 
 /// Loads a geoip database. It blocks.

@@ -1,4 +1,5 @@
-//! The account of the lines that are neither loaded nor refused: those that are skipped, and those that a later row replaces.
+//! The account of the lines that are neither loaded nor refused: those that are skipped, and those
+//! that a later row replaces.
 
 use super::{Item, shown};
 use serde::{Deserialize, Serialize};
@@ -46,16 +47,30 @@ pub struct Skipped {
 
 impl Skipped {
     pub(crate) fn add(all: &mut Vec<Skipped>, kind: Skip, line: u64, text: &str) {
-        let position = all.iter().position(|skipped| skipped.kind == kind).unwrap_or_else(|| {
-            all.push(Skipped { kind, count: 0, first: Vec::new() });
-            all.len() - 1
-        });
+        let position = all
+            .iter()
+            .position(|skipped| skipped.kind == kind)
+            .unwrap_or_else(|| {
+                all.push(Skipped {
+                    kind,
+                    count: 0,
+                    first: Vec::new(),
+                });
+                all.len() - 1
+            });
         let skipped = &mut all[position];
         skipped.count = skipped.count.saturating_add(1);
         if skipped.first.len() < EXAMPLES_MAX {
-            let example = shown(&text.split_whitespace().take(30).collect::<Vec<_>>().join(" "));
+            let example = shown(
+                &text
+                    .split_whitespace()
+                    .take(30)
+                    .collect::<Vec<_>>()
+                    .join(" "),
+            );
             // Each member of an envelope is named, but not for each page.
-            let is_named = |(_, other): &(u64, String)| other.split('"').nth(1) == example.split('"').nth(1);
+            let is_named =
+                |(_, other): &(u64, String)| other.split('"').nth(1) == example.split('"').nth(1);
             if kind != Skip::Envelope || !skipped.first.iter().any(is_named) {
                 skipped.first.push((line, example));
             }
@@ -74,12 +89,30 @@ impl Skipped {
             Skip::Ruler => ("ruler", "rulers"),
             Skip::Blank => ("blank line", "blank lines"),
         };
-        let example =
-            |(line, text): &(u64, String)| if self.kind == Skip::Blank { format!("line {line}") } else { format!("line {line} {text}") };
-        let shown_max = if self.kind == Skip::Envelope { EXAMPLES_MAX } else { EXAMPLES_SHOWN };
+        let example = |(line, text): &(u64, String)| {
+            if self.kind == Skip::Blank {
+                format!("line {line}")
+            } else {
+                format!("line {line} {text}")
+            }
+        };
+        let shown_max = if self.kind == Skip::Envelope {
+            EXAMPLES_MAX
+        } else {
+            EXAMPLES_SHOWN
+        };
         let examples: Vec<String> = self.first.iter().take(shown_max).map(example).collect();
-        let more = if self.count > examples.len() as u64 { ", …" } else { "" };
-        format!("{} {} skipped: {}{more}", self.count, if self.count == 1 { one } else { several }, examples.join(", "))
+        let more = if self.count > examples.len() as u64 {
+            ", …"
+        } else {
+            ""
+        };
+        format!(
+            "{} {} skipped: {}{more}",
+            self.count,
+            if self.count == 1 { one } else { several },
+            examples.join(", ")
+        )
     }
 }
 
@@ -102,7 +135,11 @@ impl Replacements {
     pub fn add(&mut self, item: &Item, result: &str) {
         let Some(id) = &item.id else { return };
         let hash = self.hasher.hash_one(id);
-        let earlier = if self.lines.len() < IDS_MAX { self.lines.insert(hash, item.line) } else { self.lines.get(&hash).copied() };
+        let earlier = if self.lines.len() < IDS_MAX {
+            self.lines.insert(hash, item.line)
+        } else {
+            self.lines.get(&hash).copied()
+        };
         match earlier {
             _ if result != "updated" => {}
             Some(line) => {

@@ -1,16 +1,19 @@
-//! Recognises a table in JSON that is listed by columns: `{"a": [1, 2], "b": [3, 4]}`, or pandas' `{"a": {"0": 1, "1": 2}, …}`.
-//! Its first row ends with the file, so it cannot be read in chunks.
+//! Recognises a table in JSON that is listed by columns: `{"a": [1, 2], "b": [3, 4]}`, or pandas'
+//! `{"a": {"0": 1, "1": 2}, …}`. Its first row ends with the file, so it cannot be read in chunks.
 
 use super::json::{after_commas, member, value_length};
 use super::{Question, numbers};
 
-/// Counts the cells of an array of plain values, or of an object that numbers them. It may be cut off.
+/// Counts the cells of an array of plain values, or of an object that numbers them. It may be cut
+/// off.
 fn count_cells(column: &str) -> Option<usize> {
     let mut rest = after_commas(column.strip_prefix(['[', '{'])?);
     let mut count = 0;
     while !rest.is_empty() && !rest.starts_with([']', '}']) {
         if column.starts_with('{') {
-            let Some((label, value)) = member(rest) else { break };
+            let Some((label, value)) = member(rest) else {
+                break;
+            };
             rest = numbers::is_digits(&label).then_some(value)?;
         }
         if rest.starts_with(['[', '{']) {
@@ -29,7 +32,10 @@ pub(crate) fn question(object: &str) -> Option<Question> {
     while let Some((_, after)) = member(after_commas(rest)) {
         let (column, next) = after.split_at(value_length(after, true)?);
         lengths.push(count_cells(column)?);
-        has_labels |= column.strip_prefix('{').and_then(|inside| member(after_commas(inside))).is_some_and(|(label, _)| label != "0");
+        has_labels |= column
+            .strip_prefix('{')
+            .and_then(|inside| member(after_commas(inside)))
+            .is_some_and(|(label, _)| label != "0");
         rest = next;
     }
     let first = *lengths.first()?;
@@ -38,7 +44,10 @@ pub(crate) fn question(object: &str) -> Option<Question> {
     let text = "it seems to list a table by columns, whose rows cannot be read; save it as CSV, or in pandas with \
                 to_json(orient=\"records\"). As it is, it can be one document";
     // Members such as `{"2023": 1, "2024": 2}` may be documents.
-    let choices = ["."].into_iter().chain(has_labels.then_some("*")).map(|path| ("records", path));
+    let choices = ["."]
+        .into_iter()
+        .chain(has_labels.then_some("*"))
+        .map(|path| ("records", path));
     (first > 1 && (is_cut || whole.len() > 1) && whole.iter().all(|length| *length == first))
         .then(|| Question::new(text.to_owned(), choices))
 }

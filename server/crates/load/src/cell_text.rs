@@ -39,14 +39,29 @@ pub(crate) fn moment_text(moment: &ExcelDateTime, shows: Shows) -> Option<String
     let (year, month, day, hour, minute, second, millis) = moment.to_ymd_hms_milli();
     if days < 0.0 {
         // The library gives the first day of the workbook's calendar for all days before it.
-        let epoch = if year == 1904 { date(1904, 1, 1) } else { date(1899, 12, 30) };
-        let local = epoch.at(0, 0, 0, 0).checked_add(duration).ok().filter(|local| local.year() > 0)?;
-        return Some(if days.fract() == 0.0 { local.date().to_string() } else { local.to_string() });
+        let epoch = if year == 1904 {
+            date(1904, 1, 1)
+        } else {
+            date(1899, 12, 30)
+        };
+        let local = epoch
+            .at(0, 0, 0, 0)
+            .checked_add(duration)
+            .ok()
+            .filter(|local| local.year() > 0)?;
+        return Some(if days.fract() == 0.0 {
+            local.date().to_string()
+        } else {
+            local.to_string()
+        });
     }
     let date = (days < DAYS_END).then(|| format!("{year:04}-{month:02}-{day:02}"))?;
     Some(match (hour, minute, second, millis) {
         (0, 0, 0, 0) => date,
-        _ => format!("{date}T{hour:02}:{minute:02}:{second:02}{}", fraction_text(millis.into())),
+        _ => format!(
+            "{date}T{hour:02}:{minute:02}:{second:02}{}",
+            fraction_text(millis.into())
+        ),
     })
 }
 
@@ -54,9 +69,18 @@ pub(crate) fn duration_text(duration: SignedDuration) -> String {
     let sign = if duration.is_negative() { "-" } else { "" };
     let seconds = duration.as_secs().unsigned_abs();
     let fraction = fraction_text(duration.subsec_millis().unsigned_abs().into());
-    format!("{sign}{:02}:{:02}:{:02}{fraction}", seconds / 3_600, seconds / 60 % 60, seconds % 60)
+    format!(
+        "{sign}{:02}:{:02}:{:02}{fraction}",
+        seconds / 3_600,
+        seconds / 60 % 60,
+        seconds % 60
+    )
 }
 
 fn fraction_text(millis: u64) -> String {
-    if millis == 0 { String::new() } else { format!(".{millis:03}") }
+    if millis == 0 {
+        String::new()
+    } else {
+        format!(".{millis:03}")
+    }
 }

@@ -1,7 +1,8 @@
 //! The account of the values that are not stored as they are written.
 //!
-//! It knows no rule of the conversion. It hands values to the [`Converter`] and compares what comes back, so a new rule is reported
-//! without a change here. Only the spellings in [`is_harmless`] pass without a word.
+//! It knows no rule of the conversion. It hands values to the [`Converter`] and compares what comes
+//! back, so a new rule is reported without a change here. Only the spellings in [`is_harmless`]
+//! pass without a word.
 
 use super::conversion::Reading;
 use super::converter::Converter;
@@ -82,28 +83,44 @@ pub struct Change {
     option: Option<String>,
 }
 
-/// Whether two texts are the same, the same truth value, or the same time in ISO 8601 with more or fewer zeros at its end.
+/// Whether two texts are the same, the same truth value, or the same time in ISO 8601 with more or
+/// fewer zeros at its end.
 pub(crate) fn is_harmless(written: &str, stored: &str) -> bool {
-    let time = |text: &str| text.trim_end_matches('Z').trim_end_matches(['0', ':', '.']).replacen(' ', "T", 1);
+    let time = |text: &str| {
+        text.trim_end_matches('Z')
+            .trim_end_matches(['0', ':', '.'])
+            .replacen(' ', "T", 1)
+    };
     written == stored
         || (matches!(stored, "true" | "false") && written.eq_ignore_ascii_case(stored))
-        || (begins_like_iso(written) && written.ends_with('Z') == stored.ends_with('Z') && time(written) == time(stored))
+        || (begins_like_iso(written)
+            && written.ends_with('Z') == stored.ends_with('Z')
+            && time(written) == time(stored))
 }
 
 fn without_zeros(number: &str) -> &str {
     let digits = number.trim_start_matches(['-', '0']);
-    if digits.contains('.') { digits.trim_end_matches('0').trim_end_matches('.') } else { digits }
+    if digits.contains('.') {
+        digits.trim_end_matches('0').trim_end_matches('.')
+    } else {
+        digits
+    }
 }
 
 /// Names the difference between two texts; `None` if it is harmless.
 fn compare(written: &str, stored: Option<&str>, reading: &Reading) -> Option<ChangeKind> {
-    let Some(stored) = stored else { return Some(ChangeKind::Missing) };
-    let has_order = written.bytes().take_while(u8::is_ascii_digit).count() < 3 && !written.chars().take(6).any(char::is_alphabetic);
+    let Some(stored) = stored else {
+        return Some(ChangeKind::Missing);
+    };
+    let has_order = written.bytes().take_while(u8::is_ascii_digit).count() < 3
+        && !written.chars().take(6).any(char::is_alphabetic);
     Some(match reading {
         _ if is_harmless(written, stored) => return None,
         Reading::Date(Order::Day, _) if has_order => ChangeKind::DayFirst,
         Reading::Date(Order::Month, _) if has_order => ChangeKind::MonthFirst,
-        Reading::Date(_, None) if begins_like_iso(written) && stored.ends_with('Z') => ChangeKind::TimeZone,
+        Reading::Date(_, None) if begins_like_iso(written) && stored.ends_with('Z') => {
+            ChangeKind::TimeZone
+        }
         Reading::Date(..) | Reading::Serial(_) => ChangeKind::Date,
         _ => of_number(written, stored),
     })
@@ -114,7 +131,9 @@ pub(crate) fn of_number(written: &str, stored: &str) -> ChangeKind {
     match written {
         _ if written.contains('%') => ChangeKind::Percent,
         _ if written.contains(CURRENCIES) => ChangeKind::Currency,
-        _ if written.starts_with('+') || written.starts_with('-') != stored.starts_with('-') => ChangeKind::Sign,
+        _ if written.starts_with('+') || written.starts_with('-') != stored.starts_with('-') => {
+            ChangeKind::Sign
+        }
         _ if written.contains(['e', 'E']) => ChangeKind::Exponent,
         _ if without_zeros(written) == without_zeros(stored) => ChangeKind::Zeros,
         _ if written.contains(|letter: char| !letter.is_numeric()) => ChangeKind::Marks,
@@ -128,14 +147,35 @@ fn text_of(json: String) -> Option<String> {
 }
 
 /// Returns the changes of a file, in the order of its fields.
-pub(crate) fn find(survey: &Survey, readings: &IndexMap<String, Reading>, converter: &Converter<'_>) -> Vec<Change> {
+pub(crate) fn find(
+    survey: &Survey,
+    readings: &IndexMap<String, Reading>,
+    converter: &Converter<'_>,
+) -> Vec<Change> {
     let mut changes = IndexMap::<(usize, ChangeKind), Change>::new();
     for (column, (name, tally)) in survey.fields.iter().enumerate() {
         // What becomes of metadata is said elsewhere.
-        let Some(reading) = readings.get(name).filter(|reading| **reading != Reading::Metadata) else { continue };
-        let mut add = |kind: ChangeKind, count: u64, (line, written): (u64, &str), stored: Option<String>, can_be_kept: bool| {
+        let Some(reading) = readings
+            .get(name)
+            .filter(|reading| **reading != Reading::Metadata)
+        else {
+            continue;
+        };
+        let mut add = |kind: ChangeKind,
+                       count: u64,
+                       (line, written): (u64, &str),
+                       stored: Option<String>,
+                       can_be_kept: bool| {
             let option = can_be_kept.then(|| format!("--type {name}=text"));
-            let first = Change { field: name.clone(), kind, count: 0, line, written: written.to_owned(), stored, option };
+            let first = Change {
+                field: name.clone(),
+                kind,
+                count: 0,
+                line,
+                written: written.to_owned(),
+                stored,
+                option,
+            };
             let change = changes.entry((column, kind)).or_insert(first);
             change.count = change.count.saturating_add(count);
         };
@@ -145,7 +185,9 @@ pub(crate) fn find(survey: &Survey, readings: &IndexMap<String, Reading>, conver
             budget::spend(16);
             let line = pattern.example.0;
             let written = pattern.example.1.as_str();
-            let Some(stored) = converter.stored(name, written, pattern.origin).map(text_of) else { continue };
+            let Some(stored) = converter.stored(name, written, pattern.origin).map(text_of) else {
+                continue;
+            };
             match compare(written, stored.as_deref(), reading) {
                 Some(ChangeKind::Zeros | ChangeKind::Marks | ChangeKind::Exponent) if is_ours => {}
                 Some(kind) => add(kind, pattern.count.0, (line, written), stored, true),
@@ -155,10 +197,24 @@ pub(crate) fn find(survey: &Survey, readings: &IndexMap<String, Reading>, conver
         for remark in survey.reader.remarks.of_column(column) {
             let example = (remark.line, remark.written.as_str());
             if *reading == Reading::Text && remark.shown.is_some() {
-                add(ChangeKind::FormatApplied, remark.count.0, example, remark.shown.clone(), false);
+                add(
+                    ChangeKind::FormatApplied,
+                    remark.count.0,
+                    example,
+                    remark.shown.clone(),
+                    false,
+                );
             } else {
-                let stored = converter.stored(name, &remark.cell, Origin::Cell).map_or_else(|| Some(remark.cell.clone()), text_of);
-                add(remark.kind, remark.count.0, example, stored, remark.shown.is_some());
+                let stored = converter
+                    .stored(name, &remark.cell, Origin::Cell)
+                    .map_or_else(|| Some(remark.cell.clone()), text_of);
+                add(
+                    remark.kind,
+                    remark.count.0,
+                    example,
+                    stored,
+                    remark.shown.is_some(),
+                );
             }
         }
     }
@@ -168,28 +224,72 @@ pub(crate) fn find(survey: &Survey, readings: &IndexMap<String, Reading>, conver
 /// Returns a line for each kind of change. `mapping` is that of the index.
 pub(crate) fn describe(changes: &[Change], mapping: &Value) -> Vec<String> {
     let mut kinds = IndexMap::<ChangeKind, Vec<&Change>>::new();
-    changes.iter().for_each(|change| kinds.entry(change.kind).or_default().push(change));
+    changes
+        .iter()
+        .for_each(|change| kinds.entry(change.kind).or_default().push(change));
     let words = |all: &Vec<&Change>| {
-        let Change { kind, line, written, stored, .. } = all[0];
-        let named = all.iter().take(FIELDS_SHOWN).map(|change| format!("{} ({})", shown(&change.field), change.count));
-        let fields: Vec<String> = named.chain((all.len() > FIELDS_SHOWN).then(|| format!("{} more", all.len() - FIELDS_SHOWN))).collect();
-        let is_in_index = all.iter().any(|change| !definition_of(mapping, &change.field)["type"].is_null());
-        let option = match (all.iter().any(|change| change.option.is_some()), is_in_index) {
+        let Change {
+            kind,
+            line,
+            written,
+            stored,
+            ..
+        } = all[0];
+        let named = all
+            .iter()
+            .take(FIELDS_SHOWN)
+            .map(|change| format!("{} ({})", shown(&change.field), change.count));
+        let fields: Vec<String> = named
+            .chain((all.len() > FIELDS_SHOWN).then(|| format!("{} more", all.len() - FIELDS_SHOWN)))
+            .collect();
+        let is_in_index = all
+            .iter()
+            .any(|change| !definition_of(mapping, &change.field)["type"].is_null());
+        let option = match (
+            all.iter().any(|change| change.option.is_some()),
+            is_in_index,
+        ) {
             (false, _) => "",
             (true, false) => "; --type FIELD=text keeps them",
             (true, true) => "; in a new index, --type FIELD=text keeps them",
         };
-        let stored = stored.as_deref().map_or_else(|| "nothing".to_owned(), shown);
-        format!("{} in {}, such as {} -> {stored} in line {line}{option}", kind.words(), fields.join(", "), shown(written))
+        let stored = stored
+            .as_deref()
+            .map_or_else(|| "nothing".to_owned(), shown);
+        format!(
+            "{} in {}, such as {} -> {stored} in line {line}{option}",
+            kind.words(),
+            fields.join(", "),
+            shown(written)
+        )
     };
     kinds.values().map(words).collect()
 }
 
 /// Says which fields have other names than the last cells of their header.
 pub(crate) fn of_names(header: &[String], fields: &[String]) -> Option<String> {
-    let is_renamed = |(cell, field): &(&String, &String)| !cell.is_empty() && !cell.split_whitespace().eq(field.split_whitespace());
-    let renamed: Vec<_> = header.iter().zip(&fields[fields.len().saturating_sub(header.len())..]).filter(is_renamed).collect();
-    let pairs: Vec<String> =
-        renamed.iter().take(FIELDS_SHOWN).map(|(cell, field)| format!("{} -> {}", shown(cell), shown(field))).collect();
-    (!pairs.is_empty()).then(|| format!("columns renamed: {}{}", pairs.join(", "), if renamed.len() > pairs.len() { ", …" } else { "" }))
+    let is_renamed = |(cell, field): &(&String, &String)| {
+        !cell.is_empty() && !cell.split_whitespace().eq(field.split_whitespace())
+    };
+    let renamed: Vec<_> = header
+        .iter()
+        .zip(&fields[fields.len().saturating_sub(header.len())..])
+        .filter(is_renamed)
+        .collect();
+    let pairs: Vec<String> = renamed
+        .iter()
+        .take(FIELDS_SHOWN)
+        .map(|(cell, field)| format!("{} -> {}", shown(cell), shown(field)))
+        .collect();
+    (!pairs.is_empty()).then(|| {
+        format!(
+            "columns renamed: {}{}",
+            pairs.join(", "),
+            if renamed.len() > pairs.len() {
+                ", …"
+            } else {
+                ""
+            }
+        )
+    })
 }

@@ -22,11 +22,20 @@ pub(crate) struct ClockChanges<'a> {
 impl<'a> ClockChanges<'a> {
     /// Returns `None` without a time zone. The plan refuses one that is unknown.
     pub(crate) fn new(options: &'a Options) -> Option<Self> {
-        Some(Self { zone: parse_zone(options.time_zone.as_deref()?).ok()?, options, formats: IndexMap::new() })
+        Some(Self {
+            zone: parse_zone(options.time_zone.as_deref()?).ok()?,
+            options,
+            formats: IndexMap::new(),
+        })
     }
 
     pub(crate) fn count(&mut self, name: &str, text: &str, line: u64, tally: &mut Tally) {
-        for (order, local) in self.local_times(name, text).unwrap_or_default().into_iter().enumerate() {
+        for (order, local) in self
+            .local_times(name, text)
+            .unwrap_or_default()
+            .into_iter()
+            .enumerate()
+        {
             if local.is_some_and(|local| self.zone.to_ambiguous_timestamp(local).is_ambiguous()) {
                 tally.unclear_times[order] += 1;
                 remember(&mut tally.unclear_time[order], text, line);
@@ -38,15 +47,33 @@ impl<'a> ClockChanges<'a> {
     fn local_times(&mut self, name: &str, text: &str) -> Option<[Option<DateTime>; 3]> {
         let given = self.options.date_format_for(name);
         let serial = || {
-            let days = DecimalMark::ALL.into_iter().find_map(|mark| numbers::read(text, mark))?;
+            let days = DecimalMark::ALL
+                .into_iter()
+                .find_map(|mark| numbers::read(text, mark))?;
             dates::read_serial(days.json.parse().ok()?)
         };
-        if let Some(spelling) = dates::read(text).or_else(|| given.filter(|format| *format == SERIAL).and_then(|_| serial())) {
+        if let Some(spelling) = dates::read(text).or_else(|| {
+            given
+                .filter(|format| *format == SERIAL)
+                .and_then(|_| serial())
+        }) {
             return Some(Order::ALL.map(|order| spelling.local_time(order)));
         }
         let given = given?;
-        let format = self.formats.entry(given).or_insert_with(|| DateFormat::new(given).ok()).as_ref()?;
-        let in_zone = |hours: i8| format.parse(text, Rounding::Down, Some(&TimeZone::fixed(Offset::constant(hours)))).ok();
+        let format = self
+            .formats
+            .entry(given)
+            .or_insert_with(|| DateFormat::new(given).ok())
+            .as_ref()?;
+        let in_zone = |hours: i8| {
+            format
+                .parse(
+                    text,
+                    Rounding::Down,
+                    Some(&TimeZone::fixed(Offset::constant(hours))),
+                )
+                .ok()
+        };
         // A time with an offset is the same in every zone.
         let millis = in_zone(0).filter(|millis| in_zone(1) != Some(*millis))?;
         Some([Some(Offset::UTC.to_datetime(Timestamp::from_millisecond(millis).ok()?)); 3])

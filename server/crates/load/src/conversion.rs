@@ -81,7 +81,8 @@ impl Item {
         }
     }
 
-    /// Gives an `index` action of a bulk file its name back, which it has lost for the sake of its row id. Returns whether it is one.
+    /// Gives an `index` action of a bulk file its name back, which it has lost for the sake of its
+    /// row id. Returns whether it is one.
     pub fn restore_index_action(&mut self) -> bool {
         let is_index = self.row_id.is_some()
             && matches!(bulk::action(&self.row, true), Some((_, Some(Ok(Content::Action(name, ..))))) if name == "index");
@@ -126,28 +127,54 @@ pub struct Preview {
 impl Conversion {
     pub(crate) fn new(survey: &Survey, options: &Options) -> Self {
         let row_ids = (!options.again).then(|| RowIds::new(survey.fingerprint()));
-        Self { reader: Reader::new(survey.reader.known.clone()), row_ids, ..Self::default() }
+        Self {
+            reader: Reader::new(survey.reader.known.clone()),
+            row_ids,
+            ..Self::default()
+        }
     }
 
-    /// Converts the rows that end in the next chunk of the file. All rows of a workbook come with its last chunk.
+    /// Converts the rows that end in the next chunk of the file. All rows of a workbook come with
+    /// its last chunk.
     ///
     /// # Errors
     /// The file is no longer the one that was surveyed.
     pub fn read(&mut self, chunk: &[u8], is_last: bool, options: &Options) -> Result<Batch> {
-        let converter = Converter::new(&self.readings, &self.stored_formats, &self.lenient, options)?;
+        let converter =
+            Converter::new(&self.readings, &self.stored_formats, &self.lenient, options)?;
         let mut batch = Batch::default();
         self.reader.read(chunk, is_last, options, &mut |row| {
             let line = row.line;
             let is_skipped = matches!(row.content, Ok(Content::Skipped(_)));
-            let row_id = if is_skipped { None } else { self.row_ids.as_mut().map(|ids| ids.advance(line)) };
-            match row.content.map_err(Fault::other).and_then(|content| converter.convert(content, &row.as_shown)) {
+            let row_id = if is_skipped {
+                None
+            } else {
+                self.row_ids.as_mut().map(|ids| ids.advance(line))
+            };
+            match row
+                .content
+                .map_err(Fault::other)
+                .and_then(|content| converter.convert(content, &row.as_shown))
+            {
                 Ok(Some((id, mut bulk))) => {
-                    let row_id = row_id.filter(|row_id| id.is_none() && row_ids::insert(&mut bulk, row_id));
-                    batch.items.push(Item { line, row: row.text.to_owned(), bulk, id, row_id });
+                    let row_id =
+                        row_id.filter(|row_id| id.is_none() && row_ids::insert(&mut bulk, row_id));
+                    batch.items.push(Item {
+                        line,
+                        row: row.text.to_owned(),
+                        bulk,
+                        id,
+                        row_id,
+                    });
                 }
                 Ok(None) => {}
                 Err(Fault { reason, is_misfit }) => {
-                    batch.refusals.push(Refusal { line, reason, row: row.text.replace(MALFORMED, "\u{fffd}"), is_misfit });
+                    batch.refusals.push(Refusal {
+                        line,
+                        reason,
+                        row: row.text.replace(MALFORMED, "\u{fffd}"),
+                        is_misfit,
+                    });
                 }
             }
         })?;
@@ -160,11 +187,25 @@ impl Conversion {
 
     /// Converts the rows that a survey has kept.
     pub(crate) fn preview(&self, survey: &Survey, converter: &Converter<'_>) -> Vec<Preview> {
-        let preview = |FirstRow { line, text, parts, as_shown }: &FirstRow| {
-            let cells: Vec<Cow<'_, str>> = if let Parts::Cells(cells) = parts { cells.iter().map(Cow::from).collect() } else { Vec::new() };
+        let preview = |FirstRow {
+                           line,
+                           text,
+                           parts,
+                           as_shown,
+                       }: &FirstRow| {
+            let cells: Vec<Cow<'_, str>> = if let Parts::Cells(cells) = parts {
+                cells.iter().map(Cow::from).collect()
+            } else {
+                Vec::new()
+            };
             let content = match parts {
                 Parts::Cells(_) => Ok(Content::Cells(&[], &cells)),
-                Parts::Document { source, id, routing, index } => Ok(Content::Document(Document {
+                Parts::Document {
+                    source,
+                    id,
+                    routing,
+                    index,
+                } => Ok(Content::Document(Document {
                     source: source.into(),
                     id: id.clone(),
                     routing: routing.clone(),
@@ -174,12 +215,31 @@ impl Conversion {
                 Parts::Action => bulk::action(text, true)?.1?,
             };
             let (converted, refusal) = content
-                .and_then(|content| converter.convert(content, as_shown).map_err(|fault| fault.reason))
+                .and_then(|content| {
+                    converter
+                        .convert(content, as_shown)
+                        .map_err(|fault| fault.reason)
+                })
                 .map_or_else(|why| (None, Some(why)), |to| (to, None));
-            let (id, stored) = converted.map_or((None, None), |(id, bulk)| (id, bulk.lines().nth(1).map(str::to_owned)));
-            let named = self.readings.keys().zip(&cells).filter(|(_, cell)| !cell.is_empty());
-            let cells = named.map(|(name, cell)| (name.clone(), cell.to_string())).collect();
-            Some(Preview { line: *line, row: text.clone(), cells, id, stored, refusal })
+            let (id, stored) = converted.map_or((None, None), |(id, bulk)| {
+                (id, bulk.lines().nth(1).map(str::to_owned))
+            });
+            let named = self
+                .readings
+                .keys()
+                .zip(&cells)
+                .filter(|(_, cell)| !cell.is_empty());
+            let cells = named
+                .map(|(name, cell)| (name.clone(), cell.to_string()))
+                .collect();
+            Some(Preview {
+                line: *line,
+                row: text.clone(),
+                cells,
+                id,
+                stored,
+                refusal,
+            })
         };
         survey.first_rows.iter().filter_map(preview).collect()
     }

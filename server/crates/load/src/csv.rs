@@ -1,12 +1,14 @@
-//! Splits CSV into rows and cells. The crate `csv` reads an unclosed quote to the end of the file without a word, and does not know
-//! a space before a quote; here the first costs one row, and the second nothing.
+//! Splits CSV into rows and cells. The crate `csv` reads an unclosed quote to the end of the file
+//! without a word, and does not know a space before a quote; here the first costs one row, and the
+//! second nothing.
 
 use std::borrow::Cow;
 use tandem_common::budget;
 
 /// A quote that is not closed within this length counts as never closed.
 const CELL_BYTES_MAX: usize = 8 << 20;
-/// The delimiters of a file with one column, and of one whose columns are aligned with spaces. No text has these characters.
+/// The delimiters of a file with one column, and of one whose columns are aligned with spaces. No
+/// text has these characters.
 pub(crate) const NO_DELIMITER: u8 = 0x1f;
 pub(crate) const SPACES: u8 = 0x1e;
 
@@ -32,16 +34,24 @@ pub(crate) fn line_length(text: &str, is_last: bool) -> Option<usize> {
 /// Counts the line ends of any system.
 pub(crate) fn count_lines(text: &str) -> u64 {
     let bytes = text.as_bytes();
-    memchr::memchr2_iter(b'\n', b'\r', bytes).filter(|at| !bytes[*at..].starts_with(b"\r\n")).count() as u64
+    memchr::memchr2_iter(b'\n', b'\r', bytes)
+        .filter(|at| !bytes[*at..].starts_with(b"\r\n"))
+        .count() as u64
 }
 
 /// Reads the first row of `text` into `cells`, trimmed. The delimiter is ASCII.
-pub(crate) fn split<'a>(text: &'a str, delimiter: u8, is_last: bool, cells: &mut Vec<Cow<'a, str>>) -> Split {
+pub(crate) fn split<'a>(
+    text: &'a str,
+    delimiter: u8,
+    is_last: bool,
+    cells: &mut Vec<Cow<'a, str>>,
+) -> Split {
     cells.clear();
     visit_cells(text, delimiter, is_last, |cell, _| cells.push(cell))
 }
 
-/// Returns the cells of a row that lose more than plain quotes, as `="007"` and `"a \"b\" c"` do: each as it is written, after its column.
+/// Returns the cells of a row that lose more than plain quotes, as `="007"` and `"a \"b\" c"` do:
+/// each as it is written, after its column.
 pub(crate) fn unwrapped(row: &str, delimiter: u8) -> Vec<(usize, &str)> {
     let mut found = Vec::new();
     let mut column = 0;
@@ -58,27 +68,44 @@ pub(crate) fn unwrapped(row: &str, delimiter: u8) -> Vec<(usize, &str)> {
 }
 
 /// Calls `visit` with each cell of the first row, as it is read and as it is written.
-fn visit_cells<'a>(text: &'a str, delimiter: u8, is_last: bool, mut visit: impl FnMut(Cow<'a, str>, &'a str)) -> Split {
+fn visit_cells<'a>(
+    text: &'a str,
+    delimiter: u8,
+    is_last: bool,
+    mut visit: impl FnMut(Cow<'a, str>, &'a str),
+) -> Split {
     let mut rest = text;
     let is_aligned = delimiter == SPACES;
     let delimiter = if is_aligned { b' ' } else { delimiter };
     loop {
         budget::tick();
-        rest = if is_aligned { rest.trim_start_matches(' ') } else { rest };
+        rest = if is_aligned {
+            rest.trim_start_matches(' ')
+        } else {
+            rest
+        };
         let opened = after_blanks(rest, delimiter).strip_prefix('"');
         let (cell, after) = match opened.map(|inside| quoted(inside, delimiter, is_last)) {
             Some(Quoted::Cell(cell, after)) => (cell, after),
             Some(Quoted::Incomplete) => return Split::Incomplete,
-            Some(Quoted::Unclosed) => return line_length(text, is_last).map_or(Split::Incomplete, Split::Unclosed),
+            Some(Quoted::Unclosed) => {
+                return line_length(text, is_last).map_or(Split::Incomplete, Split::Unclosed);
+            }
             Some(Quoted::Literal) | None => {
-                let (cell, after) = rest.split_at(memchr::memchr3(delimiter, b'\n', b'\r', rest.as_bytes()).unwrap_or(rest.len()));
+                let (cell, after) = rest.split_at(
+                    memchr::memchr3(delimiter, b'\n', b'\r', rest.as_bytes()).unwrap_or(rest.len()),
+                );
                 (Cow::Borrowed(trimmed(cell)), after)
             }
         };
         visit(cell, &rest[..rest.len() - after.len()]);
         match after.strip_prefix(char::from(delimiter)) {
             Some(next) => rest = next,
-            None => return line_length(after, is_last).map_or(Split::Incomplete, |end| Split::Row(text.len() - after.len() + end)),
+            None => {
+                return line_length(after, is_last).map_or(Split::Incomplete, |end| {
+                    Split::Row(text.len() - after.len() + end)
+                });
+            }
         }
     }
 }
@@ -106,28 +133,50 @@ fn quoted(inside: &str, delimiter: u8, is_last: bool) -> Quoted<'_> {
             (at, escapes) = (quote + 2, escapes.or(Some("\"\"")));
         } else if after.is_empty() && !is_last {
             return Quoted::Incomplete;
-        } else if after.bytes().next().is_none_or(|next| [delimiter, b'\n', b'\r'].contains(&next)) {
+        } else if after
+            .bytes()
+            .next()
+            .is_none_or(|next| [delimiter, b'\n', b'\r'].contains(&next))
+        {
             if escapes.is_none() && !cell.contains('\r') {
                 return Quoted::Cell(Cow::Borrowed(trimmed(cell)), after);
             }
             // A line break in a cell is the same whichever system has saved the file.
-            let cell = cell.replace(escapes.unwrap_or("\"\""), "\"").replace("\r\n", "\n").replace('\r', "\n");
+            let cell = cell
+                .replace(escapes.unwrap_or("\"\""), "\"")
+                .replace("\r\n", "\n")
+                .replace('\r', "\n");
             return Quoted::Cell(Cow::Owned(trimmed(&cell).to_owned()), after);
         } else if cell.ends_with('\\') {
             (at, escapes) = (quote + 1, Some("\\\""));
         } else {
-            return if cell.contains(['\n', '\r']) { Quoted::Unclosed } else { Quoted::Literal };
+            return if cell.contains(['\n', '\r']) {
+                Quoted::Unclosed
+            } else {
+                Quoted::Literal
+            };
         }
     }
-    if is_last || inside.len() > CELL_BYTES_MAX { Quoted::Unclosed } else { Quoted::Incomplete }
+    if is_last || inside.len() > CELL_BYTES_MAX {
+        Quoted::Unclosed
+    } else {
+        Quoted::Incomplete
+    }
 }
 
 fn after_blanks(text: &str, delimiter: u8) -> &str {
-    if delimiter == b' ' { text } else { text.trim_start_matches(' ') }
+    if delimiter == b' ' {
+        text
+    } else {
+        text.trim_start_matches(' ')
+    }
 }
 
 /// Also unwraps `="007"`, by which exports keep a spreadsheet from reading a number.
 fn trimmed(cell: &str) -> &str {
     let cell = cell.trim_matches(|letter: char| letter.is_whitespace() || letter == '\0');
-    cell.strip_prefix("=\"").and_then(|inner| inner.strip_suffix('"')).filter(|inner| !inner.contains('"')).unwrap_or(cell)
+    cell.strip_prefix("=\"")
+        .and_then(|inner| inner.strip_suffix('"'))
+        .filter(|inner| !inner.contains('"'))
+        .unwrap_or(cell)
 }

@@ -6,13 +6,17 @@ use encoding_rs::Encoding;
 use serde::{Deserialize, Serialize};
 use tandem_common::{Error, Result, charset};
 
-/// Stands for bytes that are not valid in the encoding. Unicode keeps this code point for such uses, so no text has it.
+/// Stands for bytes that are not valid in the encoding. Unicode keeps this code point for such
+/// uses, so no text has it.
 pub(crate) const MALFORMED: char = '\u{ffff}';
 /// The first bytes of files that people mistake for text, and what to say about them.
 const NOT_TEXT: [(&[u8], &str); 6] = [
     (b"%PDF-", "a PDF document"),
     (b"PAR1", "a Parquet file; export it as CSV or JSON lines"),
-    (b"\x28\xb5\x2f\xfd", "compressed with zstd; only gzip is unpacked"),
+    (
+        b"\x28\xb5\x2f\xfd",
+        "compressed with zstd; only gzip is unpacked",
+    ),
     (b"BZh9", "compressed with bzip2; only gzip is unpacked"),
     (b"\xfd7zXZ", "compressed with xz; only gzip is unpacked"),
     (b"\xff\xfe\0\0", "in UTF-32; save it as UTF-8"),
@@ -46,7 +50,13 @@ impl Decoder {
     }
 
     /// Appends the text of a chunk. The first chunk must be long enough to show the encoding.
-    pub(crate) fn decode(&mut self, chunk: &[u8], is_last: bool, named: Option<&str>, text: &mut String) -> Result<()> {
+    pub(crate) fn decode(
+        &mut self,
+        chunk: &[u8],
+        is_last: bool,
+        named: Option<&str>,
+        text: &mut String,
+    ) -> Result<()> {
         let mut bytes = std::mem::take(&mut self.rest);
         bytes.extend_from_slice(chunk);
         if !std::mem::replace(&mut self.has_begun, true) {
@@ -74,13 +84,18 @@ impl Decoder {
     }
 
     fn add_words(&mut self, text: &str) {
-        for word in text.split(|letter: char| letter.is_ascii() && !letter.is_ascii_alphanumeric()).filter(|word| !word.is_ascii()) {
+        for word in text
+            .split(|letter: char| letter.is_ascii() && !letter.is_ascii_alphanumeric())
+            .filter(|word| !word.is_ascii())
+        {
             if self.words.len() >= WORDS_MAX {
                 return;
             }
             tandem_common::budget::tick();
             let word: String = word.chars().take(30).collect();
-            if word.chars().any(|letter| !letter.is_ascii() && !self.words.iter().any(|seen| seen.contains(letter))) {
+            if word.chars().any(|letter| {
+                !letter.is_ascii() && !self.words.iter().any(|seen| seen.contains(letter))
+            }) {
                 self.words.push(word);
             }
         }
@@ -89,8 +104,13 @@ impl Decoder {
     /// Says what a guessed encoding gives, unless a question does.
     pub(crate) fn describe_guess(&self) -> Option<String> {
         let words: Vec<String> = self.words.iter().map(|word| shown(word)).collect();
-        (!words.is_empty() && self.question.is_none())
-            .then(|| format!("the encoding is guessed: {} gives {}; --encoding names another", self.encoding(), words.join(", ")))
+        (!words.is_empty() && self.question.is_none()).then(|| {
+            format!(
+                "the encoding is guessed: {} gives {}; --encoding names another",
+                self.encoding(),
+                words.join(", ")
+            )
+        })
     }
 
     fn begin(&mut self, bytes: &mut Vec<u8>, named: Option<&str>) -> Result<()> {
@@ -99,7 +119,9 @@ impl Decoder {
         }
         // Its header may have too few zeros to look binary.
         if matches!(bytes.get(257..265), Some(b"ustar\x0000" | b"ustar  \0")) {
-            return Err(Error::illegal_argument("the file is a tar archive; unpack it"));
+            return Err(Error::illegal_argument(
+                "the file is a tar archive; unpack it",
+            ));
         }
 
         let named = named.map(FileEncoding::by_label).transpose()?;

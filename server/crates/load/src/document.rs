@@ -10,7 +10,15 @@ use tandem_common::budget;
 /// `index.mapping.depth.limit`.
 pub(crate) const DEPTH_MAX: usize = 20;
 /// What a search adds to a hit.
-const OF_THE_SEARCH: [&str; 7] = ["sort", "fields", "highlight", "inner_hits", "matched_queries", "found", "_explanation"];
+const OF_THE_SEARCH: [&str; 7] = [
+    "sort",
+    "fields",
+    "highlight",
+    "inner_hits",
+    "matched_queries",
+    "found",
+    "_explanation",
+];
 
 type Members<'a> = IndexMap<String, &'a RawValue>;
 
@@ -38,7 +46,10 @@ pub(crate) fn object(text: &str) -> Result<Map<String, Value>, String> {
     match error.map_or_else(|| tree.to_value(), Err) {
         Ok(Value::Object(fields)) => Ok(fields),
         Ok(_) => Err("it is not a JSON object".to_owned()),
-        Err(error) => Err(super::json::fault(text, error.to_string().lines().next().unwrap_or_default())),
+        Err(error) => Err(super::json::fault(
+            text,
+            error.to_string().lines().next().unwrap_or_default(),
+        )),
     }
 }
 
@@ -46,7 +57,8 @@ fn members(text: &str) -> Option<Members<'_>> {
     serde_json::from_str(text).ok()
 }
 
-/// Returns a value as an id: a string without its quotes, MongoDB's `{"$oid": …}` without its wrapper, and anything else as JSON.
+/// Returns a value as an id: a string without its quotes, MongoDB's `{"$oid": …}` without its
+/// wrapper, and anything else as JSON.
 fn id_of(value: &RawValue) -> Option<String> {
     match serde_json::from_str(value.get()).ok()? {
         Value::Null => None,
@@ -54,7 +66,11 @@ fn id_of(value: &RawValue) -> Option<String> {
         Value::Number(_) => Some(value.get().to_owned()),
         other => {
             let is_wrapper = other.as_object().is_some_and(|object| object.len() == 1);
-            let wrapped = if is_wrapper { other["$oid"].as_str() } else { None };
+            let wrapped = if is_wrapper {
+                other["$oid"].as_str()
+            } else {
+                None
+            };
             Some(wrapped.map_or_else(|| other.to_string(), str::to_owned))
         }
     }
@@ -65,7 +81,11 @@ impl<'a> Document<'a> {
     pub(crate) fn read(text: &'a str) -> Result<Self, String> {
         let fields = object(text)?;
         if !fields.keys().any(|name| metadata::is_special(name)) {
-            return Ok(Self { source: Cow::Borrowed(text), fields, ..Self::default() });
+            return Ok(Self {
+                source: Cow::Borrowed(text),
+                fields,
+                ..Self::default()
+            });
         }
         let outer = members(text).ok_or("it is not strict JSON")?;
         let inner = outer.get(SOURCE).and_then(|source| members(source.get()));
@@ -73,13 +93,25 @@ impl<'a> Document<'a> {
         let mut document = Self::default();
         document.index = outer.get(INDEX).copied().and_then(id_of);
         let is_hit = has_source || outer.contains_key(INDEX);
-        let is_data = |name: &String| !name.starts_with('_') && !OF_THE_SEARCH.contains(&name.as_str());
+        let is_data =
+            |name: &String| !name.starts_with('_') && !OF_THE_SEARCH.contains(&name.as_str());
         let is_reshaped = outer.contains_key(SOURCE) && (!has_source || outer.keys().any(is_data));
         let has_values = |name: &&str| {
-            has_source && fields.get(*name).and_then(Value::as_object).is_some_and(|values| values.keys().any(|key| key != ROUTING))
+            has_source
+                && fields
+                    .get(*name)
+                    .and_then(Value::as_object)
+                    .is_some_and(|values| values.keys().any(|key| key != ROUTING))
         };
-        document.left_out.extend(["fields", "highlight", "inner_hits"].into_iter().filter(has_values).map(str::to_owned));
-        let beside = outer.into_iter().filter(|(name, _)| !has_source || (name != SOURCE && !OF_THE_SEARCH.contains(&name.as_str())));
+        document.left_out.extend(
+            ["fields", "highlight", "inner_hits"]
+                .into_iter()
+                .filter(has_values)
+                .map(str::to_owned),
+        );
+        let beside = outer.into_iter().filter(|(name, _)| {
+            !has_source || (name != SOURCE && !OF_THE_SEARCH.contains(&name.as_str()))
+        });
         let mut kept = Members::new();
         let inner = inner.into_iter().flatten().map(|member| (member, false));
         for ((name, value), is_hit) in beside.map(|member| (member, is_hit)).chain(inner) {
@@ -95,10 +127,25 @@ impl<'a> Document<'a> {
                 }
             }
         }
-        let stored_routing = if has_source { fields.get("fields").map(|stored| &stored[ROUTING]) } else { None };
-        let routing = document.routing.or_else(|| stored_routing?.as_str().or(stored_routing?[0].as_str()).map(str::to_owned));
+        let stored_routing = if has_source {
+            fields.get("fields").map(|stored| &stored[ROUTING])
+        } else {
+            None
+        };
+        let routing = document.routing.or_else(|| {
+            stored_routing?
+                .as_str()
+                .or(stored_routing?[0].as_str())
+                .map(str::to_owned)
+        });
         let source = serde_json::to_string(&kept).map_err(|error| error.to_string())?;
-        Ok(Self { fields: object(&source)?, source: Cow::Owned(source), routing, is_reshaped, ..document })
+        Ok(Self {
+            fields: object(&source)?,
+            source: Cow::Owned(source),
+            routing,
+            is_reshaped,
+            ..document
+        })
     }
 
     /// Returns the value of a field as an id.
@@ -109,12 +156,21 @@ impl<'a> Document<'a> {
         }
         let mut parts = path.split('.');
         let first = *outer.get(parts.next()?)?;
-        id_of(parts.try_fold(first, |parent, part| members(parent.get())?.get(part).copied())?)
+        id_of(parts.try_fold(first, |parent, part| {
+            members(parent.get())?.get(part).copied()
+        })?)
     }
 }
 
-/// Calls `visit` with the path and the text of each value in `json` that is neither an object nor an array, at the paths that `leads` allows.
-pub(crate) fn visit_texts<'a>(json: &'a str, path: &str, depth: usize, leads: &dyn Fn(&str) -> bool, visit: &mut dyn FnMut(&str, &'a str)) {
+/// Calls `visit` with the path and the text of each value in `json` that is neither an object nor
+/// an array, at the paths that `leads` allows.
+pub(crate) fn visit_texts<'a>(
+    json: &'a str,
+    path: &str,
+    depth: usize,
+    leads: &dyn Fn(&str) -> bool,
+    visit: &mut dyn FnMut(&str, &'a str),
+) {
     budget::spend(1 + json.len() / 64);
     match json.as_bytes().first() {
         _ if depth > 2 * DEPTH_MAX => {}
@@ -125,7 +181,11 @@ pub(crate) fn visit_texts<'a>(json: &'a str, path: &str, depth: usize, leads: &d
         }
         Some(b'{') => {
             for (name, value) in members(json).unwrap_or_default() {
-                let path = if path.is_empty() { name } else { format!("{path}.{name}") };
+                let path = if path.is_empty() {
+                    name
+                } else {
+                    format!("{path}.{name}")
+                };
                 if leads(&path) {
                     visit_texts(value.get(), &path, depth + 1, leads, visit);
                 }

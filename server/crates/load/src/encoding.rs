@@ -1,6 +1,8 @@
-//! The encoding of a file: the one that `--encoding` names, or else the guess of [`charset::guess`].
+//! The encoding of a file: the one that `--encoding` names, or else the guess of
+//! [`charset::guess`].
 //!
-//! The Latin code pages are too alike to be guessed, as `£12` reads as `Ł12`. So a guess of one other than windows-1252 is a question.
+//! The Latin code pages are too alike to be guessed, as `£12` reads as `Ł12`. So a guess of one
+//! other than windows-1252 is a question.
 
 use super::decoder::MALFORMED;
 use super::{Question, shown};
@@ -10,8 +12,15 @@ use oem_cp::code_table_type::TableType;
 use tandem_common::{Error, Result, budget, charset};
 
 /// The Latin code pages that `chardetng` can answer, apart from windows-1252.
-const AMBIGUOUS_LATIN: [&str; 7] =
-    ["windows-1250", "windows-1254", "windows-1257", "windows-1258", "ISO-8859-2", "ISO-8859-4", "ISO-8859-13"];
+const AMBIGUOUS_LATIN: [&str; 7] = [
+    "windows-1250",
+    "windows-1254",
+    "windows-1257",
+    "windows-1258",
+    "ISO-8859-2",
+    "ISO-8859-4",
+    "ISO-8859-13",
+];
 /// How many cells are searched for an example of what an encoding gives.
 const EXAMPLE_CELLS_MAX: usize = 1_000;
 
@@ -28,7 +37,11 @@ impl FileEncoding {
     /// Finds the encoding of a label such as `latin1`, `MacRoman` or `cp852`.
     pub(crate) fn by_label(label: &str) -> Result<Self> {
         let compact = label.to_ascii_lowercase().replace(['-', '_'], "");
-        let standard_label = if compact == "macroman" { "macintosh" } else { label };
+        let standard_label = if compact == "macroman" {
+            "macintosh"
+        } else {
+            label
+        };
         // ISO-2022-JP has a state, so its chunks cannot be decoded one by one.
         if let Some(encoding) = Encoding::for_label_no_replacement(standard_label.as_bytes())
             && encoding != ISO_2022_JP
@@ -42,7 +55,10 @@ impl FileEncoding {
         {
             return Ok(Self::Dos(number, table));
         }
-        Err(Error::illegal_argument(format!("the encoding {} is not supported", shown(label))))
+        Err(Error::illegal_argument(format!(
+            "the encoding {} is not supported",
+            shown(label)
+        )))
     }
 
     /// The usual name, which is also a label.
@@ -58,12 +74,23 @@ impl FileEncoding {
         match self {
             Self::Standard(encoding) if !encoding.is_ascii_compatible() => {
                 let even = bytes.len() & !1;
-                let high_byte_from_end = if encoding == encoding_rs::UTF_16LE { 1 } else { 2 };
+                let high_byte_from_end = if encoding == encoding_rs::UTF_16LE {
+                    1
+                } else {
+                    2
+                };
                 let high_byte = even.checked_sub(high_byte_from_end).map(|at| bytes[at]);
-                if matches!(high_byte, Some(0xd8..=0xdb)) { even - 2 } else { even }
+                if matches!(high_byte, Some(0xd8..=0xdb)) {
+                    even - 2
+                } else {
+                    even
+                }
             }
             // No such encoding has a byte below the digits within a character.
-            Self::Standard(_) | Self::Dos(..) => bytes.iter().rposition(|byte| *byte < b'0').map_or(0, |at| at + 1),
+            Self::Standard(_) | Self::Dos(..) => bytes
+                .iter()
+                .rposition(|byte| *byte < b'0')
+                .map_or(0, |at| at + 1),
         }
     }
 
@@ -104,8 +131,12 @@ pub(crate) fn guess(bytes: &[u8]) -> Option<(&'static Encoding, Option<Question>
     }
 
     let candidates = [guessed, WINDOWS_1252];
-    let cells = bytes.split(|byte| b"\r\n\t,;\"".contains(byte)).filter(|cell| !cell.is_ascii());
-    let mut readings = cells.take(EXAMPLE_CELLS_MAX).map(|cell| candidates.map(|encoding| encoding.decode_without_bom_handling(cell).0));
+    let cells = bytes
+        .split(|byte| b"\r\n\t,;\"".contains(byte))
+        .filter(|cell| !cell.is_ascii());
+    let mut readings = cells
+        .take(EXAMPLE_CELLS_MAX)
+        .map(|cell| candidates.map(|encoding| encoding.decode_without_bom_handling(cell).0));
     let text = match readings.find(|[as_guessed, as_western]| as_guessed != as_western) {
         Some([as_guessed, as_western]) => {
             format!(
@@ -115,7 +146,10 @@ pub(crate) fn guess(bytes: &[u8]) -> Option<(&'static Encoding, Option<Question>
                 shown(&as_western)
             )
         }
-        None => format!("its encoding is not certain: it may be {}, windows-1252 or another Latin code page", guessed.name()),
+        None => format!(
+            "its encoding is not certain: it may be {}, windows-1252 or another Latin code page",
+            guessed.name()
+        ),
     };
     let choices = candidates.map(|encoding| ("encoding", encoding.name()));
     Some((guessed, Some(Question::new(text, choices))))

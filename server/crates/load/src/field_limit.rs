@@ -13,7 +13,8 @@ impl Plan {
     }
 }
 
-/// Warns if the load takes an index past the default limit. The limit of the index itself is not known here.
+/// Warns if the load takes an index past the default limit. The limit of the index itself is not
+/// known here.
 pub(crate) fn warning(plan: &Plan, destination: Destination<'_>) -> Option<Question> {
     let key = TOTAL_FIELDS_LIMIT.key;
     let limit = TOTAL_FIELDS_LIMIT.default_value();
@@ -27,11 +28,18 @@ pub(crate) fn warning(plan: &Plan, destination: Destination<'_>) -> Option<Quest
          to {} in the index or a template, or store an object with many keys as one field with --type FIELD=flat_object",
         plan.sufficient_field_limit(destination.mapping)
     );
-    Some(Question { text, choices: Vec::new() })
+    Some(Question {
+        text,
+        choices: Vec::new(),
+    })
 }
 
-/// Counts objects and subfields too, as the limit does. The JSON parser and `define` have bounded the depth.
+/// Counts objects and subfields too, as the limit does. The JSON parser and `define` have bounded
+/// the depth.
 fn count_fields(mapping: &Value) -> usize {
-    let children = ["properties", "fields"].into_iter().filter_map(|key| mapping[key].as_object()).flat_map(Map::values);
+    let children = ["properties", "fields"]
+        .into_iter()
+        .filter_map(|key| mapping[key].as_object())
+        .flat_map(Map::values);
     children.map(|child| 1 + count_fields(child)).sum()
 }

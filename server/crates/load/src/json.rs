@@ -28,28 +28,48 @@ pub(crate) fn value_length(text: &str, is_last: bool) -> Option<usize> {
 pub(crate) fn member(text: &str) -> Option<(String, &str)> {
     let mut names = serde_json::Deserializer::from_str(text).into_iter::<String>();
     let name = names.next()?.ok()?;
-    let value = text[names.byte_offset()..].trim_start().strip_prefix(':')?.trim_start();
+    let value = text[names.byte_offset()..]
+        .trim_start()
+        .strip_prefix(':')?
+        .trim_start();
     (!value.is_empty()).then_some((name, value))
 }
 
-/// Whether a text begins like an object, if only like one of JavaScript. Templates and GUIDs begin with a brace too.
+/// Whether a text begins like an object, if only like one of JavaScript. Templates and GUIDs begin
+/// with a brace too.
 pub(crate) fn begins_object(text: &str) -> bool {
-    text.strip_prefix('{').map(str::trim_start).is_some_and(|inside| {
-        let after_name = inside.trim_start_matches(|letter: char| letter.is_alphanumeric() || "_$ ".contains(letter));
-        inside.is_empty() || inside.starts_with(['"', '\'', '}', '/']) || after_name.starts_with(':')
-    })
+    text.strip_prefix('{')
+        .map(str::trim_start)
+        .is_some_and(|inside| {
+            let after_name = inside.trim_start_matches(|letter: char| {
+                letter.is_alphanumeric() || "_$ ".contains(letter)
+            });
+            inside.is_empty()
+                || inside.starts_with(['"', '\'', '}', '/'])
+                || after_name.starts_with(':')
+        })
 }
 
-/// Says why a text is not valid JSON, given what a parser has said. Python and JavaScript write numbers that JSON lacks.
+/// Says why a text is not valid JSON, given what a parser has said. Python and JavaScript write
+/// numbers that JSON lacks.
 pub(crate) fn fault(text: &str, of_parser: &str) -> String {
     let unescaped = text.replace("\\\\", "").replace("\\\"", "");
-    let is_bare = |word: &&str| unescaped.split('"').step_by(2).any(|outside| outside.contains(*word));
+    let is_bare = |word: &&str| {
+        unescaped
+            .split('"')
+            .step_by(2)
+            .any(|outside| outside.contains(*word))
+    };
     match ["NaN", "Infinity"].into_iter().find(is_bare) {
-        Some(word) => format!("it is not valid JSON: {word} is not a number in JSON; write null instead, or leave the field out"),
+        Some(word) => format!(
+            "it is not valid JSON: {word} is not a number in JSON; write null instead, or leave the field out"
+        ),
         None => format!("it is not valid JSON: {of_parser}"),
     }
 }
 
 pub(crate) fn after_commas(text: &str) -> &str {
-    text.trim_start_matches(|letter: char| letter.is_whitespace() || letter == ',' || letter == '\u{feff}')
+    text.trim_start_matches(|letter: char| {
+        letter.is_whitespace() || letter == ',' || letter == '\u{feff}'
+    })
 }

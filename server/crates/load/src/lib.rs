@@ -1,13 +1,18 @@
 //! Turns people's files into bulk requests: CSV, workbooks, JSON, bulk files and access logs.
 //!
-//! - *What it is*: what `tandem load` and the console's drop target share. A file is read twice, in chunks: a [`Survey`] counts what its
-//!   values look like, a [`Plan`] chooses the mapping from the surveys, and a [`Conversion`] makes the lines of bulk requests.
-//! - *Types to know*: those three, and [`Options`]. They can be serialized, since the console keeps them between its requests.
-//! - **Invariants**: it does no I/O, and holds one chunk and one row at most, or one workbook. A value whose meaning is not certain stays
-//!   text, or the plan has a [`Question`]. Every line is converted, refused, or counted as [`Skipped`]. Every value that is not
-//!   stored as it is written is counted in a [`Change`].
-//! - *How it fails*: a row is refused with its line and the reason. A file that cannot be read at all gives an error with the cause.
-//! - *How it is tested*: by tables of files and a round trip of generated ones here, and by process tests of the command.
+//! - *What it is*: what `tandem load` and the console's drop target share. A file is read twice, in
+//!   chunks: a [`Survey`] counts what its values look like, a [`Plan`] chooses the mapping from the
+//!   surveys, and a [`Conversion`] makes the lines of bulk requests.
+//! - *Types to know*: those three, and [`Options`]. They can be serialized, since the console keeps
+//!   them between its requests.
+//! - **Invariants**: it does no I/O, and holds one chunk and one row at most, or one workbook. A
+//!   value whose meaning is not certain stays text, or the plan has a [`Question`]. Every line is
+//!   converted, refused, or counted as [`Skipped`]. Every value that is not stored as it is written
+//!   is counted in a [`Change`].
+//! - *How it fails*: a row is refused with its line and the reason. A file that cannot be read at
+//!   all gives an error with the cause.
+//! - *How it is tested*: by tables of files and a round trip of generated ones here, and by process
+//!   tests of the command.
 #![warn(missing_docs)]
 
 mod account;
@@ -94,13 +99,26 @@ pub struct Question {
 }
 
 impl Question {
-    fn new<V: ToString>(text: String, choices: impl IntoIterator<Item = (&'static str, V)>) -> Self {
-        Self { text, choices: choices.into_iter().map(|(option, value)| (option.to_owned(), value.to_string())).collect() }
+    fn new<V: ToString>(
+        text: String,
+        choices: impl IntoIterator<Item = (&'static str, V)>,
+    ) -> Self {
+        Self {
+            text,
+            choices: choices
+                .into_iter()
+                .map(|(option, value)| (option.to_owned(), value.to_string()))
+                .collect(),
+        }
     }
 }
 
 /// Returns the beginning of a value, in brackets, for a message.
 fn shown(value: &str) -> String {
     const BYTES_MAX: usize = 60;
-    format!("[{}{}]", &value[..value.floor_char_boundary(BYTES_MAX)], if value.len() > BYTES_MAX { "…" } else { "" })
+    format!(
+        "[{}{}]",
+        &value[..value.floor_char_boundary(BYTES_MAX)],
+        if value.len() > BYTES_MAX { "…" } else { "" }
+    )
 }

@@ -45,33 +45,66 @@ pub(crate) fn is_digits(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// Whether a cell has digits that would be lost in a number, as `01234`, `01.10`, the ordinal `1.` and a phone number have.
+/// Whether a cell has digits that would be lost in a number, as `01234`, `01.10`, the ordinal `1.`
+/// and a phone number have.
 pub(crate) fn is_code(cell: &str) -> bool {
-    let is_phone = cell.strip_prefix('+').map(|rest| rest.replace(' ', "")).is_some_and(|digits| digits.len() > 8 && is_digits(&digits));
-    let after_zero = cell.trim_start_matches(['+', '-']).strip_prefix(['0', '０']);
+    let is_phone = cell
+        .strip_prefix('+')
+        .map(|rest| rest.replace(' ', ""))
+        .is_some_and(|digits| digits.len() > 8 && is_digits(&digits));
+    let after_zero = cell
+        .trim_start_matches(['+', '-'])
+        .strip_prefix(['0', '０']);
     let has_leading_zero = after_zero.is_some_and(|rest| rest.starts_with(char::is_numeric));
-    is_phone || has_leading_zero || cell.ends_with('.') || (is_digits(cell) && cell.parse::<i64>().is_err())
+    is_phone
+        || has_leading_zero
+        || cell.ends_with('.')
+        || (is_digits(cell) && cell.parse::<i64>().is_err())
 }
 
 pub(crate) fn read(cell: &str, mark: DecimalMark) -> Option<Number<'_>> {
     let digits = cell.strip_prefix('-').unwrap_or(cell);
     if (1..19).contains(&digits.len()) && is_digits(digits) && !digits.starts_with('0') {
-        return Some(Number { json: Cow::Borrowed(cell), is_whole: true, may_have_fraction: false, currency: None });
+        return Some(Number {
+            json: Cow::Borrowed(cell),
+            is_whole: true,
+            may_have_fraction: false,
+            currency: None,
+        });
     }
     if cell.len() > BYTES_MAX || cell.starts_with(char::is_alphabetic) {
         return None;
     }
     if cell.contains(is_full_width) {
-        let narrow = |letter: char| if is_full_width(letter) { char::from((u32::from(letter) - 0xfee0) as u8) } else { letter };
+        let narrow = |letter: char| {
+            if is_full_width(letter) {
+                char::from((u32::from(letter) - 0xfee0) as u8)
+            } else {
+                letter
+            }
+        };
         let narrow: String = cell.chars().map(narrow).collect();
-        return read(&narrow, mark).map(|number| Number { json: Cow::Owned(number.json.into_owned()), ..number });
+        return read(&narrow, mark).map(|number| Number {
+            json: Cow::Owned(number.json.into_owned()),
+            ..number
+        });
     }
     let currency = cell.chars().find(|letter| CURRENCIES.contains(letter));
     let (is_negative, text) = unsigned(without_currency(cell));
     let text = without_currency(text);
-    let (text, shift) = text.strip_suffix('%').map_or((text, 0), |text| (text.trim_end(), -2));
-    let (text, exponent) = text.split_once(['e', 'E']).map_or(Some((text, 0)), |(text, power)| Some((text, power.parse::<i16>().ok()?)))?;
-    let (point, group) = if mark == DecimalMark::Point { ('.', ',') } else { (',', '.') };
+    let (text, shift) = text
+        .strip_suffix('%')
+        .map_or((text, 0), |text| (text.trim_end(), -2));
+    let (text, exponent) = text
+        .split_once(['e', 'E'])
+        .map_or(Some((text, 0)), |(text, power)| {
+            Some((text, power.parse::<i16>().ok()?))
+        })?;
+    let (point, group) = if mark == DecimalMark::Point {
+        ('.', ',')
+    } else {
+        (',', '.')
+    };
     let (whole, fraction) = text.split_once(point).unwrap_or((text, ""));
     let mut groups = whole.split(|letter: char| letter == group || SPACERS.contains(&letter));
     let first = groups.next()?;
@@ -90,7 +123,12 @@ pub(crate) fn read(cell: &str, mark: DecimalMark) -> Option<Number<'_>> {
     if is_negative {
         json.push('-');
     }
-    json.extend(whole.chars().filter(char::is_ascii_digit).skip_while(|digit| *digit == '0'));
+    json.extend(
+        whole
+            .chars()
+            .filter(char::is_ascii_digit)
+            .skip_while(|digit| *digit == '0'),
+    );
     if json.len() == usize::from(is_negative) {
         json.push('0');
     }
@@ -104,10 +142,20 @@ pub(crate) fn read(cell: &str, mark: DecimalMark) -> Option<Number<'_>> {
     }
     let is_whole = json.parse::<i64>().is_ok();
     let may_have_fraction = !is_whole || text.contains(point) || currency.is_some() || shift != 0;
-    Some(Number { json: if json == "-0" { Cow::Borrowed("0") } else { Cow::Owned(json) }, is_whole, may_have_fraction, currency })
+    Some(Number {
+        json: if json == "-0" {
+            Cow::Borrowed("0")
+        } else {
+            Cow::Owned(json)
+        },
+        is_whole,
+        may_have_fraction,
+        currency,
+    })
 }
 
-/// Multiplies a decimal number by a power of ten without rounding it; `None` if a `double` would make it zero or infinite.
+/// Multiplies a decimal number by a power of ten without rounding it; `None` if a `double` would
+/// make it zero or infinite.
 fn scaled(json: &str, exponent: i32) -> Option<String> {
     let (sign, magnitude) = json.split_at(usize::from(json.starts_with('-')));
     let (whole, fraction) = magnitude.split_once('.').unwrap_or((magnitude, ""));
@@ -116,7 +164,10 @@ fn scaled(json: &str, exponent: i32) -> Option<String> {
     if significant.is_empty() {
         return Some("0".to_owned());
     }
-    format!("{json}e{exponent}").parse::<f64>().ok().filter(|number| number.is_finite() && *number != 0.0)?;
+    format!("{json}e{exponent}")
+        .parse::<f64>()
+        .ok()
+        .filter(|number| number.is_finite() && *number != 0.0)?;
     let whole_digits = significant.len() as i32 - fraction.len() as i32 + exponent;
     let digits = significant.trim_end_matches('0');
     let places = whole_digits.unsigned_abs() as usize;
@@ -129,8 +180,12 @@ fn scaled(json: &str, exponent: i32) -> Option<String> {
 
 /// Whether digits are grouped as in India: `12,50,000`.
 fn is_in_lakhs(whole: &str) -> bool {
-    let Some((upper, last)) = whole.rsplit_once(',') else { return false };
-    last.len() == 3 && whole.split(',').all(is_digits) && upper.split(',').skip(1).all(|group| group.len() == 2)
+    let Some((upper, last)) = whole.rsplit_once(',') else {
+        return false;
+    };
+    last.len() == 3
+        && whole.split(',').all(is_digits)
+        && upper.split(',').skip(1).all(|group| group.len() == 2)
 }
 
 /// The forms of digits and marks that East Asian keyboards type.
@@ -139,11 +194,20 @@ fn is_full_width(letter: char) -> bool {
 }
 
 pub(crate) fn without_currency(text: &str) -> &str {
-    text.strip_prefix(CURRENCIES).or_else(|| text.strip_suffix(CURRENCIES)).map_or(text, str::trim)
+    text.strip_prefix(CURRENCIES)
+        .or_else(|| text.strip_suffix(CURRENCIES))
+        .map_or(text, str::trim)
 }
 
-/// Returns whether a number is negative, and the number without its sign. Accountants write `(12)` and `12-`.
+/// Returns whether a number is negative, and the number without its sign. Accountants write `(12)`
+/// and `12-`.
 fn unsigned(text: &str) -> (bool, &str) {
-    let negative = text.strip_prefix(MINUS).or_else(|| text.strip_suffix(MINUS)).or_else(|| text.strip_prefix('(')?.strip_suffix(')'));
-    negative.map_or_else(|| (false, text.strip_prefix('+').unwrap_or(text)), |text| (true, text))
+    let negative = text
+        .strip_prefix(MINUS)
+        .or_else(|| text.strip_suffix(MINUS))
+        .or_else(|| text.strip_prefix('(')?.strip_suffix(')'));
+    negative.map_or_else(
+        || (false, text.strip_prefix('+').unwrap_or(text)),
+        |text| (true, text),
+    )
 }

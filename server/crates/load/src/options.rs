@@ -11,19 +11,21 @@ use tandem_common::{Error, Result};
 #[derive(Clone, Debug, Default, clap::Args, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Options {
-    /// The field whose value becomes the id of a document, or _index:_id for a dump of several indices; default: _id if there is one,
-    /// else one made of the content and the line
+    /// The field whose value becomes the id of a document, or _index:_id for a dump of several
+    /// indices; default: _id if there is one, else one made of the content and the line
     #[arg(long, value_name = "FIELD")]
     pub(crate) id: Option<String>,
     /// The type of a field, such as zip=keyword or place=geo_point; may be given many times
     #[arg(long = "type", value_name = "FIELD=TYPE")]
     #[serde(rename = "type")]
     pub(crate) types: Vec<String>,
-    /// Set ignore_malformed in the mapping of a field, so that a value of another type is stored, but not indexed; may be given many times
+    /// Set ignore_malformed in the mapping of a field, so that a value of another type is stored,
+    /// but not indexed; may be given many times
     #[arg(long, value_name = "FIELD")]
     #[serde(rename = "ignore-malformed")]
     pub(crate) ignore_malformed: Vec<String>,
-    /// The format of dates, such as dd/MM/yyyy; for one field also epoch_second, or serial for the day numbers of spreadsheets
+    /// The format of dates, such as dd/MM/yyyy; for one field also epoch_second, or serial for the
+    /// day numbers of spreadsheets
     #[arg(long = "date-format", value_name = "[FIELD=]FORMAT")]
     #[serde(rename = "date-format")]
     date_formats: Vec<String>,
@@ -55,25 +57,36 @@ pub struct Options {
     /// The sheet of a workbook
     #[arg(long, value_name = "NAME")]
     pub(crate) sheet: Option<String>,
-    /// Where a JSON object has the documents, such as data.items; * for its members, and . for the object itself
+    /// Where a JSON object has the documents, such as data.items; * for its members, and . for the
+    /// object itself
     #[arg(long, value_name = "PATH")]
     pub(crate) records: Option<String>,
     /// Add rows without ids even if the same content has been loaded before; they get generated ids
     #[arg(long)]
     pub again: bool,
-    /// Set by the command line, and never by a request. A node must not allocate what its budget cannot stop.
+    /// Set by the command line, and never by a request. A node must not allocate what its budget
+    /// cannot stop.
     #[arg(skip = true)]
     #[serde(skip)]
     pub(crate) is_of_command: bool,
 }
 
 fn mark_of(word: &str) -> Result<DecimalMark> {
-    let mark = DecimalMark::ALL.into_iter().find(|mark| mark.word() == word);
-    mark.ok_or_else(|| Error::illegal_argument(format!("the decimal mark must be point or comma, not {}", shown(word))))
+    let mark = DecimalMark::ALL
+        .into_iter()
+        .find(|mark| mark.word() == word);
+    mark.ok_or_else(|| {
+        Error::illegal_argument(format!(
+            "the decimal mark must be point or comma, not {}",
+            shown(word)
+        ))
+    })
 }
 
 fn parse_decimal(value: &str) -> Result<String, String> {
-    mark_of(value.rsplit('=').next().unwrap_or(value)).map(|_| value.to_owned()).map_err(|error| error.to_string())
+    mark_of(value.rsplit('=').next().unwrap_or(value))
+        .map(|_| value.to_owned())
+        .map_err(|error| error.to_string())
 }
 
 fn one_or_many<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
@@ -90,19 +103,33 @@ fn one_or_many<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>
 }
 
 pub(crate) fn by_field(pairs: &[String]) -> IndexMap<&str, &str> {
-    pairs.iter().filter_map(|pair| pair.rsplit_once('=')).collect()
+    pairs
+        .iter()
+        .filter_map(|pair| pair.rsplit_once('='))
+        .collect()
 }
 
 /// Returns the last value that is given for a field, or with `None` for all fields.
 fn value_for<'a>(values: &'a [String], field: Option<&str>) -> Option<&'a str> {
-    let split = |value: &'a String| value.rsplit_once('=').map_or((None, value.as_str()), |(name, value)| (Some(name), value));
-    values.iter().map(split).rfind(|(name, _)| *name == field).map(|(_, value)| value)
+    let split = |value: &'a String| {
+        value
+            .rsplit_once('=')
+            .map_or((None, value.as_str()), |(name, value)| (Some(name), value))
+    };
+    values
+        .iter()
+        .map(split)
+        .rfind(|(name, _)| *name == field)
+        .map(|(_, value)| value)
 }
 
 impl Options {
     /// Returns the decimal mark of a field, or with `None` that of all fields.
     pub(crate) fn decimal_for(&self, field: Option<&str>) -> Result<Option<DecimalMark>> {
-        value_for(&self.decimal, field).or_else(|| value_for(&self.decimal, None)).map(mark_of).transpose()
+        value_for(&self.decimal, field)
+            .or_else(|| value_for(&self.decimal, None))
+            .map(mark_of)
+            .transpose()
     }
 
     /// Whether a format is given for this very field, which makes it a date.
@@ -131,11 +158,23 @@ impl Options {
     /// Refuses options that name other fields than these.
     pub(crate) fn check(&self, fields: &IndexSet<&str>) -> Result<()> {
         if let Some(bare) = self.types.iter().find(|pair| !pair.contains('=')) {
-            return Err(Error::illegal_argument(format!("the type {} must be given as FIELD=TYPE", shown(bare))));
+            return Err(Error::illegal_argument(format!(
+                "the type {} must be given as FIELD=TYPE",
+                shown(bare)
+            )));
         }
-        let named = [&self.types, &self.date_formats, &self.decimal].into_iter().flat_map(|pairs| by_field(pairs).into_keys());
-        let unknown =
-            named.chain(self.ignore_malformed.iter().map(String::as_str)).chain(self.id.as_deref()).find(|name| !fields.contains(name));
-        unknown.map_or(Ok(()), |name| Err(Error::illegal_argument(format!("no file has a field {}", shown(name)))))
+        let named = [&self.types, &self.date_formats, &self.decimal]
+            .into_iter()
+            .flat_map(|pairs| by_field(pairs).into_keys());
+        let unknown = named
+            .chain(self.ignore_malformed.iter().map(String::as_str))
+            .chain(self.id.as_deref())
+            .find(|name| !fields.contains(name));
+        unknown.map_or(Ok(()), |name| {
+            Err(Error::illegal_argument(format!(
+                "no file has a field {}",
+                shown(name)
+            )))
+        })
     }
 }

@@ -1,4 +1,5 @@
-//! Chooses the type of each field from the surveys of all files, and how each file's values are read.
+//! Chooses the type of each field from the surveys of all files, and how each file's values are
+//! read.
 
 use super::account::Skipped;
 use super::changes::{self, Change};
@@ -7,7 +8,10 @@ use super::conversion::{Conversion, Preview, Reading, SERIAL};
 use super::converter::Converter;
 use super::dates::Order;
 use super::export::{self, ExportHeader};
-use super::mapping::{FRACTION_TYPES, UNINDEXED, WHOLE_TYPES, define, definition_of, insert, is_object, prefixes, repeat_nesting};
+use super::mapping::{
+    FRACTION_TYPES, UNINDEXED, WHOLE_TYPES, define, definition_of, insert, is_object, prefixes,
+    repeat_nesting,
+};
 use super::meanings::Target;
 use super::metadata::{self, ID, INDEX, ROUTING};
 use super::options::by_field;
@@ -15,8 +19,8 @@ use super::survey::Survey;
 use super::templated::DynamicRules;
 use super::traits::Trait;
 use super::{
-    Options, Question, clock_changes, common_format, doubts, field_limit, idle_options, misfits, own_format, shared_ids, shown, types,
-    unkept,
+    Options, Question, clock_changes, common_format, doubts, field_limit, idle_options, misfits,
+    own_format, shared_ids, shown, types, unkept,
 };
 use indexmap::{IndexMap, IndexSet};
 use serde::Serialize;
@@ -47,7 +51,8 @@ pub struct Plan {
     pub is_export: bool,
     /// Nothing can be loaded while there are any.
     pub questions: Vec<Question>,
-    /// What is loaded although it is not certain or not whole, each with the options that change it, if any.
+    /// What is loaded although it is not certain or not whole, each with the options that change
+    /// it, if any.
     pub warnings: Vec<Question>,
     /// The conversion of each file.
     pub conversions: Vec<Conversion>,
@@ -68,9 +73,11 @@ pub struct FilePlan {
     pub skipped: Vec<Skipped>,
     /// The same in words.
     pub skipped_in_words: Vec<String>,
-    /// The values that are not stored as they are written; none while there are questions about them.
+    /// The values that are not stored as they are written; none while there are questions about
+    /// them.
     pub changes: Vec<Change>,
-    /// The same in words, with what else is guessed or changed: the encoding, the names of columns, and what is not indexed whole.
+    /// The same in words, with what else is guessed or changed: the encoding, the names of columns,
+    /// and what is not indexed whole.
     pub changes_in_words: Vec<String>,
     /// Its first rows; none while there are questions about its values.
     pub preview: Vec<Preview>,
@@ -91,35 +98,70 @@ pub struct FieldPlan {
 impl Plan {
     /// # Errors
     /// An option names a field that no file has, or is malformed.
-    pub fn new(surveys: &[Survey], options: &Options, destination: Destination<'_>) -> Result<Plan> {
+    pub fn new(
+        surveys: &[Survey],
+        options: &Options,
+        destination: Destination<'_>,
+    ) -> Result<Plan> {
         let columns = columns_of(surveys, options)?;
         let given = by_field(&options.types);
-        let exports: Vec<_> = surveys.iter().filter_map(|survey| Some((survey, header_of(survey, options)?))).collect();
-        let exported = exports.iter().flat_map(|(survey, _)| survey.fields.keys().map(String::as_str));
-        let updated = surveys.iter().flat_map(|survey| survey.updated.keys().map(String::as_str));
+        let exports: Vec<_> = surveys
+            .iter()
+            .filter_map(|survey| Some((survey, header_of(survey, options)?)))
+            .collect();
+        let exported = exports
+            .iter()
+            .flat_map(|(survey, _)| survey.fields.keys().map(String::as_str));
+        let updated = surveys
+            .iter()
+            .flat_map(|survey| survey.updated.keys().map(String::as_str));
         let names = columns.keys().copied().chain(exported).chain(updated);
-        options.check(&names.flat_map(prefixes).chain([ID, shared_ids::QUALIFIED_ID]).collect())?;
-        let parents: IndexSet<&str> = columns.keys().flat_map(|name| prefixes(name).filter(move |parent| parent != name)).collect();
-        let mut plan = Plan { mappings: json!({"properties": {}}), ..Plan::default() };
+        options.check(
+            &names
+                .flat_map(prefixes)
+                .chain([ID, shared_ids::QUALIFIED_ID])
+                .collect(),
+        )?;
+        let parents: IndexSet<&str> = columns
+            .keys()
+            .flat_map(|name| prefixes(name).filter(move |parent| parent != name))
+            .collect();
+        let mut plan = Plan {
+            mappings: json!({"properties": {}}),
+            ..Plan::default()
+        };
         for survey in surveys {
-            let doubts =
-                survey.reader.questions().map(|doubt| Question { text: format!("{}: {}", survey.name, doubt.text), ..doubt.clone() });
+            let doubts = survey.reader.questions().map(|doubt| Question {
+                text: format!("{}: {}", survey.name, doubt.text),
+                ..doubt.clone()
+            });
             plan.questions.extend(doubts);
-            plan.warnings.extend(survey.reader.table.warning(&survey.name));
-            plan.warnings.extend(survey.reader.table.units_warning(&survey.name));
-            plan.warnings.extend(survey.reader.table.row_names_warning(&survey.name));
-            plan.warnings.extend(survey.reader.body.warning(&survey.name));
+            plan.warnings
+                .extend(survey.reader.table.warning(&survey.name));
+            plan.warnings
+                .extend(survey.reader.table.units_warning(&survey.name));
+            plan.warnings
+                .extend(survey.reader.table.row_names_warning(&survey.name));
+            plan.warnings
+                .extend(survey.reader.body.warning(&survey.name));
             if options.header_line.is_none() {
-                plan.warnings.extend(survey.reader.body.title_warning(&survey.name));
-                plan.warnings.extend(survey.reader.body.upper_header_warning(&survey.name));
+                plan.warnings
+                    .extend(survey.reader.body.title_warning(&survey.name));
+                plan.warnings
+                    .extend(survey.reader.body.upper_header_warning(&survey.name));
             }
-            plan.warnings.extend(survey.reader.records.header_warning(&survey.name));
+            plan.warnings
+                .extend(survey.reader.records.header_warning(&survey.name));
             if options.records.is_none() {
-                plan.warnings.extend(survey.reader.records.other_records_warning(&survey.name));
+                plan.warnings
+                    .extend(survey.reader.records.other_records_warning(&survey.name));
             }
-            plan.warnings.extend(survey.reader.stray_quotes.warning(&survey.name));
-            plan.warnings.extend(survey.reader.short_rows.warning(&survey.name));
-            plan.warnings.extend(survey.reader.remarks.warning(&survey.name));
+            plan.warnings
+                .extend(survey.reader.stray_quotes.warning(&survey.name));
+            plan.warnings
+                .extend(survey.reader.short_rows.warning(&survey.name));
+            plan.warnings
+                .extend(survey.reader.remarks.warning(&survey.name));
         }
         // An answer about the layout changes the columns, so nothing is asked about them before.
         let layout_questions = plan.questions.len();
@@ -127,22 +169,42 @@ impl Plan {
         let mut foreseen = destination.mapping.clone();
         if let Some(rules) = DynamicRules::parse(destination.mapping) {
             for (name, columns) in &columns {
-                let is_decided = given.contains_key(name) || options.has_date_format(name) || !definition_of(&foreseen, name).is_null();
+                let is_decided = given.contains_key(name)
+                    || options.has_date_format(name)
+                    || !definition_of(&foreseen, name).is_null();
                 if is_decided || parents.contains(name) {
                     continue;
                 }
-                let Some(field) = rules.numeric_field(name, columns) else { continue };
+                let Some(field) = rules.numeric_field(name, columns) else {
+                    continue;
+                };
                 insert(&mut foreseen, name, &field.definition);
                 if field.needs_string {
                     insert(&mut plan.mappings, name, &field.definition);
                 }
             }
         }
-        let destination = Destination { mapping: &foreseen, ..destination };
+        let destination = Destination {
+            mapping: &foreseen,
+            ..destination
+        };
 
-        let mut planner = Planner { plan, options, destination, given, parents, columns: &columns, is_zone_used: false };
+        let mut planner = Planner {
+            plan,
+            options,
+            destination,
+            given,
+            parents,
+            columns: &columns,
+            is_zone_used: false,
+        };
         let mut chosen = IndexMap::new();
-        let only_given: Vec<&str> = planner.given.keys().copied().filter(|name| !columns.contains_key(name)).collect();
+        let only_given: Vec<&str> = planner
+            .given
+            .keys()
+            .copied()
+            .filter(|name| !columns.contains_key(name))
+            .collect();
         for name in columns.keys().copied().chain(only_given) {
             budget::spend(16);
             chosen.extend(planner.add_field(name).map(|field_type| (name, field_type)));
@@ -160,11 +222,22 @@ impl Plan {
         planner.check_common_format(&chosen);
         let mut plan = planner.plan;
         if plan.questions.is_empty() {
-            plan.warnings.extend(idle_options::warnings(options, surveys, columns.values().flatten(), planner.is_zone_used));
+            plan.warnings.extend(idle_options::warnings(
+                options,
+                surveys,
+                columns.values().flatten(),
+                planner.is_zone_used,
+            ));
         }
-        plan.warnings.extend(unkept::warnings(destination.mapping, &plan.mappings, &filled_fields(surveys)));
-        plan.warnings.extend(field_limit::warning(&plan, destination));
-        plan.questions.extend(shared_ids::question(surveys, options));
+        plan.warnings.extend(unkept::warnings(
+            destination.mapping,
+            &plan.mappings,
+            &filled_fields(surveys),
+        ));
+        plan.warnings
+            .extend(field_limit::warning(&plan, destination));
+        plan.questions
+            .extend(shared_ids::question(surveys, options));
         repeat_nesting(&mut plan.mappings, destination.mapping);
         if layout_questions > 0 {
             plan.questions.truncate(layout_questions);
@@ -200,24 +273,48 @@ fn is_metadata(survey: &Survey, name: &str) -> bool {
 fn filled_fields(surveys: &[Survey]) -> Vec<&str> {
     let mut names = IndexSet::new();
     for survey in surveys {
-        let filled = survey.fields.iter().chain(&survey.updated).filter(|(name, tally)| tally.values.0 > 0 && !is_metadata(survey, name));
+        let filled = survey
+            .fields
+            .iter()
+            .chain(&survey.updated)
+            .filter(|(name, tally)| tally.values.0 > 0 && !is_metadata(survey, name));
         names.extend(filled.map(|(name, _)| name.as_str()));
     }
     names.into_iter().collect()
 }
 
-fn columns_of<'a>(surveys: &'a [Survey], options: &'a Options) -> Result<IndexMap<&'a str, Vec<Column<'a>>>> {
+fn columns_of<'a>(
+    surveys: &'a [Survey],
+    options: &'a Options,
+) -> Result<IndexMap<&'a str, Vec<Column<'a>>>> {
     let everywhere = Evidence::of(surveys);
     let mut columns = IndexMap::<_, Vec<_>>::new();
-    for survey in surveys.iter().filter(|survey| header_of(survey, options).is_none()) {
+    for survey in surveys
+        .iter()
+        .filter(|survey| header_of(survey, options).is_none())
+    {
         let evidence = Evidence::of(std::slice::from_ref(survey)).or(everywhere);
-        for (name, tally) in survey.fields.iter().filter(|(name, _)| !is_metadata(survey, name)) {
+        for (name, tally) in survey
+            .fields
+            .iter()
+            .filter(|(name, _)| !is_metadata(survey, name))
+        {
             budget::tick();
             let given_mark = options.decimal_for(Some(name))?;
             if survey.reader.is_workbook() && given_mark != options.decimal_for(None)? {
-                return Err(Error::illegal_argument(format!("{}: a workbook takes one decimal mark for all fields", survey.name)));
+                return Err(Error::illegal_argument(format!(
+                    "{}: a workbook takes one decimal mark for all fields",
+                    survey.name
+                )));
             }
-            let column = Column { survey, name, tally, evidence, given_mark, given_format: options.date_format_for(name) };
+            let column = Column {
+                survey,
+                name,
+                tally,
+                evidence,
+                given_mark,
+                given_format: options.date_format_for(name),
+            };
             columns.entry(name.as_str()).or_default().push(column);
         }
     }
@@ -243,11 +340,16 @@ impl<'a> Planner<'a> {
     }
 
     fn has_values(&self, name: &str) -> bool {
-        self.columns(name).iter().any(|column| column.tally.values.0 > 0)
+        self.columns(name)
+            .iter()
+            .any(|column| column.tally.values.0 > 0)
     }
 
     fn warn(&mut self, text: String) {
-        self.plan.warnings.push(Question { text, choices: Vec::new() });
+        self.plan.warnings.push(Question {
+            text,
+            choices: Vec::new(),
+        });
     }
 
     /// Asks about the values of a field.
@@ -259,13 +361,16 @@ impl<'a> Planner<'a> {
         self.plan.questions.push(question);
     }
 
-    /// Asks about values that a field's type would give another meaning, unless the user has named that type.
+    /// Asks about values that a field's type would give another meaning, unless the user has named
+    /// that type.
     fn ask_unless_typed(&mut self, name: &str, field_type: &str, doubts: Vec<Question>) {
         for mut doubt in doubts {
             if self.given.get(name) == Some(&field_type) {
                 self.plan.warnings.push(doubt);
             } else {
-                doubt.choices.push(("type".to_owned(), format!("{name}={field_type}")));
+                doubt
+                    .choices
+                    .push(("type".to_owned(), format!("{name}={field_type}")));
                 self.plan.questions.push(doubt);
             }
         }
@@ -273,7 +378,10 @@ impl<'a> Planner<'a> {
 
     /// Says which of the answers to a doubt is taken.
     fn assume(&mut self, doubt: Question, answer: &str) {
-        self.plan.warnings.push(Question { text: format!("{}, and is read with {answer}", doubt.text), ..doubt });
+        self.plan.warnings.push(Question {
+            text: format!("{}, and is read with {answer}", doubt.text),
+            ..doubt
+        });
     }
 
     /// Returns the type of a field; `None` if it has no values, or a parent takes them.
@@ -281,54 +389,98 @@ impl<'a> Planner<'a> {
         let existing = self.destination.mapping;
         let columns = self.columns(name);
         let known = definition_of(existing, name);
-        let given = self.given.get(name).copied().or(self.options.has_date_format(name).then_some("date"));
-        let takes_all = |parent: &str| self.given.get(parent).map_or_else(|| self.has_values(parent), |given| !is_object(given));
+        let given = self
+            .given
+            .get(name)
+            .copied()
+            .or(self.options.has_date_format(name).then_some("date"));
+        let takes_all = |parent: &str| {
+            self.given
+                .get(parent)
+                .map_or_else(|| self.has_values(parent), |given| !is_object(given))
+        };
         let (field_type, note) = match (known["type"].as_str(), given) {
-            (Some(known), Some(given)) if known != given && !(given == "date" && known == "date_nanos") => {
-                self.warn(format!("{} is {known} in the index, which cannot be changed to {given}", shown(name)));
+            (Some(known), Some(given))
+                if known != given && !(given == "date" && known == "date_nanos") =>
+            {
+                self.warn(format!(
+                    "{} is {known} in the index, which cannot be changed to {given}",
+                    shown(name)
+                ));
                 (known, "as in the index".to_owned())
             }
             (Some(known), _) => (known, "as in the index".to_owned()),
-            (None, _) if prefixes(name).any(|parent| parent != name && takes_all(parent)) => return None,
+            (None, _) if prefixes(name).any(|parent| parent != name && takes_all(parent)) => {
+                return None;
+            }
             (None, Some(given)) => (given, "as given".to_owned()),
             (None, None) if !self.has_values(name) => {
                 if self.parents.contains(name) {
                     return None;
                 }
-                let mark = columns.iter().find_map(|column| column.tally.missing_mark.as_ref())?;
-                ("text", format!("it has only what may mark a missing value, such as {mark}"))
+                let mark = columns
+                    .iter()
+                    .find_map(|column| column.tally.missing_mark.as_ref())?;
+                (
+                    "text",
+                    format!("it has only what may mark a missing value, such as {mark}"),
+                )
             }
-            (None, None) if self.parents.contains(name) || has_some_shapes(columns) => {
-                (UNINDEXED, "it has both objects and other values, so it is stored, but cannot be searched".to_owned())
-            }
+            (None, None) if self.parents.contains(name) || has_some_shapes(columns) => (
+                UNINDEXED,
+                "it has both objects and other values, so it is stored, but cannot be searched"
+                    .to_owned(),
+            ),
             (None, None) => self.choose(name),
         };
         if known.is_null() && (is_open(existing) || given.is_some()) {
             define(&mut self.plan.mappings, name, field_type);
         }
-        self.plan.fields.push(FieldPlan { name: name.to_owned(), field_type: field_type.to_owned(), note });
+        self.plan.fields.push(FieldPlan {
+            name: name.to_owned(),
+            field_type: field_type.to_owned(),
+            note,
+        });
         Some(field_type)
     }
 
     /// Takes from an export what neither the index nor the user has decided.
     fn add_export(&mut self, survey: &Survey, header: &ExportHeader) {
-        let Destination { mapping: known, exists } = self.destination;
+        let Destination {
+            mapping: known,
+            exists,
+        } = self.destination;
         if survey.rows.0 < header.documents {
             let name = &survey.name;
             let rows = survey.rows;
             let all = header.documents;
             self.warn(format!("{name}: it has {rows} of the {all} documents that were exported, so it may be cut off"));
         }
-        if header.lacks_mapping && !exists && known["properties"].is_null() && self.given.is_empty() {
-            let text =
-                format!("{}: it was exported without its mapping, so create the index first, or give types with --type", survey.name);
-            self.plan.questions.push(Question { text, choices: Vec::new() });
+        if header.lacks_mapping && !exists && known["properties"].is_null() && self.given.is_empty()
+        {
+            let text = format!(
+                "{}: it was exported without its mapping, so create the index first, or give types with --type",
+                survey.name
+            );
+            self.plan.questions.push(Question {
+                text,
+                choices: Vec::new(),
+            });
         }
         for (name, types) in &header.conflicts {
             if is_open(known) && survey.fields.contains_key(name) && self.is_untyped(name) {
-                let text =
-                    format!("{}: {} has the types {} in the indices that were exported", survey.name, shown(name), types.join(" and "));
-                self.plan.questions.push(Question::new(text, types.iter().map(|field_type| ("type", format!("{name}={field_type}")))));
+                let text = format!(
+                    "{}: {} has the types {} in the indices that were exported",
+                    survey.name,
+                    shown(name),
+                    types.join(" and ")
+                );
+                self.plan.questions.push(Question::new(
+                    text,
+                    types
+                        .iter()
+                        .map(|field_type| ("type", format!("{name}={field_type}"))),
+                ));
             }
         }
         if let Value::Object(mappings) = &mut self.plan.mappings {
@@ -340,13 +492,32 @@ impl<'a> Planner<'a> {
                 self.plan.settings.extend(header.settings.clone());
             }
         }
-        let listed: IndexSet<String> = self.plan.fields.iter().map(|field| field.name.clone()).collect();
-        for (name, exported) in export::leaves(header.properties(), "").into_iter().filter(|(name, _)| !listed.contains(name)) {
+        let listed: IndexSet<String> = self
+            .plan
+            .fields
+            .iter()
+            .map(|field| field.name.clone())
+            .collect();
+        for (name, exported) in export::leaves(header.properties(), "")
+            .into_iter()
+            .filter(|(name, _)| !listed.contains(name))
+        {
             let (field_type, note) = match definition_of(known, &name)["type"].as_str() {
                 Some(field_type) => (field_type, "as in the index"),
-                None => (exported, if is_open(known) { "as exported" } else { "as exported, but the index's rules for new fields decide" }),
+                None => (
+                    exported,
+                    if is_open(known) {
+                        "as exported"
+                    } else {
+                        "as exported, but the index's rules for new fields decide"
+                    },
+                ),
             };
-            self.plan.fields.push(FieldPlan { name, field_type: field_type.to_owned(), note: note.to_owned() });
+            self.plan.fields.push(FieldPlan {
+                name,
+                field_type: field_type.to_owned(),
+                note: note.to_owned(),
+            });
         }
     }
 
@@ -354,21 +525,40 @@ impl<'a> Planner<'a> {
         let columns = self.columns(name);
         let (field_type, note) = types::choose(name, columns);
         if types::is_serial(name, columns) {
-            let choices = [("date-format", format!("{name}={SERIAL}")), ("type", format!("{name}={field_type}"))];
-            let doubt = Question::new(format!("{} has numbers that may be a spreadsheet's dates", shown(name)), choices);
+            let choices = [
+                ("date-format", format!("{name}={SERIAL}")),
+                ("type", format!("{name}={field_type}")),
+            ];
+            let doubt = Question::new(
+                format!(
+                    "{} has numbers that may be a spreadsheet's dates",
+                    shown(name)
+                ),
+                choices,
+            );
             self.plan.questions.push(doubt);
         }
         if matches!(field_type, "long" | "double")
             && let Some((format, unit)) = types::epoch_format(name, columns)
         {
-            let choices = [("date-format", format!("{name}={format}")), ("type", format!("{name}={field_type}"))];
-            let text = format!("{} is loaded as {field_type}, but its numbers may be times, in {unit} since 1970", shown(name));
+            let choices = [
+                ("date-format", format!("{name}={format}")),
+                ("type", format!("{name}={field_type}")),
+            ];
+            let text = format!(
+                "{} is loaded as {field_type}, but its numbers may be times, in {unit} since 1970",
+                shown(name)
+            );
             self.plan.warnings.push(Question::new(text, choices));
         }
-        let doubt = columns.iter().find_map(|column| doubts::find(column, field_type));
+        let doubt = columns
+            .iter()
+            .find_map(|column| doubts::find(column, field_type));
         let Some(mut doubt) = doubt else {
             if field_type == "double" {
-                self.plan.warnings.extend(columns.iter().find_map(doubts::of_last_zero));
+                self.plan
+                    .warnings
+                    .extend(columns.iter().find_map(doubts::of_last_zero));
             }
             return (field_type, note);
         };
@@ -382,23 +572,48 @@ impl<'a> Planner<'a> {
         let mut conversion = Conversion::new(survey, self.options);
         for name in survey.fields.keys() {
             budget::tick();
-            let column = self.columns(name).iter().find(|column| std::ptr::eq(column.survey, survey));
+            let column = self
+                .columns(name)
+                .iter()
+                .find(|column| std::ptr::eq(column.survey, survey));
             let reading = match (column, chosen.get(name.as_str())) {
                 (None, _) => Reading::Metadata,
                 (Some(_), None) => Reading::Text,
-                (Some(column), Some(field_type)) => self.reading(column, field_type, &mut conversion),
+                (Some(column), Some(field_type)) => {
+                    self.reading(column, field_type, &mut conversion)
+                }
             };
-            self.plan.warnings.extend(column.and_then(|column| clock_changes::warning(column, &reading)));
+            self.plan
+                .warnings
+                .extend(column.and_then(|column| clock_changes::warning(column, &reading)));
             conversion.readings.insert(name.clone(), reading);
             let typed = column.zip(chosen.get(name.as_str()));
-            self.plan.warnings.extend(typed.and_then(|(column, field_type)| misfits::warning(column, field_type, &conversion)));
+            self.plan
+                .warnings
+                .extend(typed.and_then(|(column, field_type)| {
+                    misfits::warning(column, field_type, &conversion)
+                }));
         }
-        let is_id_unused = self.options.id.as_deref().is_some_and(|id| id != ID && id != shared_ids::QUALIFIED_ID);
-        let names = survey.fields.keys().filter(|name| is_metadata(survey, name)).chain(&survey.metadata);
-        let left_out: Vec<String> =
-            names.filter(|name| *name != ROUTING && (*name != ID || is_id_unused)).map(|name| shown(name)).collect();
+        let is_id_unused = self
+            .options
+            .id
+            .as_deref()
+            .is_some_and(|id| id != ID && id != shared_ids::QUALIFIED_ID);
+        let names = survey
+            .fields
+            .keys()
+            .filter(|name| is_metadata(survey, name))
+            .chain(&survey.metadata);
+        let left_out: Vec<String> = names
+            .filter(|name| *name != ROUTING && (*name != ID || is_id_unused))
+            .map(|name| shown(name))
+            .collect();
         if !left_out.is_empty() && survey.reader.export.is_none() {
-            self.warn(format!("{}: the metadata {} is left out", survey.name, left_out.join(", ")));
+            self.warn(format!(
+                "{}: the metadata {} is left out",
+                survey.name,
+                left_out.join(", ")
+            ));
         }
         if let Some(line) = survey.reshaped_source {
             self.warn(format!(
@@ -421,10 +636,16 @@ impl<'a> Planner<'a> {
             converter => {
                 self.is_zone_used |= survey.fields.iter().any(|(name, tally)| {
                     self.options.time_zone.is_some()
-                        && tally.patterns.iter().any(|pattern| converter.is_local_time(name, &pattern.example.1))
+                        && tally
+                            .patterns
+                            .iter()
+                            .any(|pattern| converter.is_local_time(name, &pattern.example.1))
                 });
                 notes.extend(self.check_meanings(survey, chosen, &converter));
-                (conversion.preview(survey, &converter), changes::find(survey, &conversion.readings, &converter))
+                (
+                    conversion.preview(survey, &converter),
+                    changes::find(survey, &conversion.readings, &converter),
+                )
             }
         };
         self.plan.files.push(FilePlan {
@@ -434,7 +655,12 @@ impl<'a> Planner<'a> {
             read_as: survey.reader.describe(),
             skipped: survey.skipped.clone(),
             skipped_in_words: survey.skipped.iter().map(Skipped::describe).collect(),
-            changes_in_words: survey.reader.guesses().chain(changes::describe(&changes, self.destination.mapping)).chain(notes).collect(),
+            changes_in_words: survey
+                .reader
+                .guesses()
+                .chain(changes::describe(&changes, self.destination.mapping))
+                .chain(notes)
+                .collect(),
             changes,
             preview,
         });
@@ -455,39 +681,86 @@ impl<'a> Planner<'a> {
     }
 
     /// Adds the questions and warnings about the columns of a file, and returns the notes.
-    fn check_meanings(&mut self, survey: &Survey, chosen: &IndexMap<&str, &str>, converter: &Converter<'_>) -> Vec<String> {
+    fn check_meanings(
+        &mut self,
+        survey: &Survey,
+        chosen: &IndexMap<&str, &str>,
+        converter: &Converter<'_>,
+    ) -> Vec<String> {
         let mapping = self.destination.mapping;
         let is_dynamic = !is_open(mapping) && adds_fields(mapping);
         let mut notes = Vec::new();
         for (name, field_type) in chosen {
-            let Some(column) = self.columns(name).iter().find(|column| std::ptr::eq(column.survey, survey)) else { continue };
-            let target = Target { column, field_type, definition: self.definition(name), converter: Some(converter) };
+            let Some(column) = self
+                .columns(name)
+                .iter()
+                .find(|column| std::ptr::eq(column.survey, survey))
+            else {
+                continue;
+            };
+            let target = Target {
+                column,
+                field_type,
+                definition: self.definition(name),
+                converter: Some(converter),
+            };
             notes.extend(target.notes());
 
-            let findings = if is_dynamic && self.is_untyped(name) { target.findings_of_dynamic_type() } else { target.findings() };
+            let findings = if is_dynamic && self.is_untyped(name) {
+                target.findings_of_dynamic_type()
+            } else {
+                target.findings()
+            };
             self.plan.warnings.extend(findings.warnings);
             self.ask_unless_typed(name, field_type, findings.changed_meanings);
         }
         notes
     }
 
-    /// The same for the values that are sent as they are: those of `update` actions, and those of an export whose field has changed.
+    /// The same for the values that are sent as they are: those of `update` actions, and those of
+    /// an export whose field has changed.
     fn check_unconverted(&mut self, survey: &Survey) -> Vec<String> {
         let header = header_of(survey, self.options);
         let exported = header.map_or(Value::Null, |header| Value::Object(header.mappings.clone()));
-        let is_moved = |name: &str| header.is_some() && definition_of(&exported, name) != self.definition(name);
-        let moved: Vec<_> = survey.fields.iter().filter(|(name, _)| is_moved(name)).collect();
+        let is_moved = |name: &str| {
+            header.is_some() && definition_of(&exported, name) != self.definition(name)
+        };
+        let moved: Vec<_> = survey
+            .fields
+            .iter()
+            .filter(|(name, _)| is_moved(name))
+            .collect();
         let mut notes = Vec::new();
         for (name, tally) in moved.into_iter().chain(&survey.updated) {
-            let column = Column { survey, name, tally, evidence: Evidence::of(&[]), given_mark: None, given_format: None };
+            let column = Column {
+                survey,
+                name,
+                tally,
+                evidence: Evidence::of(&[]),
+                given_mark: None,
+                given_format: None,
+            };
             let definition = self.definition(name);
             let field_type = definition["type"].as_str().unwrap_or("double").to_owned();
-            let target = Target { column: &column, field_type: &field_type, definition, converter: None };
-            let has_fractions = tally.traits.sightings.iter().any(|seen| matches!(seen.kind, Trait::Decimals(_)));
+            let target = Target {
+                column: &column,
+                field_type: &field_type,
+                definition,
+                converter: None,
+            };
+            let has_fractions = tally
+                .traits
+                .sightings
+                .iter()
+                .any(|seen| matches!(seen.kind, Trait::Decimals(_)));
             let findings = if definition["type"].is_string() {
                 notes.extend(target.notes());
                 target.findings()
-            } else if definition.is_null() && adds_fields(self.destination.mapping) && has_fractions && tally.numbers[0] == tally.values {
+            } else if definition.is_null()
+                && adds_fields(self.destination.mapping)
+                && has_fractions
+                && tally.numbers[0] == tally.values
+            {
                 target.findings_of_dynamic_type()
             } else {
                 continue;
@@ -501,24 +774,45 @@ impl<'a> Planner<'a> {
     fn check_common_format(&mut self, chosen: &IndexMap<&str, &str>) {
         let mut columns = Vec::new();
         for (name, field_type) in chosen {
-            columns.extend(self.columns(name).iter().map(|column| (column, *field_type, self.is_untyped(name))));
+            columns.extend(
+                self.columns(name)
+                    .iter()
+                    .map(|column| (column, *field_type, self.is_untyped(name))),
+            );
         }
-        self.plan.warnings.extend(common_format::warnings(self.options, &columns));
+        self.plan
+            .warnings
+            .extend(common_format::warnings(self.options, &columns));
     }
 
-    fn reading(&mut self, column: &Column<'_>, field_type: &str, conversion: &mut Conversion) -> Reading {
+    fn reading(
+        &mut self,
+        column: &Column<'_>,
+        field_type: &str,
+        conversion: &mut Conversion,
+    ) -> Reading {
         let name = column.name;
         let is_whole = WHOLE_TYPES.contains(&field_type);
         let known = definition_of(self.destination.mapping, name);
-        let is_lenient = known["ignore_malformed"] == true || definition_of(&self.plan.mappings, name)["ignore_malformed"] == true;
+        let is_lenient = known["ignore_malformed"] == true
+            || definition_of(&self.plan.mappings, name)["ignore_malformed"] == true;
         if is_lenient {
             conversion.lenient.insert(name.to_owned());
         }
         if is_whole || FRACTION_TYPES.contains(&field_type) {
             let is_imposed = !known.is_null() || self.given.contains_key(name);
-            let open_range = if is_whole { column.tally.open_range.as_ref() } else { None };
+            let open_range = if is_whole {
+                column.tally.open_range.as_ref()
+            } else {
+                None
+            };
             if !known.is_null()
-                && let Some(code) = column.tally.code.as_ref().or(column.tally.section.as_ref()).or(open_range)
+                && let Some(code) = column
+                    .tally
+                    .code
+                    .as_ref()
+                    .or(column.tally.section.as_ref())
+                    .or(open_range)
             {
                 self.warn(format!(
                     "{}: {code} is stored as a number, since {} is {field_type} in the index",
@@ -528,27 +822,46 @@ impl<'a> Planner<'a> {
             }
             let (mut mark, doubt) = column.mark();
             match doubt {
-                // The type gives the answer: `12.400` is a whole number with only one of the marks. `12.000` is one with both.
-                Some(doubt) if is_whole && is_imposed && column.tally.has_ambiguous_fractions && !column.survey.reader.is_workbook() => {
+                // The type gives the answer: `12.400` is a whole number with only one of the marks.
+                // `12.000` is one with both.
+                Some(doubt)
+                    if is_whole
+                        && is_imposed
+                        && column.tally.has_ambiguous_fractions
+                        && !column.survey.reader.is_workbook() =>
+                {
                     mark = column.mark_of_whole_numbers();
                     self.assume(doubt, &format!("a decimal {}", mark.word()));
                 }
                 Some(doubt) => self.ask(name, doubt),
                 None => {}
             }
-            return if is_whole { Reading::Whole(mark) } else { Reading::Number(mark) };
+            return if is_whole {
+                Reading::Whole(mark)
+            } else {
+                Reading::Number(mark)
+            };
         }
-        // A date field with a format of its own gets the values as they are, unless the user says, or the file proves,
-        // that they have another.
+        // A date field with a format of its own gets the values as they are, unless the user says,
+        // or the file proves, that they have another.
         let own_format = own_format::of(known);
-        let is_converted = || own_format.is_none() || column.given_format.is_some() || own_format::needs_rewriting(column, known);
-        let is_needed =
-            || matches!(field_type, "date" | "date_nanos") && column.given_format != own_format && common_format::is_needed(column);
+        let is_converted = || {
+            own_format.is_none()
+                || column.given_format.is_some()
+                || own_format::needs_rewriting(column, known)
+        };
+        let is_needed = || {
+            matches!(field_type, "date" | "date_nanos")
+                && column.given_format != own_format
+                && common_format::is_needed(column)
+        };
         let is_given = self.options.has_date_format(name) || is_needed();
         match field_type {
             "boolean" => Reading::Boolean,
             "date" | "date_nanos" if is_given || (column.tally.dates.0 > 0 && is_converted()) => {
-                conversion.stored_formats.extend(own_format.map(|format| (name.to_owned(), format.to_owned())));
+                conversion
+                    .stored_formats
+                    .extend(own_format.map(|format| (name.to_owned(), format.to_owned())));
                 if is_given && column.given_format == Some(SERIAL) {
                     return Reading::Serial(column.mark().0);
                 }
@@ -560,29 +873,50 @@ impl<'a> Planner<'a> {
                     }
                 };
                 if let Some(doubt) = column.borrowed_order_doubt() {
-                    self.assume(doubt, ["the day first", "the month first", "the year first"][order as usize]);
+                    self.assume(
+                        doubt,
+                        ["the day first", "the month first", "the year first"][order as usize],
+                    );
                 }
                 if let Some(doubt) = column.reversed_dots() {
                     self.ask(name, doubt);
                 }
                 if let Some(date) = column.doubtful_century(order) {
-                    self.assume(column.question::<&str>(&format!("{date}, which names no century"), []), "a year from 1930 to 2029");
+                    self.assume(
+                        column.question::<&str>(&format!("{date}, which names no century"), []),
+                        "a year from 1930 to 2029",
+                    );
                 }
-                let format = column.given_format.filter(|format| is_given || (*format != SERIAL && Order::of_format(format).is_none()));
+                let format = column.given_format.filter(|format| {
+                    is_given || (*format != SERIAL && Order::of_format(format).is_none())
+                });
                 Reading::Date(order, format.map(str::to_owned))
             }
-            "date" | "date_nanos" if column.tally.dates.0 > 0 && self.options.time_zone.is_some() => {
-                let text =
-                    format!("{}: --time-zone does not apply to {}, which has its own format in the index", column.survey.name, shown(name));
-                self.plan.warnings.push(Question::new(text, own_format.map(|format| ("date-format", format!("{name}={format}")))));
+            "date" | "date_nanos"
+                if column.tally.dates.0 > 0 && self.options.time_zone.is_some() =>
+            {
+                let text = format!(
+                    "{}: --time-zone does not apply to {}, which has its own format in the index",
+                    column.survey.name,
+                    shown(name)
+                );
+                self.plan.warnings.push(Question::new(
+                    text,
+                    own_format.map(|format| ("date-format", format!("{name}={format}"))),
+                ));
                 Reading::Verbatim
             }
-            "ip" | "date" | "date_nanos" | "geo_point" | "geo_shape" | "unsigned_long" => Reading::Verbatim,
+            "ip" | "date" | "date_nanos" | "geo_point" | "geo_shape" | "unsigned_long" => {
+                Reading::Verbatim
+            }
             _ => Reading::Text,
         }
     }
 }
 
 fn has_some_shapes(columns: &[Column<'_>]) -> bool {
-    columns.iter().any(|column| column.tally.shapes.0 > 0) && columns.iter().any(|column| column.tally.shapes != column.tally.values)
+    columns.iter().any(|column| column.tally.shapes.0 > 0)
+        && columns
+            .iter()
+            .any(|column| column.tally.shapes != column.tally.values)
 }

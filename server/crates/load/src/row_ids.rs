@@ -1,12 +1,13 @@
-//! The ids of rows that have none of their own. They follow from the content of the file and the line, so a load can be repeated, or go
-//! on after any failure, and no row is stored twice.
+//! The ids of rows that have none of their own. They follow from the content of the file and the
+//! line, so a load can be repeated, or go on after any failure, and no row is stored twice.
 //!
 //! Later releases must give the same ids.
 
 use serde::{Deserialize, Serialize};
 use tandem_common::{budget, hash};
 
-/// The constants of FNV-1a with 128 bits. Its state is one number, which the console can keep between the chunks of a file.
+/// The constants of FNV-1a with 128 bits. Its state is one number, which the console can keep
+/// between the chunks of a file.
 const OFFSET_BASIS: u128 = 0x6c62_272e_07bb_0142_62b8_2175_6295_c58d;
 const PRIME: u128 = 0x0000_0000_0100_0000_0000_0000_0000_013b;
 const CREATE: &str = r#"{"create":{"#;
@@ -51,23 +52,46 @@ pub(crate) struct RowIds {
 
 impl RowIds {
     pub(crate) fn new(fingerprint: String) -> Self {
-        Self { fingerprint, line: 0, earlier: 0 }
+        Self {
+            fingerprint,
+            line: 0,
+            earlier: 0,
+        }
     }
 
-    /// Returns the id of the next row. Refused rows count too, so that an answer which lets them in changes no other id.
+    /// Returns the id of the next row. Refused rows count too, so that an answer which lets them in
+    /// changes no other id.
     pub(crate) fn advance(&mut self, line: u64) -> String {
-        self.earlier = if line == self.line { self.earlier.saturating_add(1) } else { 0 };
+        self.earlier = if line == self.line {
+            self.earlier.saturating_add(1)
+        } else {
+            0
+        };
         self.line = line;
-        if self.earlier == 0 { format!("{}-{line}", self.fingerprint) } else { format!("{}-{line}-{}", self.fingerprint, self.earlier) }
+        if self.earlier == 0 {
+            format!("{}-{line}", self.fingerprint)
+        } else {
+            format!("{}-{line}-{}", self.fingerprint, self.earlier)
+        }
     }
 }
 
-/// Puts an id into the lines of a bulk request that have none. Returns `false` if they add no document.
+/// Puts an id into the lines of a bulk request that have none. Returns `false` if they add no
+/// document.
 ///
 /// The action becomes `create`, so that it never overwrites the row of an earlier load.
 pub(crate) fn insert(bulk: &mut String, id: &str) -> bool {
-    let Some(action) = ADDING_ACTIONS.into_iter().find(|action| bulk.starts_with(action)) else { return false };
-    let comma = if bulk[action.len()..].starts_with('}') { "" } else { "," };
+    let Some(action) = ADDING_ACTIONS
+        .into_iter()
+        .find(|action| bulk.starts_with(action))
+    else {
+        return false;
+    };
+    let comma = if bulk[action.len()..].starts_with('}') {
+        ""
+    } else {
+        ","
+    };
     bulk.replace_range(..action.len(), &format!(r#"{CREATE}"_id":"{id}"{comma}"#));
     true
 }

@@ -30,12 +30,22 @@ pub(crate) enum Kind {
 impl Kind {
     pub(crate) fn of(cell: &str) -> Kind {
         budget::tick();
-        let is_link =
-            || !cell.contains(' ') && (cell.contains("://") || cell.find('@').is_some_and(|at| at > 0 && cell[at..].contains('.')));
+        let is_link = || {
+            !cell.contains(' ')
+                && (cell.contains("://")
+                    || cell
+                        .find('@')
+                        .is_some_and(|at| at > 0 && cell[at..].contains('.')))
+        };
         match cell {
             _ if cell.is_empty() || is_missing(cell) => Kind::Empty,
             _ if cell.parse::<IpAddr>().is_ok() || is_link() => Kind::Address,
-            _ if DecimalMark::ALL.into_iter().any(|mark| numbers::read(cell, mark).is_some()) => Kind::Number,
+            _ if DecimalMark::ALL
+                .into_iter()
+                .any(|mark| numbers::read(cell, mark).is_some()) =>
+            {
+                Kind::Number
+            }
             _ if dates::read(cell).is_some() => Kind::Date,
             _ if dates::is_time(cell) => Kind::Time,
             _ if read_boolean(cell).is_some() => Kind::Boolean,
@@ -53,7 +63,8 @@ impl Kind {
 pub(crate) struct Row<'a> {
     pub(crate) line: u64,
     pub(crate) next_line: u64,
-    /// The same, but after any rulers and lines with an unclosed quote, which are no rows and no gap either.
+    /// The same, but after any rulers and lines with an unclosed quote, which are no rows and no
+    /// gap either.
     reach: u64,
     pub(crate) text: &'a str,
     pub(crate) cells: Vec<Cow<'a, str>>,
@@ -70,7 +81,9 @@ impl Row<'_> {
     }
 
     pub(crate) fn kind(&self, column: usize) -> Kind {
-        let kinds = self.kinds.get_or_init(|| self.cells.iter().map(|cell| Kind::of(cell)).collect());
+        let kinds = self
+            .kinds
+            .get_or_init(|| self.cells.iter().map(|cell| Kind::of(cell)).collect());
         kinds.get(column).copied().unwrap_or(Kind::Empty)
     }
 
@@ -80,7 +93,9 @@ impl Row<'_> {
 
     /// Whether it begins with a `#` that is no part of a word.
     pub(crate) fn is_comment(&self) -> bool {
-        self.text.strip_prefix('#').is_some_and(|rest| rest.is_empty() || rest.starts_with([' ', '#']))
+        self.text
+            .strip_prefix('#')
+            .is_some_and(|rest| rest.is_empty() || rest.starts_with([' ', '#']))
     }
 
     /// Whether no blank line stands between this row and the next.
@@ -114,12 +129,26 @@ impl<'a> Head<'a> {
                 Split::Incomplete => break,
             };
             let text = &rest[..length];
-            let lines = if self.is_sheet { 1 } else { csv::count_lines(text).max(1) };
-            let row = Row { line, next_line: line + lines, reach: line + lines, text: text.trim(), cells, kinds: OnceCell::new() };
+            let lines = if self.is_sheet {
+                1
+            } else {
+                csv::count_lines(text).max(1)
+            };
+            let row = Row {
+                line,
+                next_line: line + lines,
+                reach: line + lines,
+                text: text.trim(),
+                cells,
+                kinds: OnceCell::new(),
+            };
             (rest, line) = (&rest[length..], row.next_line);
             if row.line > skipped_lines && row.filled() > 0 {
                 rows.push(row);
-            } else if let Some(last) = rows.last_mut().filter(|last| row.cells.is_empty() && last.touches(&row)) {
+            } else if let Some(last) = rows
+                .last_mut()
+                .filter(|last| row.cells.is_empty() && last.touches(&row))
+            {
                 last.reach = row.reach;
             }
         }
@@ -134,9 +163,11 @@ pub(crate) fn most_frequent<T: Ord>(items: impl Iterator<Item = T>) -> Option<(u
     counts.into_iter().map(|(item, count)| (count, item)).max()
 }
 
-/// Returns the rows up to the first blank line that comes after two of them, since another table may follow.
+/// Returns the rows up to the first blank line that comes after two of them, since another table
+/// may follow.
 pub(crate) fn first_block<'a, 'b>(rows: &'a [Row<'b>]) -> &'a [Row<'b>] {
-    let gap = (2..rows.len()).find(|at| rows[at - 2].touches(&rows[at - 1]) && !rows[at - 1].touches(&rows[*at]));
+    let gap = (2..rows.len())
+        .find(|at| rows[at - 2].touches(&rows[at - 1]) && !rows[at - 1].touches(&rows[*at]));
     &rows[..gap.unwrap_or(rows.len())]
 }
 
@@ -144,8 +175,18 @@ pub(crate) fn first_block<'a, 'b>(rows: &'a [Row<'b>]) -> &'a [Row<'b>] {
 pub(crate) fn column_kinds(width: usize, rows: &[Row<'_>]) -> Vec<Kind> {
     let kind_of = |column: usize| {
         budget::spend(rows.len());
-        let kinds = || rows.iter().map(|row| row.kind(column)).filter(|kind| *kind != Kind::Empty);
-        most_frequent(kinds()).map_or(Kind::Empty, |(count, kind)| if 3 * count >= 2 * kinds().count() { kind } else { Kind::Text })
+        let kinds = || {
+            rows.iter()
+                .map(|row| row.kind(column))
+                .filter(|kind| *kind != Kind::Empty)
+        };
+        most_frequent(kinds()).map_or(Kind::Empty, |(count, kind)| {
+            if 3 * count >= 2 * kinds().count() {
+                kind
+            } else {
+                Kind::Text
+            }
+        })
     };
     (0..width).map(kind_of).collect()
 }

@@ -1,4 +1,5 @@
-//! Finds documents of different indices that have the same id. In one index, the later would replace the earlier.
+//! Finds documents of different indices that have the same id. In one index, the later would
+//! replace the earlier.
 
 use super::metadata::ID;
 use super::survey::Survey;
@@ -37,7 +38,9 @@ pub(crate) struct SeenIds {
 
 impl SharedIds {
     pub(crate) fn add(&mut self, line: u64, index: Option<&str>, id: Option<&str>) {
-        let Some((index, id)) = index.zip(id) else { return };
+        let Some((index, id)) = index.zip(id) else {
+            return;
+        };
         self.rows = self.rows.saturating_add(1);
         if self.indices.len() < 2 && !self.indices.contains(index) {
             self.indices.insert(index.to_owned());
@@ -46,7 +49,13 @@ impl SharedIds {
             return;
         }
         let own = murmur3(index.as_bytes());
-        if *self.seen.indices.entry(murmur3(id.as_bytes())).or_insert(own) != own {
+        if *self
+            .seen
+            .indices
+            .entry(murmur3(id.as_bytes()))
+            .or_insert(own)
+            != own
+        {
             self.collision = Some((line, shown(id)));
         }
         self.seen.rows += 1;
@@ -56,11 +65,17 @@ impl SharedIds {
 
 /// Asks for the ids, unless the user has chosen them or no document can be lost.
 pub(crate) fn question(surveys: &[Survey], options: &Options) -> Option<Question> {
-    let indices: BTreeSet<&String> = surveys.iter().flat_map(|survey| &survey.ids.indices).collect();
+    let indices: BTreeSet<&String> = surveys
+        .iter()
+        .flat_map(|survey| &survey.ids.indices)
+        .collect();
     if options.id.is_some() || indices.len() < 2 {
         return None;
     }
-    let rows = surveys.iter().map(|survey| survey.ids.rows).fold(0, u64::saturating_add);
+    let rows = surveys
+        .iter()
+        .map(|survey| survey.ids.rows)
+        .fold(0, u64::saturating_add);
     let text = match surveys.iter().find_map(|survey| Some((&survey.name, survey.ids.collision.as_ref()?))) {
         Some((file, (line, id))) => {
             format!("{file}: the id {id} in line {line} is also that of a document of another index, which it would replace")
@@ -68,6 +83,8 @@ pub(crate) fn question(surveys: &[Survey], options: &Options) -> Option<Question
         None if surveys.iter().any(|survey| survey.ids.compared_rows == rows) => return None,
         None => "the documents are from several indices, and would replace each other wherever their ids are the same".to_owned(),
     };
-    let text = format!("{text}; {QUALIFIED_ID} keeps all documents under longer ids, and {ID} only the last of each id");
+    let text = format!(
+        "{text}; {QUALIFIED_ID} keeps all documents under longer ids, and {ID} only the last of each id"
+    );
     Some(Question::new(text, [("id", QUALIFIED_ID), ("id", ID)]))
 }

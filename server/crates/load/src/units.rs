@@ -12,16 +12,25 @@ pub(crate) enum SecondRow {
     Data,
 }
 
-/// A row is skipped only if it has units above columns of values, and else at most a label such as `Unit` and marks for having none.
+/// A row is skipped only if it has units above columns of values, and else at most a label such as
+/// `Unit` and marks for having none.
 pub(crate) fn judge(row: &Row<'_>, data: &[Row<'_>]) -> SecondRow {
     if row.cells.len() < 2 || row.has_values() {
         return SecondRow::Data;
     }
     let kinds = column_kinds(row.cells.len(), first_block(data));
     let has_label = words::is_unit_label(row.cell(0));
-    let has_words = |column: &usize| row.kind(*column) == Kind::Text && !matches!(row.cell(*column), "[-]" | "(-)" | "[]" | "()");
-    let columns: Vec<usize> = (usize::from(has_label)..row.cells.len()).filter(has_words).collect();
-    let cells: Vec<&str> = columns.iter().filter(|column| kinds[**column].is_value()).map(|column| row.cell(*column)).collect();
+    let has_words = |column: &usize| {
+        row.kind(*column) == Kind::Text && !matches!(row.cell(*column), "[-]" | "(-)" | "[]" | "()")
+    };
+    let columns: Vec<usize> = (usize::from(has_label)..row.cells.len())
+        .filter(has_words)
+        .collect();
+    let cells: Vec<&str> = columns
+        .iter()
+        .filter(|column| kinds[**column].is_value())
+        .map(|column| row.cell(*column))
+        .collect();
     let is_announced = has_label && cells.iter().any(|cell| !words::is_placeholder(cell));
     if cells.len() == columns.len() && (is_announced || words::are_units(&cells)) {
         SecondRow::Units

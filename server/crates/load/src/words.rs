@@ -1,4 +1,5 @@
-//! Words that tell the lines of a file apart. A word that is missing here costs a question or a row too many, and never a row.
+//! Words that tell the lines of a file apart. A word that is missing here costs a question or a row
+//! too many, and never a row.
 
 use std::sync::LazyLock;
 
@@ -8,7 +9,8 @@ const NAMES: &str = "id key code name names title label description desc comment
     count amount price cost total value score rank age sex gender item product qty quantity user customer company supplier author \
     player team student employee department species language version field column source format nummer bezeichnung datum ort land stadt betrag preis anzahl nom prénom pays ville libellé nombre \
     fecha país ciudad código nome naam nazwa název имя название дата город 名前 名称 姓名 日期";
-/// What columns of times are called. Above other cells, these words prove nothing: `AT` is also Austria.
+/// What columns of times are called. Above other cells, these words prove nothing: `AT` is also
+/// Austria.
 const TIME_NAMES: &str = "at when ts timestamp datetime created updated modified";
 /// What people write where they have no value yet, beyond the marks for a missing one.
 const PLACEHOLDERS: &str = "unknown absent missing pending tbc tbd tba undisclosed withheld unavailable unbekannt inconnu desconocido \
@@ -34,7 +36,8 @@ const OF_ENVELOPES: &str = "count total num number size length next previous pre
 const OF_PAGING: &str = "next previous prev page pages paging pagination offset skip cursor more incomplete scroll took timed shards odata";
 const OF_COUNTS: &str = "count total num size limit per first last current has link links result results records items rows \
     found out max score";
-/// Those that say nothing about one thing with its parts, such as an order, unlike `status` and `total`.
+/// Those that say nothing about one thing with its parts, such as an order, unlike `status` and
+/// `total`.
 const OF_LISTS: &str = "count description source sources license copyright attribution meta metadata links schema kind etag";
 
 fn is_in(list: &str, word: &str) -> bool {
@@ -52,22 +55,34 @@ pub(crate) fn split(name: &str) -> Vec<String> {
         spaced.extend(letter.to_lowercase());
         follows_small = letter.is_lowercase();
     }
-    spaced.split(|letter: char| !letter.is_alphabetic()).filter(|word| !word.is_empty()).map(str::to_owned).collect()
+    spaced
+        .split(|letter: char| !letter.is_alphabetic())
+        .filter(|word| !word.is_empty())
+        .map(str::to_owned)
+        .collect()
 }
 
 /// A long text is no name, and has no words that count.
 fn words_of(name: &str) -> Vec<String> {
-    if name.len() < 40 { split(name) } else { Vec::new() }
+    if name.len() < 40 {
+        split(name)
+    } else {
+        Vec::new()
+    }
 }
 
 pub(crate) fn is_usual_name(cell: &str) -> bool {
     let words = words_of(cell);
-    words.len() < 4 && !cell.contains(|letter: char| letter.is_ascii_digit()) && words.last().is_some_and(|word| is_in(NAMES, word))
+    words.len() < 4
+        && !cell.contains(|letter: char| letter.is_ascii_digit())
+        && words.last().is_some_and(|word| is_in(NAMES, word))
 }
 
 pub(crate) fn is_name_of_time(cell: &str) -> bool {
     !cell.contains(|letter: char| letter == ' ' || letter.is_ascii_digit())
-        && words_of(cell).last().is_some_and(|word| is_in(TIME_NAMES, word))
+        && words_of(cell)
+            .last()
+            .is_some_and(|word| is_in(TIME_NAMES, word))
 }
 
 pub(crate) fn is_placeholder(cell: &str) -> bool {
@@ -75,25 +90,44 @@ pub(crate) fn is_placeholder(cell: &str) -> bool {
 }
 
 pub(crate) fn is_unit_label(cell: &str) -> bool {
-    matches!(&words_of(cell)[..], [word] if is_in(UNIT_LABELS, word)) && !cell.contains(char::is_numeric)
+    matches!(&words_of(cell)[..], [word] if is_in(UNIT_LABELS, word))
+        && !cell.contains(char::is_numeric)
 }
 
 /// Whether these cells, of which none is empty, can only be units.
 pub(crate) fn are_units(cells: &[&str]) -> bool {
-    let is_bracketed = |cell: &&str| cell.starts_with(['(', '[']) && cell.ends_with([')', ']']) && !is_placeholder(cell);
-    let is_unit = |cell: &&str| {
-        let parts = || cell.split(|letter: char| !letter.is_alphabetic()).filter(|part| !part.is_empty());
-        let is_known = |part: &str| is_in(UNITS, &part.to_lowercase()) || is_in(UNIT_LETTERS, part) || part == "in";
-        let is_measured = cell.starts_with(|first: char| first.is_ascii_digit() || "<>~".contains(first));
-        let has_sign =
-            cell.contains(['%', '‰', '°', '€', '$', '£', '¥', '₹', '₩', '℃']) && !cell.contains(|digit| ('1'..='9').contains(&digit));
-        // Brackets may as well hold a remark, such as `(withdrawn)`.
-        let is_explained = is_bracketed(cell) && (cell.contains("000") || parts().any(|part| is_known(part) || part == "per"));
-        is_explained || has_sign || (!is_measured && cell.len() > 1 && parts().next().is_some() && parts().all(is_known))
+    let is_bracketed = |cell: &&str| {
+        cell.starts_with(['(', '[']) && cell.ends_with([')', ']']) && !is_placeholder(cell)
     };
-    let are_small_letters = cells.len() > 1 && cells[0] != cells[1] && cells.iter().all(|cell| cell.starts_with(char::is_lowercase));
-    let are_varied_brackets = cells.iter().all(is_bracketed) && cells.iter().any(|cell| *cell != cells[0]);
-    cells.iter().all(|cell| is_unit(cell) || is_bracketed(cell) || is_in(UNIT_LETTERS, cell))
+    let is_unit = |cell: &&str| {
+        let parts = || {
+            cell.split(|letter: char| !letter.is_alphabetic())
+                .filter(|part| !part.is_empty())
+        };
+        let is_known = |part: &str| {
+            is_in(UNITS, &part.to_lowercase()) || is_in(UNIT_LETTERS, part) || part == "in"
+        };
+        let is_measured =
+            cell.starts_with(|first: char| first.is_ascii_digit() || "<>~".contains(first));
+        let has_sign = cell.contains(['%', '‰', '°', '€', '$', '£', '¥', '₹', '₩', '℃'])
+            && !cell.contains(|digit| ('1'..='9').contains(&digit));
+        // Brackets may as well hold a remark, such as `(withdrawn)`.
+        let is_explained = is_bracketed(cell)
+            && (cell.contains("000") || parts().any(|part| is_known(part) || part == "per"));
+        is_explained
+            || has_sign
+            || (!is_measured && cell.len() > 1 && parts().next().is_some() && parts().all(is_known))
+    };
+    let are_small_letters = cells.len() > 1
+        && cells[0] != cells[1]
+        && cells
+            .iter()
+            .all(|cell| cell.starts_with(char::is_lowercase));
+    let are_varied_brackets =
+        cells.iter().all(is_bracketed) && cells.iter().any(|cell| *cell != cells[0]);
+    cells
+        .iter()
+        .all(|cell| is_unit(cell) || is_bracketed(cell) || is_in(UNIT_LETTERS, cell))
         && (cells.iter().any(is_unit) || are_small_letters || are_varied_brackets)
 }
 
@@ -109,16 +143,34 @@ pub(crate) enum TotalLabel {
 pub(crate) fn total_label(cell: &str) -> Option<TotalLabel> {
     // Every row is asked, so the list is split only once.
     static WORDS: LazyLock<Vec<&str>> = LazyLock::new(|| TOTALS.split(' ').collect());
-    let words = || cell.split(|letter: char| !letter.is_alphabetic()).filter(|word| !word.is_empty());
-    let is_total = |word: &str| WORDS.iter().any(|total| word.chars().flat_map(char::to_lowercase).eq(total.chars()));
-    let is_plain = || words().all(|word| is_total(word) || is_in(BESIDE_TOTALS, &word.to_lowercase()));
-    (cell.len() < 40 && words().any(is_total)).then(|| if is_plain() { TotalLabel::Plain } else { TotalLabel::AmongOtherWords })
+    let words = || {
+        cell.split(|letter: char| !letter.is_alphabetic())
+            .filter(|word| !word.is_empty())
+    };
+    let is_total = |word: &str| {
+        WORDS
+            .iter()
+            .any(|total| word.chars().flat_map(char::to_lowercase).eq(total.chars()))
+    };
+    let is_plain =
+        || words().all(|word| is_total(word) || is_in(BESIDE_TOTALS, &word.to_lowercase()));
+    (cell.len() < 40 && words().any(is_total)).then(|| {
+        if is_plain() {
+            TotalLabel::Plain
+        } else {
+            TotalLabel::AmongOtherWords
+        }
+    })
 }
 
-/// Whether the name of a JSON member speaks of an answer or a file, rather than of what these are about.
+/// Whether the name of a JSON member speaks of an answer or a file, rather than of what these are
+/// about.
 pub(crate) fn is_of_envelope(name: &str) -> bool {
     let words = words_of(name);
-    name == "_scroll_id" || (!words.is_empty() && words != ["number"] && words.iter().all(|word| is_in(OF_ENVELOPES, word)))
+    name == "_scroll_id"
+        || (!words.is_empty()
+            && words != ["number"]
+            && words.iter().all(|word| is_in(OF_ENVELOPES, word)))
 }
 
 /// Whether the name of a JSON member leads from one page of an answer to another.

@@ -39,27 +39,81 @@ impl Mapping {
     pub fn capabilities(&self, patterns: &[String]) -> BTreeMap<String, FieldCapability> {
         let is_wanted = |name: &str| patterns.iter().any(|wanted| pattern::matches(wanted, name));
         let mut found = BTreeMap::new();
-        for (name, searchable, aggregatable) in METADATA.into_iter().filter(|(name, ..)| is_wanted(name)) {
+        for (name, searchable, aggregatable) in
+            METADATA.into_iter().filter(|(name, ..)| is_wanted(name))
+        {
             let type_name = if name == "_doc_count" { "long" } else { name };
-            found.insert(name.to_owned(), FieldCapability { type_name, searchable, aggregatable, meta: BTreeMap::new() });
+            found.insert(
+                name.to_owned(),
+                FieldCapability {
+                    type_name,
+                    searchable,
+                    aggregatable,
+                    meta: BTreeMap::new(),
+                },
+            );
         }
-        let join = self.leaves.iter().find(|leaf| leaf.field_type == FieldType::Join);
+        let join = self
+            .leaves
+            .iter()
+            .find(|leaf| leaf.field_type == FieldType::Join);
         if join.is_some() && is_wanted("_parent_join") {
-            found.insert("_parent_join".to_owned(), FieldCapability { type_name: "parent_join", ..FieldCapability::default() });
+            found.insert(
+                "_parent_join".to_owned(),
+                FieldCapability {
+                    type_name: "parent_join",
+                    ..FieldCapability::default()
+                },
+            );
         }
-        let mapped =
-            self.leaves.iter().filter(|leaf| is_wanted(&leaf.path)).filter_map(|leaf| Some((&*leaf.path, self.resolve_alias(leaf)?)));
-        let flat = patterns.iter().filter(|path| !path.contains('*')).filter_map(|path| Some((path.as_str(), self.flat_field(path)?.1)));
+        let mapped = self
+            .leaves
+            .iter()
+            .filter(|leaf| is_wanted(&leaf.path))
+            .filter_map(|leaf| Some((&*leaf.path, self.resolve_alias(leaf)?)));
+        let flat = patterns
+            .iter()
+            .filter(|path| !path.contains('*'))
+            .filter_map(|path| Some((path.as_str(), self.flat_field(path)?.1)));
         for (path, leaf) in mapped.chain(flat) {
-            let is_parent_id = join.is_some_and(|join| path.strip_prefix(&*join.path).is_some_and(|rest| rest.starts_with('#')));
+            let is_parent_id = join.is_some_and(|join| {
+                path.strip_prefix(&*join.path)
+                    .is_some_and(|rest| rest.starts_with('#'))
+            });
             let own = capability(leaf);
-            found.insert(path.to_owned(), if is_parent_id { FieldCapability { type_name: "parent", ..own } } else { own });
+            found.insert(
+                path.to_owned(),
+                if is_parent_id {
+                    FieldCapability {
+                        type_name: "parent",
+                        ..own
+                    }
+                } else {
+                    own
+                },
+            );
             // For an alias, OpenSearch lists the objects that contain its target.
-            let path = if self.flat_field(path).is_some() { path } else { &leaf.path };
+            let path = if self.flat_field(path).is_some() {
+                path
+            } else {
+                &leaf.path
+            };
             let parents = path.match_indices('.').map(|(at, _)| &path[..at]);
-            for object in parents.filter(|parent| matches!(self.resolve(parent), Some(Resolved::Object))) {
-                let type_name = if self.is_nested(object) { "nested" } else { "object" };
-                found.insert(object.to_owned(), FieldCapability { type_name, ..FieldCapability::default() });
+            for object in
+                parents.filter(|parent| matches!(self.resolve(parent), Some(Resolved::Object)))
+            {
+                let type_name = if self.is_nested(object) {
+                    "nested"
+                } else {
+                    "object"
+                };
+                found.insert(
+                    object.to_owned(),
+                    FieldCapability {
+                        type_name,
+                        ..FieldCapability::default()
+                    },
+                );
             }
         }
         found
@@ -79,7 +133,19 @@ fn capability(leaf: &LeafField) -> FieldCapability {
         FieldType::Percolator | FieldType::RankFeatures => (false, false),
         _ => (options.index, options.doc_values || options.fielddata),
     };
-    let meta = leaf.parameters.get("meta").and_then(Value::as_object).into_iter().flatten();
-    let meta = meta.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect();
-    FieldCapability { type_name, searchable, aggregatable, meta }
+    let meta = leaf
+        .parameters
+        .get("meta")
+        .and_then(Value::as_object)
+        .into_iter()
+        .flatten();
+    let meta = meta
+        .filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned())))
+        .collect();
+    FieldCapability {
+        type_name,
+        searchable,
+        aggregatable,
+        meta,
+    }
 }

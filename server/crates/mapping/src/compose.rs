@@ -1,7 +1,8 @@
 //! Merges the JSON of mappings before it is parsed, as templates require.
 //!
-//! Composable templates merge by structure: a field of a higher layer replaces one of the same name, and objects are merged. Legacy
-//! templates merge as plain JSON: the lower layer fills in what the higher one lacks.
+//! Composable templates merge by structure: a field of a higher layer replaces one of the same
+//! name, and objects are merged. Legacy templates merge as plain JSON: the lower layer fills in
+//! what the higher one lacks.
 
 use super::disable_objects;
 use serde_json::{Map, Value};
@@ -12,24 +13,38 @@ use tandem_common::error::{Error, Result};
 /// # Errors
 /// A field would replace an object.
 pub fn merge_over(base: &mut Map<String, Value>, over: &Map<String, Value>) -> Result<()> {
-    let keeps_dots = disable_objects::is_on(over.get(disable_objects::KEY).or(base.get(disable_objects::KEY)));
+    let keeps_dots = disable_objects::is_on(
+        over.get(disable_objects::KEY)
+            .or(base.get(disable_objects::KEY)),
+    );
     for (key, value) in over {
         match (key.as_str(), base.get_mut(key), value) {
             ("properties", Some(Value::Object(base)), Value::Object(over)) => {
-                let fields = if keeps_dots { Value::Object(over.clone()) } else { expand_dotted_names(value) };
+                let fields = if keeps_dots {
+                    Value::Object(over.clone())
+                } else {
+                    expand_dotted_names(value)
+                };
                 lay_fields_over(base, fields)?;
             }
             ("_meta", Some(base), over) => fill_in_reverse(base, over),
             ("dynamic_templates", Some(Value::Array(base)), Value::Array(over)) => {
                 for rule in over {
-                    match base.iter_mut().find(|known| name_of(known).is_some() && name_of(known) == name_of(rule)) {
+                    match base
+                        .iter_mut()
+                        .find(|known| name_of(known).is_some() && name_of(known) == name_of(rule))
+                    {
                         Some(known) => *known = rule.clone(),
                         None => base.push(rule.clone()),
                     }
                 }
             }
             _ => {
-                let value = if key == "properties" && !keeps_dots { expand_dotted_names(value) } else { value.clone() };
+                let value = if key == "properties" && !keeps_dots {
+                    expand_dotted_names(value)
+                } else {
+                    value.clone()
+                };
                 base.insert(key.clone(), value);
             }
         }
@@ -38,7 +53,9 @@ pub fn merge_over(base: &mut Map<String, Value>, over: &Map<String, Value>) -> R
 }
 
 fn lay_fields_over(base: &mut Map<String, Value>, over: Value) -> Result<()> {
-    let Value::Object(over) = over else { return Ok(()) };
+    let Value::Object(over) = over else {
+        return Ok(());
+    };
     for (name, field) in over {
         match (base.get_mut(&name), field) {
             (Some(Value::Object(known)), Value::Object(field)) if is_object_field(known) => {
@@ -64,23 +81,34 @@ fn is_object_field(field: &Map<String, Value>) -> bool {
     }
 }
 
-/// A name with more dots exceeds the maximum mapping depth. It is not expanded here, and the mapping parser rejects it.
+/// A name with more dots exceeds the maximum mapping depth. It is not expanded here, and the
+/// mapping parser rejects it.
 const DOTS_MAX: usize = 100;
 
 /// Expands dotted field names: `a.b` becomes the field `b` in the object `a`.
 fn expand_dotted_names(fields: &Value) -> Value {
-    let Value::Object(fields) = fields else { return fields.clone() };
+    let Value::Object(fields) = fields else {
+        return fields.clone();
+    };
     let mut plain = Map::new();
     for (name, field) in fields {
         let name = name.trim_end_matches('.');
-        let dotted = name.split_once('.').filter(|(first, rest)| !first.is_empty() && !rest.is_empty());
-        let dotted = if name.matches('.').count() <= DOTS_MAX { dotted } else { None };
+        let dotted = name
+            .split_once('.')
+            .filter(|(first, rest)| !first.is_empty() && !rest.is_empty());
+        let dotted = if name.matches('.').count() <= DOTS_MAX {
+            dotted
+        } else {
+            None
+        };
         match dotted {
             Some((first, rest)) => {
                 let mut inner = Map::new();
                 inner.insert(rest.to_owned(), field.clone());
                 let inner = expand_dotted_names(&Value::Object(inner));
-                let object = plain.entry(first.to_owned()).or_insert_with(|| Value::Object(Map::new()));
+                let object = plain
+                    .entry(first.to_owned())
+                    .or_insert_with(|| Value::Object(Map::new()));
                 let mut wrapped = Map::new();
                 wrapped.insert("properties".to_owned(), inner);
                 fill_in(object, &Value::Object(wrapped));
@@ -105,7 +133,8 @@ fn fill_in_reverse(base: &mut Value, over: &Value) {
     *base = laid;
 }
 
-/// Adds the keys that only `defaults` has to `content`, at every depth. Lists of objects with one key each are merged by that key.
+/// Adds the keys that only `defaults` has to `content`, at every depth. Lists of objects with one
+/// key each are merged by that key.
 pub fn fill_in(content: &mut Value, defaults: &Value) {
     match (content, defaults) {
         (Value::Object(content), Value::Object(defaults)) => {
@@ -119,15 +148,28 @@ pub fn fill_in(content: &mut Value, defaults: &Value) {
             }
         }
         (Value::Array(content), Value::Array(defaults)) => {
-            if content.iter().chain(defaults).all(|item| name_of(item).is_some()) {
+            if content
+                .iter()
+                .chain(defaults)
+                .all(|item| name_of(item).is_some())
+            {
                 for rule in defaults {
-                    match content.iter_mut().find(|known| name_of(known) == name_of(rule)) {
+                    match content
+                        .iter_mut()
+                        .find(|known| name_of(known) == name_of(rule))
+                    {
                         Some(known) => fill_in(known, rule),
                         None => content.push(rule.clone()),
                     }
                 }
             } else {
-                content.extend(defaults.iter().filter(|item| !content.contains(item)).cloned().collect::<Vec<_>>());
+                content.extend(
+                    defaults
+                        .iter()
+                        .filter(|item| !content.contains(item))
+                        .cloned()
+                        .collect::<Vec<_>>(),
+                );
             }
         }
         _ => {}
@@ -136,7 +178,9 @@ pub fn fill_in(content: &mut Value, defaults: &Value) {
 
 /// The only key of an object that has one.
 fn name_of(rule: &Value) -> Option<&String> {
-    rule.as_object().filter(|fields| fields.len() == 1).and_then(|fields| fields.keys().next())
+    rule.as_object()
+        .filter(|fields| fields.len() == 1)
+        .and_then(|fields| fields.keys().next())
 }
 
 #[cfg(test)]
@@ -161,7 +205,10 @@ mod tests {
                 "o": {"properties": {"x": {"type": "long"}, "y": {"type": "date"}}}}})
         );
         let error = laid(base, json!({"properties": {"o": {"type": "keyword"}}})).unwrap_err();
-        assert_eq!(error.to_string(), "can't merge a non object mapping [o] with an object mapping [o]");
+        assert_eq!(
+            error.to_string(),
+            "can't merge a non object mapping [o] with an object mapping [o]"
+        );
     }
 
     #[test]
@@ -175,13 +222,22 @@ mod tests {
         );
         let mut content = over;
         fill_in(&mut content, &base);
-        assert_eq!(content["dynamic_templates"], json!([rule("b", "long"), rule("c", "long"), rule("a", "text")]));
+        assert_eq!(
+            content["dynamic_templates"],
+            json!([rule("b", "long"), rule("c", "long"), rule("a", "text")])
+        );
     }
 
     #[test]
     fn plain_json_is_filled_in_at_every_depth() {
         let mut content = json!({"properties": {"a": {"type": "text"}}, "list": [1]});
-        fill_in(&mut content, &json!({"properties": {"a": {"type": "keyword", "index": false}, "b": {"type": "ip"}}, "list": [1, 2]}));
-        assert_eq!(content, json!({"properties": {"a": {"type": "text", "index": false}, "b": {"type": "ip"}}, "list": [1, 2]}));
+        fill_in(
+            &mut content,
+            &json!({"properties": {"a": {"type": "keyword", "index": false}, "b": {"type": "ip"}}, "list": [1, 2]}),
+        );
+        assert_eq!(
+            content,
+            json!({"properties": {"a": {"type": "text", "index": false}, "b": {"type": "ip"}}, "list": [1, 2]})
+        );
     }
 }

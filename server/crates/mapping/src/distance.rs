@@ -31,7 +31,9 @@ pub const UNITS: [(&str, f64); 19] = [
 
 /// Parses a distance with its unit into meters.
 pub fn meters(text: &str, unit: f64) -> Result<f64> {
-    let found = UNITS.iter().find_map(|(name, size)| text.strip_suffix(name).map(|digits| (digits.trim(), *size)));
+    let found = UNITS
+        .iter()
+        .find_map(|(name, size)| text.strip_suffix(name).map(|digits| (digits.trim(), *size)));
     let (digits, unit) = found.unwrap_or((text.trim(), unit));
     Ok(number_of_query(digits)? * unit)
 }
@@ -46,7 +48,8 @@ pub fn distance(a: GeoPoint, b: GeoPoint) -> f64 {
 
 /// A quicker estimate of [`distance`], which is good for points near each other.
 pub fn plane_distance(a: GeoPoint, b: GeoPoint) -> f64 {
-    let x = (b.longitude - a.longitude).to_radians() * ((a.latitude + b.latitude) / 2.0).to_radians().cos();
+    let x = (b.longitude - a.longitude).to_radians()
+        * ((a.latitude + b.latitude) / 2.0).to_radians().cos();
     let y = (b.latitude - a.latitude).to_radians();
     (x * x + y * y).sqrt() * EARTH_RADIUS
 }

@@ -12,9 +12,18 @@ fn mapping() -> Mapping {
     Mapping::parse(&body, &MappingRules::default()).unwrap()
 }
 
-fn values(mapping: &Mapping, source: &str, mode: ParseMode) -> (Vec<(String, FieldValue)>, Vec<String>) {
-    let parsed = mapping.parse_document("1", source.as_bytes(), mode).unwrap();
-    let named = parsed.values.into_iter().map(|(number, value)| (mapping.leaf(number).unwrap().path.to_string(), value));
+fn values(
+    mapping: &Mapping,
+    source: &str,
+    mode: ParseMode,
+) -> (Vec<(String, FieldValue)>, Vec<String>) {
+    let parsed = mapping
+        .parse_document("1", source.as_bytes(), mode)
+        .unwrap();
+    let named = parsed
+        .values
+        .into_iter()
+        .map(|(number, value)| (mapping.leaf(number).unwrap().path.to_string(), value));
     (named.collect(), parsed.ignored)
 }
 
@@ -33,17 +42,43 @@ fn text(path: &str, value: &str) -> (String, FieldValue) {
 #[test]
 fn values_are_read_as_opensearch_reads_them() {
     let cases = [
-        (r#"{"l":["5", 7.9, null, [3]]}"#, vec![long("l", 5), long("l", 7), long("l", 3)]),
-        (r#"{"o":[{"x":1},{"x":2}]}"#, vec![long("o.x", 1), long("o.x", 2)]),
+        (
+            r#"{"l":["5", 7.9, null, [3]]}"#,
+            vec![long("l", 5), long("l", 7), long("l", 3)],
+        ),
+        (
+            r#"{"o":[{"x":1},{"x":2}]}"#,
+            vec![long("o.x", 1), long("o.x", 2)],
+        ),
         (r#"{"o.x":"4"}"#, vec![long("o.x", 4)]),
         (r#"{"o":[[{"x":1}],null]}"#, vec![long("o.x", 1)]),
-        (r#"{"k":[1.0, 1e30, true, "x"]}"#, vec![text("k", "1.0"), text("k", "1e30"), text("k", "true"), text("k", "x")]),
-        (r#"{"ka":["abc","abcd","äöü"]}"#, vec![text("ka", "abc"), text("ka", "äöü")]),
+        (
+            r#"{"k":[1.0, 1e30, true, "x"]}"#,
+            vec![
+                text("k", "1.0"),
+                text("k", "1e30"),
+                text("k", "true"),
+                text("k", "x"),
+            ],
+        ),
+        (
+            r#"{"ka":["abc","abcd","äöü"]}"#,
+            vec![text("ka", "abc"), text("ka", "äöü")],
+        ),
         (r#"{"kk":"7"}"#, vec![text("kk", "7"), long("kk.n", 7)]),
         (r#"{"c":"12"}"#, vec![text("c", "12"), long("l", 12)]),
         (r#"{"nv":null,"k":null,"t":[]}"#, vec![text("nv", "NULL")]),
-        (r#"{"d":"2024-01-01","b":""}"#, vec![long("d", 1_704_067_200_000), ("b".to_owned(), FieldValue::Bool(false))]),
-        (r#"{"f":0.1}"#, vec![("f".to_owned(), FieldValue::Double(f64::from(0.1_f32)))]),
+        (
+            r#"{"d":"2024-01-01","b":""}"#,
+            vec![
+                long("d", 1_704_067_200_000),
+                ("b".to_owned(), FieldValue::Bool(false)),
+            ],
+        ),
+        (
+            r#"{"f":0.1}"#,
+            vec![("f".to_owned(), FieldValue::Double(f64::from(0.1_f32)))],
+        ),
         (r#"{"dis":{"a":[{"b":1},2]},"new":1}"#, vec![]),
         (r#"{"l":""}"#, vec![]),
     ];
@@ -98,38 +133,88 @@ fn invalid_values_are_rejected_with_opensearchs_messages() {
         (
             r#"{"d":"nodate"}"#,
             "failed to parse field [d] of type [date] in document with id '1'. Preview of field's value: 'nodate'",
-            Some("failed to parse date field [nodate] with format [strict_date_optional_time||epoch_millis]"),
+            Some(
+                "failed to parse date field [nodate] with format [strict_date_optional_time||epoch_millis]",
+            ),
         ),
         (
             r#"{"d":""}"#,
             "failed to parse field [d] of type [date] in document with id '1'. Preview of field's value: ''",
             Some("cannot parse empty date"),
         ),
-        (r#"{"o":5}"#, "object mapping for [o] tried to parse field [o] as object, but found a concrete value", None),
-        (r#"{"o":[1]}"#, "object mapping for [o] tried to parse field [null] as object, but found a concrete value", None),
-        (r#"{"im":{"a":1}}"#, "failed to parse field [im] of type [long] in document with id '1'. Preview of field's value: '{a=1}'", None),
+        (
+            r#"{"o":5}"#,
+            "object mapping for [o] tried to parse field [o] as object, but found a concrete value",
+            None,
+        ),
+        (
+            r#"{"o":[1]}"#,
+            "object mapping for [o] tried to parse field [null] as object, but found a concrete value",
+            None,
+        ),
+        (
+            r#"{"im":{"a":1}}"#,
+            "failed to parse field [im] of type [long] in document with id '1'. Preview of field's value: '{a=1}'",
+            None,
+        ),
         (
             r#"{"_id":1}"#,
             "failed to parse field [_id] of type [_id] in document with id '1'. Preview of field's value: '1'",
-            Some("Field [_id] is a metadata field and cannot be added inside a document. Use the index API request parameters."),
+            Some(
+                "Field [_id] is a metadata field and cannot be added inside a document. Use the index API request parameters.",
+            ),
         ),
-        (r#"{"":1}"#, "failed to parse", Some("field name cannot be an empty string")),
-        (r#"{"a..b":1}"#, "failed to parse", Some("object field starting or ending with a [.] makes object resolution ambiguous: [a..b]")),
-        ("5", "failed to parse", Some("Compressor detection can only be called on some xcontent bytes or compressed xcontent bytes")),
-        ("", "failed to parse", Some("Compressor detection can only be called on some xcontent bytes or compressed xcontent bytes")),
-        (r#"{"i":5}{"i":6}"#, "failed to parse", Some("Malformed content, found extra data after parsing: START_OBJECT")),
+        (
+            r#"{"":1}"#,
+            "failed to parse",
+            Some("field name cannot be an empty string"),
+        ),
+        (
+            r#"{"a..b":1}"#,
+            "failed to parse",
+            Some(
+                "object field starting or ending with a [.] makes object resolution ambiguous: [a..b]",
+            ),
+        ),
+        (
+            "5",
+            "failed to parse",
+            Some(
+                "Compressor detection can only be called on some xcontent bytes or compressed xcontent bytes",
+            ),
+        ),
+        (
+            "",
+            "failed to parse",
+            Some(
+                "Compressor detection can only be called on some xcontent bytes or compressed xcontent bytes",
+            ),
+        ),
+        (
+            r#"{"i":5}{"i":6}"#,
+            "failed to parse",
+            Some("Malformed content, found extra data after parsing: START_OBJECT"),
+        ),
         (r#"{"i":5,"i":6}"#, "failed to parse", None),
     ];
     for (source, reason, cause) in cases {
-        let error = mapping().parse_document("1", source.as_bytes(), ParseMode::Strict).unwrap_err();
+        let error = mapping()
+            .parse_document("1", source.as_bytes(), ParseMode::Strict)
+            .unwrap_err();
         assert_eq!(error.to_string(), reason, "{source}");
         if let Some(cause) = cause {
             assert_eq!(error.cause().unwrap().to_string(), cause, "{source}");
         }
     }
     let long = format!(r#"{{"k":"{}"}}"#, "x".repeat(32_767));
-    let error = mapping().parse_document("1", long.as_bytes(), ParseMode::Strict).unwrap_err();
-    assert!(error.to_string().starts_with("Document contains at least one immense term in field=\"k\" (whose UTF8"));
+    let error = mapping()
+        .parse_document("1", long.as_bytes(), ParseMode::Strict)
+        .unwrap_err();
+    assert!(
+        error
+            .to_string()
+            .starts_with("Document contains at least one immense term in field=\"k\" (whose UTF8")
+    );
     assert_eq!(error.type_name(), "illegal_argument_exception");
 }
 
@@ -143,28 +228,47 @@ fn malformed_values_are_listed_where_that_is_allowed() {
 #[test]
 fn a_replay_never_fails_and_respects_the_mapping_version() {
     let before = mapping();
-    let after = before.merge(&json!({"properties": {"new": {"type": "long"}, "n.x": {"type": "long"}}}), &MappingRules::default()).unwrap();
+    let after = before
+        .merge(
+            &json!({"properties": {"new": {"type": "long"}, "n.x": {"type": "long"}}}),
+            &MappingRules::default(),
+        )
+        .unwrap();
     let source = r#"{"l":"abc","new":1,"n":{"x":2},"o":5,"_id":1,"k":"v","":1,"a..b":2}"#;
-    assert_eq!(values(&after, source, ParseMode::Replay(1)), (vec![text("k", "v")], vec!["l".to_owned()]));
+    assert_eq!(
+        values(&after, source, ParseMode::Replay(1)),
+        (vec![text("k", "v")], vec!["l".to_owned()])
+    );
     let (found, _) = values(&after, source, ParseMode::Replay(2));
     assert_eq!(found, vec![long("new", 1), long("n.x", 2), text("k", "v")]);
     for broken in ["", "{", "[]", "{\"a\":1,\"a\":2}", "\u{0}"] {
-        assert_eq!(values(&after, broken, ParseMode::Replay(2)), (vec![], vec![]));
+        assert_eq!(
+            values(&after, broken, ParseMode::Replay(2)),
+            (vec![], vec![])
+        );
     }
 }
 
 fn update(mapping: &Value, source: &str) -> Value {
     let mapping = Mapping::parse(mapping, &MappingRules::default()).unwrap();
-    let parsed = mapping.parse_document("1", source.as_bytes(), ParseMode::Strict).unwrap();
-    let Some(update) = parsed.dynamic_update else { return json!(null) };
-    mapping.merge(&update, &MappingRules::default()).unwrap().to_json()
+    let parsed = mapping
+        .parse_document("1", source.as_bytes(), ParseMode::Strict)
+        .unwrap();
+    let Some(update) = parsed.dynamic_update else {
+        return json!(null);
+    };
+    mapping
+        .merge(&update, &MappingRules::default())
+        .unwrap()
+        .to_json()
 }
 
 #[test]
 fn unknown_fields_are_mapped_by_their_values() {
     let source = r#"{"s":"text here","n":5,"f":1.5,"b":true,"d":"2024-01-02","o":{"x":1},"arr":[1,2],"e":[],"nul":null,
         "d2":"2024/01/02 10:00:00","d3":"2024-01-02T10:00:00Z","a.b.c":1,"eo":{},"es":"","oa":[{"q":1}],"num":"12"}"#;
-    let string = json!({"type": "text", "fields": {"keyword": {"type": "keyword", "ignore_above": 256}}});
+    let string =
+        json!({"type": "text", "fields": {"keyword": {"type": "keyword", "ignore_above": 256}}});
     let expected = json!({"properties": {
         "a": {"properties": {"b": {"properties": {"c": {"type": "long"}}}}}, "arr": {"type": "long"}, "b": {"type": "boolean"},
         "d": {"type": "date"},
@@ -177,8 +281,13 @@ fn unknown_fields_are_mapped_by_their_values() {
 
 #[test]
 fn two_values_of_a_new_field_must_have_compatible_types() {
-    let error = Mapping::default().parse_document("3", br#"{"n":[1,"x"]}"#, ParseMode::Strict).unwrap_err();
-    assert_eq!(error.to_string(), "mapper [n] cannot be changed from type [long] to [text]");
+    let error = Mapping::default()
+        .parse_document("3", br#"{"n":[1,"x"]}"#, ParseMode::Strict)
+        .unwrap_err();
+    assert_eq!(
+        error.to_string(),
+        "mapper [n] cannot be changed from type [long] to [text]"
+    );
 }
 
 #[test]
@@ -186,17 +295,41 @@ fn dynamic_can_be_forbidden() {
     let strict = json!({"dynamic": "strict", "properties": {"o": {"properties": {}}}});
     let strict = Mapping::parse(&strict, &MappingRules::default()).unwrap();
     for (source, reason) in [
-        (r#"{"new":1}"#, "mapping set to strict, dynamic introduction of [new] within [_doc] is not allowed"),
-        (r#"{"o":{"new":1}}"#, "mapping set to strict, dynamic introduction of [new] within [o] is not allowed"),
+        (
+            r#"{"new":1}"#,
+            "mapping set to strict, dynamic introduction of [new] within [_doc] is not allowed",
+        ),
+        (
+            r#"{"o":{"new":1}}"#,
+            "mapping set to strict, dynamic introduction of [new] within [o] is not allowed",
+        ),
     ] {
-        assert_eq!(strict.parse_document("1", source.as_bytes(), ParseMode::Strict).unwrap_err().to_string(), reason);
+        assert_eq!(
+            strict
+                .parse_document("1", source.as_bytes(), ParseMode::Strict)
+                .unwrap_err()
+                .to_string(),
+            reason
+        );
     }
-    for (source, is_fine) in
-        [(r#"{"new":null}"#, false), (r#"{"new":[]}"#, false), (r#"{"o":{"new":null}}"#, true), (r#"{"o":{"new":[]}}"#, false)]
-    {
-        assert_eq!(strict.parse_document("1", source.as_bytes(), ParseMode::Strict).is_ok(), is_fine, "{source}");
+    for (source, is_fine) in [
+        (r#"{"new":null}"#, false),
+        (r#"{"new":[]}"#, false),
+        (r#"{"o":{"new":null}}"#, true),
+        (r#"{"o":{"new":[]}}"#, false),
+    ] {
+        assert_eq!(
+            strict
+                .parse_document("1", source.as_bytes(), ParseMode::Strict)
+                .is_ok(),
+            is_fine,
+            "{source}"
+        );
     }
-    assert_eq!(update(&json!({"dynamic": false}), r#"{"new":1}"#), json!(null));
+    assert_eq!(
+        update(&json!({"dynamic": false}), r#"{"new":1}"#),
+        json!(null)
+    );
 }
 
 #[test]
@@ -206,8 +339,12 @@ fn dynamic_templates_take_precedence() {
         {"whole": {"match_mapping_type": "long", "unmatch": "*_x", "mapping": {"type": "{dynamic_type}", "store": true}}},
         {"deep": {"path_match": "deep.*", "mapping": {"type": "keyword"}}}
     ], "date_detection": false, "numeric_detection": true});
-    let found = update(&templates, r#"{"user_id":"u","n":1,"n_x":2,"deep":{"y":true},"d":"2024-01-01","num":"12","dec":"1.5"}"#);
-    let string = json!({"type": "text", "fields": {"keyword": {"type": "keyword", "ignore_above": 256}}});
+    let found = update(
+        &templates,
+        r#"{"user_id":"u","n":1,"n_x":2,"deep":{"y":true},"d":"2024-01-01","num":"12","dec":"1.5"}"#,
+    );
+    let string =
+        json!({"type": "text", "fields": {"keyword": {"type": "keyword", "ignore_above": 256}}});
     assert_eq!(
         found["properties"],
         json!({
@@ -220,19 +357,38 @@ fn dynamic_templates_take_precedence() {
 #[test]
 fn deep_documents_are_refused() {
     let source = format!("{}1{}", r#"{"a":"#.repeat(30), "}".repeat(30));
-    let error = Mapping::default().parse_document("1", source.as_bytes(), ParseMode::Strict).unwrap_err();
+    let error = Mapping::default()
+        .parse_document("1", source.as_bytes(), ParseMode::Strict)
+        .unwrap_err();
     assert_eq!(error.cause().unwrap().type_name(), "parse_exception");
     let source = format!(r#"{{"a":{}1{}}}"#, "[".repeat(500), "]".repeat(500));
-    assert!(Mapping::default().parse_document("1", source.as_bytes(), ParseMode::Strict).is_err());
+    assert!(
+        Mapping::default()
+            .parse_document("1", source.as_bytes(), ParseMode::Strict)
+            .is_err()
+    );
 }
 
 #[test]
 fn names_with_too_many_dots_are_rejected_before_they_are_expanded() {
     let name = ["a"; 20_000].join(".");
     let source = format!(r#"{{"{name}":1}}"#);
-    assert!(Mapping::default().parse_document("1", source.as_bytes(), ParseMode::Strict).is_err());
-    assert_eq!(values(&mapping(), &source, ParseMode::Replay(9)), (vec![], vec![]));
-    assert!(Mapping::parse(&json!({"properties": {name: {"type": "long"}}}), &MappingRules::default()).is_err());
+    assert!(
+        Mapping::default()
+            .parse_document("1", source.as_bytes(), ParseMode::Strict)
+            .is_err()
+    );
+    assert_eq!(
+        values(&mapping(), &source, ParseMode::Replay(9)),
+        (vec![], vec![])
+    );
+    assert!(
+        Mapping::parse(
+            &json!({"properties": {name: {"type": "long"}}}),
+            &MappingRules::default()
+        )
+        .is_err()
+    );
     let mut deep = json!(1);
     for _ in 0..450 {
         deep = json!({"properties": {"a": deep}});
@@ -242,7 +398,13 @@ fn names_with_too_many_dots_are_rejected_before_they_are_expanded() {
     for _ in 0..900 {
         meta = json!({"a": meta});
     }
-    assert!(Mapping::parse(&json!({"_meta": meta, "foo": meta}), &MappingRules::default()).is_err());
+    assert!(
+        Mapping::parse(
+            &json!({"_meta": meta, "foo": meta}),
+            &MappingRules::default()
+        )
+        .is_err()
+    );
 }
 
 proptest::proptest! {
@@ -274,7 +436,11 @@ proptest::proptest! {
 fn the_first_error_in_a_malformed_document_is_reported() {
     let body = serde_json::json!({"properties": {"n": {"type": "integer"}, "o": {"properties": {"x": {"type": "keyword"}}}, "off": {"type": "object", "enabled": false}}});
     let mapping = Mapping::parse(&body, &MappingRules::default()).unwrap();
-    let refused = |source: &str| mapping.parse_document("1", source.as_bytes(), ParseMode::Strict).unwrap_err();
+    let refused = |source: &str| {
+        mapping
+            .parse_document("1", source.as_bytes(), ParseMode::Strict)
+            .unwrap_err()
+    };
     let lists = "[".repeat(900) + &"]".repeat(900);
     for (source, expected) in [
         (
@@ -289,21 +455,47 @@ fn the_first_error_in_a_malformed_document_is_reported() {
     ] {
         assert_eq!(refused(&source).to_string(), expected);
     }
-    for source in [r#"{"a":"#.repeat(10_000), r#"{"a":"#.repeat(10_000) + "1" + &"}".repeat(10_000)] {
-        assert!(refused(&source).cause().unwrap().to_string().starts_with("The depth of the field has exceeded the allowed limit of [20]"));
+    for source in [
+        r#"{"a":"#.repeat(10_000),
+        r#"{"a":"#.repeat(10_000) + "1" + &"}".repeat(10_000),
+    ] {
+        assert!(
+            refused(&source)
+                .cause()
+                .unwrap()
+                .to_string()
+                .starts_with("The depth of the field has exceeded the allowed limit of [20]")
+        );
     }
     for field in ["o", "off", "new"] {
         let error = refused(&format!(r#"{{"{field}":{lists}}}"#));
-        assert!(error.cause().unwrap().to_string().starts_with("The depth of the nested array field has exceeded"), "{field}");
+        assert!(
+            error
+                .cause()
+                .unwrap()
+                .to_string()
+                .starts_with("The depth of the nested array field has exceeded"),
+            "{field}"
+        );
     }
     // A disabled object is skipped, so the JSON parser's own depth limit is the first to apply.
-    let deep = format!(r#"{{"off":{}1{}}}"#, r#"{"a":"#.repeat(1_500), "}".repeat(1_500));
-    assert_eq!(refused(&deep).cause().unwrap().type_name(), "stream_constraints_exception");
+    let deep = format!(
+        r#"{{"off":{}1{}}}"#,
+        r#"{"a":"#.repeat(1_500),
+        "}".repeat(1_500)
+    );
+    assert_eq!(
+        refused(&deep).cause().unwrap().type_name(),
+        "stream_constraints_exception"
+    );
 }
 
 #[test]
 fn index_wide_ignore_malformed_skips_invalid_values() {
-    let settings = Settings::from_json(&json!({"index": {"mapping": {"ignore_malformed": "true", "coerce": "false"}}})).unwrap();
+    let settings = Settings::from_json(
+        &json!({"index": {"mapping": {"ignore_malformed": "true", "coerce": "false"}}}),
+    )
+    .unwrap();
     let body = json!({"properties": {
         "n": {"type": "integer"}, "c": {"type": "integer", "coerce": true}, "m": {"type": "integer", "ignore_malformed": false},
         "b": {"type": "boolean"},
@@ -318,8 +510,17 @@ fn index_wide_ignore_malformed_skips_invalid_values() {
         (r#"{"n":{"a":1}}"#, 0, vec![]),
     ] {
         for mode in [ParseMode::Strict, ParseMode::Replay(1)] {
-            let parsed = mapping.parse_document("1", source.as_bytes(), mode).unwrap();
-            assert_eq!((parsed.values.len(), parsed.ignored), (values, ignored.iter().map(|&path| path.to_owned()).collect()), "{source}");
+            let parsed = mapping
+                .parse_document("1", source.as_bytes(), mode)
+                .unwrap();
+            assert_eq!(
+                (parsed.values.len(), parsed.ignored),
+                (
+                    values,
+                    ignored.iter().map(|&path| path.to_owned()).collect()
+                ),
+                "{source}"
+            );
         }
     }
 }
@@ -330,16 +531,37 @@ fn search_as_you_type_has_implicit_sub_fields() {
     let mapping = Mapping::parse(&body, &MappingRules::default()).unwrap();
     let paths: Vec<&str> = mapping.leaves().iter().map(|leaf| &*leaf.path).collect();
     assert_eq!(paths, ["s", "s._2gram", "s._index_prefix"]);
-    assert_eq!(mapping.to_json()["properties"]["s"], json!({"type": "search_as_you_type", "doc_values": false, "max_shingle_size": 2}));
-    assert_eq!(mapping.parse_document("1", br#"{"s":"a b"}"#, ParseMode::Strict).unwrap().values.len(), 3);
-    assert!(mapping.merge(&body, &MappingRules::default()).is_ok_and(|again| again == mapping));
+    assert_eq!(
+        mapping.to_json()["properties"]["s"],
+        json!({"type": "search_as_you_type", "doc_values": false, "max_shingle_size": 2})
+    );
+    assert_eq!(
+        mapping
+            .parse_document("1", br#"{"s":"a b"}"#, ParseMode::Strict)
+            .unwrap()
+            .values
+            .len(),
+        3
+    );
+    assert!(
+        mapping
+            .merge(&body, &MappingRules::default())
+            .is_ok_and(|again| again == mapping)
+    );
 }
 
 #[test]
 fn a_replay_indexes_fields_below_the_default_depth_limit() {
     let path = ["a"; 30].join(".");
-    let rules = MappingRules { depth_max: 50, ..MappingRules::default() };
-    let mapping = Mapping::parse(&json!({"properties": {&path: {"type": "long"}}}), &rules).unwrap();
+    let rules = MappingRules {
+        depth_max: 50,
+        ..MappingRules::default()
+    };
+    let mapping =
+        Mapping::parse(&json!({"properties": {&path: {"type": "long"}}}), &rules).unwrap();
     let source = format!("{}1{}", r#"{"a":"#.repeat(30), "}".repeat(30));
-    assert_eq!(values(&mapping, &source, ParseMode::Replay(9)).0, [long(&path, 1)]);
+    assert_eq!(
+        values(&mapping, &source, ParseMode::Replay(9)).0,
+        [long(&path, 1)]
+    );
 }

@@ -1,4 +1,5 @@
-//! The response of `GET _mapping/field`: each field with its explicit parameters, or with all defaults too.
+//! The response of `GET _mapping/field`: each field with its explicit parameters, or with all
+//! defaults too.
 
 use super::definition::METADATA_FIELDS;
 use super::feature_level::LEVEL_12_PARAMETERS;
@@ -11,12 +12,24 @@ use tandem_common::pattern;
 const HIDDEN_FIELDS: [&str; 2] = ["_doc_count", "_feature"];
 
 impl Mapping {
-    /// Returns the full name and the mapping of each field that matches a path or a `*` pattern, including metadata fields.
+    /// Returns the full name and the mapping of each field that matches a path or a `*` pattern,
+    /// including metadata fields.
     pub fn field_mappings(&self, patterns: &[String], with_defaults: bool) -> Map<String, Value> {
-        let wanted = |name: &str| patterns.iter().any(|wanted| wanted == name || pattern::matches(wanted, name));
+        let wanted = |name: &str| {
+            patterns
+                .iter()
+                .any(|wanted| wanted == name || pattern::matches(wanted, name))
+        };
         let mut found = Map::new();
-        for name in METADATA_FIELDS.into_iter().chain(HIDDEN_FIELDS).filter(|name| wanted(name)) {
-            found.insert(name.to_owned(), json!({"full_name": name, "mapping": self.metadata_mapping(name, with_defaults)}));
+        for name in METADATA_FIELDS
+            .into_iter()
+            .chain(HIDDEN_FIELDS)
+            .filter(|name| wanted(name))
+        {
+            found.insert(
+                name.to_owned(),
+                json!({"full_name": name, "mapping": self.metadata_mapping(name, with_defaults)}),
+            );
         }
         self.collect_fields(&self.root, &wanted, with_defaults, &mut found);
         found
@@ -44,7 +57,13 @@ impl Mapping {
         }
     }
 
-    fn collect_fields(&self, object: &ObjectNode, wanted: &dyn Fn(&str) -> bool, with_defaults: bool, found: &mut Map<String, Value>) {
+    fn collect_fields(
+        &self,
+        object: &ObjectNode,
+        wanted: &dyn Fn(&str) -> bool,
+        with_defaults: bool,
+        found: &mut Map<String, Value>,
+    ) {
         for (name, child) in &object.children {
             match child {
                 Node::Object(inner) => self.collect_fields(inner, wanted, with_defaults, found),
@@ -61,12 +80,25 @@ impl Mapping {
         with_defaults: bool,
         found: &mut Map<String, Value>,
     ) {
-        let Some(leaf) = self.leaf(field.leaf) else { return };
+        let Some(leaf) = self.leaf(field.leaf) else {
+            return;
+        };
         if wanted(&leaf.path) {
-            let mapping = if with_defaults { self.whole_field_json(field) } else { self.field_json(field) };
+            let mapping = if with_defaults {
+                self.whole_field_json(field)
+            } else {
+                self.field_json(field)
+            };
             // Implicit sub-fields are listed under their full paths.
-            let name = if leaf.field_type.is_implied() { &*leaf.path } else { name };
-            found.insert(leaf.path.to_string(), json!({"full_name": &*leaf.path, "mapping": {name: mapping}}));
+            let name = if leaf.field_type.is_implied() {
+                &*leaf.path
+            } else {
+                name
+            };
+            found.insert(
+                leaf.path.to_string(),
+                json!({"full_name": &*leaf.path, "mapping": {name: mapping}}),
+            );
         }
         for (name, sub) in &field.fields {
             self.collect_field(name, sub, wanted, with_defaults, found);
@@ -76,7 +108,9 @@ impl Mapping {
     /// Renders a field with all parameters of its type, including defaults.
     fn whole_field_json(&self, field: &FieldNode) -> Value {
         let mut out = Map::new();
-        let Some(leaf) = self.leaf(field.leaf) else { return out.into() };
+        let Some(leaf) = self.leaf(field.leaf) else {
+            return out.into();
+        };
         out.insert("type".to_owned(), leaf.type_name().into());
         // These types have parameters that are printed but cannot be set.
         if leaf.field_type.is_spatial() || leaf.field_type == FieldType::FlatObject {
@@ -85,20 +119,29 @@ impl Mapping {
         }
         if leaf.field_type == FieldType::FlatObject {
             out.extend(
-                [("doc_values", json!(true)), ("store", json!(false)), ("meta", json!({}))].map(|(key, value)| (key.to_owned(), value)),
+                [
+                    ("doc_values", json!(true)),
+                    ("store", json!(false)),
+                    ("meta", json!({})),
+                ]
+                .map(|(key, value)| (key.to_owned(), value)),
             );
         }
         for parameter in declared_parameters(leaf.field_type, &leaf.parameters) {
             if parameter.kind == Kind::Fields {
                 let said = field.fields.iter().filter(|(_, sub)| !self.is_implied(sub));
-                let subs: Map<String, Value> = said.map(|(name, sub)| (name.clone(), self.whole_field_json(sub))).collect();
+                let subs: Map<String, Value> = said
+                    .map(|(name, sub)| (name.clone(), self.whole_field_json(sub)))
+                    .collect();
                 if !subs.is_empty() {
                     out.insert("fields".to_owned(), subs.into());
                 }
                 if !leaf.copy_to.is_empty() {
                     out.insert("copy_to".to_owned(), json!(leaf.copy_to));
                 }
-            } else if !LEVEL_12_PARAMETERS.contains(&parameter.name) || leaf.parameters.contains_key(parameter.name) {
+            } else if !LEVEL_12_PARAMETERS.contains(&parameter.name)
+                || leaf.parameters.contains_key(parameter.name)
+            {
                 out.insert(parameter.name.to_owned(), value_or_default(leaf, parameter));
             }
         }
@@ -118,12 +161,22 @@ fn value_or_default(leaf: &LeafField, parameter: &Parameter) -> Value {
         Kind::Text(default) => default.into(),
         Kind::Format => DATE_FORMAT_DEFAULT.into(),
         // Search analyzers default to the index analyzer.
-        Kind::Analyzer => leaf.parameters.get("analyzer").cloned().unwrap_or_else(|| "default".into()),
+        Kind::Analyzer => leaf
+            .parameters
+            .get("analyzer")
+            .cloned()
+            .unwrap_or_else(|| "default".into()),
         Kind::Normalizer => "default".into(),
         Kind::Meta => json!({}),
         Kind::Frequencies => json!({"min": 0.0, "max": 2_147_483_647.0, "min_segment_size": 0}),
         Kind::Structured if parameter.name == "orientation" => "RIGHT".into(),
-        Kind::Structured | Kind::NullValue | Kind::Positive | Kind::Prefixes | Kind::Similarity | Kind::Path | Kind::Fields => Value::Null,
+        Kind::Structured
+        | Kind::NullValue
+        | Kind::Positive
+        | Kind::Prefixes
+        | Kind::Similarity
+        | Kind::Path
+        | Kind::Fields => Value::Null,
     }
 }
 
@@ -142,8 +195,15 @@ mod tests {
     }
 
     fn names(patterns: &[&str]) -> Vec<String> {
-        let patterns: Vec<String> = patterns.iter().map(|pattern| (*pattern).to_owned()).collect();
-        mapping().field_mappings(&patterns, false).keys().cloned().collect()
+        let patterns: Vec<String> = patterns
+            .iter()
+            .map(|pattern| (*pattern).to_owned())
+            .collect();
+        mapping()
+            .field_mappings(&patterns, false)
+            .keys()
+            .cloned()
+            .collect()
     }
 
     #[test]
@@ -154,8 +214,14 @@ mod tests {
         assert_eq!(names(&["o"]), [""; 0]);
         assert_eq!(names(&["*"]).len(), 12 + 5);
         let found = mapping().field_mappings(&["o.n".to_owned(), "_source".to_owned()], false);
-        assert_eq!(found["o.n"], json!({"full_name": "o.n", "mapping": {"n": {"type": "long", "coerce": false}}}));
-        assert_eq!(found["_source"], json!({"full_name": "_source", "mapping": {"_source": {"excludes": ["z"]}}}));
+        assert_eq!(
+            found["o.n"],
+            json!({"full_name": "o.n", "mapping": {"n": {"type": "long", "coerce": false}}})
+        );
+        assert_eq!(
+            found["_source"],
+            json!({"full_name": "_source", "mapping": {"_source": {"excludes": ["z"]}}})
+        );
     }
 
     #[test]

@@ -3,9 +3,9 @@
 use super::FieldValue;
 use super::definition::java_value;
 use super::field_types::{
-    COLLATION_TYPE, CompletionContext, DateFormat, FieldType, GeoPoint, Kind, Moment, Number, Relations, Rounding, VectorOptions,
-    collation_normalizer, is_collated, number_from_text, parameters, parse_ip, prefix_analyzer, scaled, shingle_analyzer,
-    unsigned_from_text,
+    COLLATION_TYPE, CompletionContext, DateFormat, FieldType, GeoPoint, Kind, Moment, Number,
+    Relations, Rounding, VectorOptions, collation_normalizer, is_collated, number_from_text,
+    parameters, parse_ip, prefix_analyzer, scaled, shingle_analyzer, unsigned_from_text,
 };
 use super::geometry::{Geometry, GeometryOptions, Surface};
 use serde::{Deserialize, Serialize};
@@ -14,7 +14,8 @@ use std::sync::{Arc, OnceLock};
 use tandem_common::Interner;
 use tandem_common::error::{Error, Result};
 
-/// The options in use, by the type and the JSON of the parameters. They are large, and most fields have the same few.
+/// The options in use, by the type and the JSON of the parameters. They are large, and most fields
+/// have the same few.
 static OPTIONS: Interner<(FieldType, String), LeafOptions> = Interner::new();
 
 /// A field or sub-field that holds values.
@@ -77,9 +78,11 @@ pub struct LeafOptions {
     pub norms: bool,
     /// Keywords with more characters than this are not indexed.
     pub ignore_above: Option<usize>,
-    /// Whether malformed values are ignored instead of rejected; the index setting applies unless given.
+    /// Whether malformed values are ignored instead of rejected; the index setting applies unless
+    /// given.
     pub ignore_malformed: Option<bool>,
-    /// Whether strings are converted to numbers and fractions are truncated; the index setting applies unless given.
+    /// Whether strings are converted to numbers and fractions are truncated; the index setting
+    /// applies unless given.
     pub coerce: Option<bool>,
     /// The value that is indexed instead of an explicit null.
     pub null_value: Option<FieldValue>,
@@ -111,7 +114,8 @@ pub struct LeafOptions {
     pub preserve_separators: bool,
     /// The length at which a completion input is truncated, in UTF-16 units.
     pub max_input_length: usize,
-    /// `enable_position_increments`: whether a `token_count` includes the positions of removed tokens.
+    /// `enable_position_increments`: whether a `token_count` includes the positions of removed
+    /// tokens.
     pub counts_places: bool,
     /// The parameters of a `knn_vector`.
     pub vector: Option<VectorOptions>,
@@ -127,16 +131,28 @@ pub struct LeafOptions {
 
 impl LeafField {
     pub(crate) fn new(path: &str, since_version: u64, field_type: FieldType) -> Self {
-        LeafField { path: path.into(), since_version, field_type, parameters: Map::new(), copy_to: Vec::new(), options: OnceLock::new() }
+        LeafField {
+            path: path.into(),
+            since_version,
+            field_type,
+            parameters: Map::new(),
+            copy_to: Vec::new(),
+            options: OnceLock::new(),
+        }
     }
 
-    /// Returns the implicit sub-fields of a `search_as_you_type` field: their names, types and inherited parameters.
+    /// Returns the implicit sub-fields of a `search_as_you_type` field: their names, types and
+    /// inherited parameters.
     pub(crate) fn implied(&self) -> Vec<(String, FieldType, Map<String, Value>)> {
         if self.field_type != FieldType::SearchAsYouType || !self.flag("index", true) {
             return Vec::new();
         }
         let taken = ["analyzer", "search_analyzer", "norms"];
-        let size = self.parameters.get("max_shingle_size").and_then(Value::as_u64).unwrap_or(3);
+        let size = self
+            .parameters
+            .get("max_shingle_size")
+            .and_then(Value::as_u64)
+            .unwrap_or(3);
         let parameters = |size: u64| {
             let mut own: Map<String, Value> = self
                 .parameters
@@ -148,8 +164,15 @@ impl LeafField {
             own.insert("max_shingle_size".to_owned(), size.into());
             own
         };
-        let shingles = (2..=size).map(|size| (format!("_{size}gram"), FieldType::Shingle, parameters(size)));
-        shingles.chain([("_index_prefix".to_owned(), FieldType::Prefix, parameters(size))]).collect()
+        let shingles =
+            (2..=size).map(|size| (format!("_{size}gram"), FieldType::Shingle, parameters(size)));
+        shingles
+            .chain([(
+                "_index_prefix".to_owned(),
+                FieldType::Prefix,
+                parameters(size),
+            )])
+            .collect()
     }
 
     /// Replaces the parameters and discards the options parsed from the old ones.
@@ -161,7 +184,10 @@ impl LeafField {
 
     /// Whether segments hold its values, as terms, doc values or vectors.
     pub fn is_in_index(&self) -> bool {
-        !matches!(self.field_type, FieldType::ConstantKeyword | FieldType::Alias) && (self.options().index || self.options().doc_values)
+        !matches!(
+            self.field_type,
+            FieldType::ConstantKeyword | FieldType::Alias
+        ) && (self.options().index || self.options().doc_values)
     }
 
     /// Whether it is an `icu_collation_keyword`: a keyword whose terms are sort keys.
@@ -171,7 +197,11 @@ impl LeafField {
 
     /// The name of its type in a mapping.
     pub fn type_name(&self) -> &'static str {
-        if self.is_collated() { COLLATION_TYPE } else { self.field_type.name() }
+        if self.is_collated() {
+            COLLATION_TYPE
+        } else {
+            self.field_type.name()
+        }
     }
 
     /// Refuses a query that needs the letters of its terms.
@@ -179,19 +209,31 @@ impl LeafField {
     /// # Errors
     /// Its terms are sort keys.
     pub fn check_spelled(&self, query: &str) -> Result<()> {
-        let refusal = || Error::illegal_argument(format!("[{query}] queries are not supported on [{COLLATION_TYPE}] fields."));
-        if self.is_collated() { Err(refusal()) } else { Ok(()) }
+        let refusal = || {
+            Error::illegal_argument(format!(
+                "[{query}] queries are not supported on [{COLLATION_TYPE}] fields."
+            ))
+        };
+        if self.is_collated() {
+            Err(refusal())
+        } else {
+            Ok(())
+        }
     }
 
     /// Returns the parsed parameters.
     pub fn options(&self) -> &LeafOptions {
         self.options.get_or_init(|| {
-            let key = (self.field_type, Value::from(self.parameters.clone()).to_string());
+            let key = (
+                self.field_type,
+                Value::from(self.parameters.clone()).to_string(),
+            );
             OPTIONS.get_or_insert_with(key, || self.read_options())
         })
     }
 
-    /// Checks that its column, if it has one, holds values that sorts, aggregations and `docvalue_fields` can read.
+    /// Checks that its column, if it has one, holds values that sorts, aggregations and
+    /// `docvalue_fields` can read.
     ///
     /// # Errors
     /// The type has an encoding of its own.
@@ -199,8 +241,14 @@ impl LeafField {
         let path = &self.path;
         let name = self.field_type.name();
         Err(Error::illegal_argument(match self.field_type {
-            FieldType::RankFeature | FieldType::RankFeatures => format!("[{name}] fields do not support sorting, scripting or aggregating"),
-            FieldType::KnnVector | FieldType::Percolator | FieldType::GeoShape | FieldType::XyShape | FieldType::XyPoint => {
+            FieldType::RankFeature | FieldType::RankFeatures => {
+                format!("[{name}] fields do not support sorting, scripting or aggregating")
+            }
+            FieldType::KnnVector
+            | FieldType::Percolator
+            | FieldType::GeoShape
+            | FieldType::XyShape
+            | FieldType::XyPoint => {
                 format!("Fielddata is not supported on field [{path}] of type [{name}]")
             }
             _ => return Ok(()),
@@ -209,16 +257,27 @@ impl LeafField {
 
     /// Returns a boolean parameter or its default, or `without` if the type has no such parameter.
     fn flag(&self, name: &str, without: bool) -> bool {
-        let default = match parameters(self.field_type).iter().find(|parameter| parameter.name == name).map(|found| found.kind) {
+        let default = match parameters(self.field_type)
+            .iter()
+            .find(|parameter| parameter.name == name)
+            .map(|found| found.kind)
+        {
             Some(Kind::Bool(default) | Kind::ExplicitBool(default)) => default,
             _ => without,
         };
-        self.parameters.get(name).and_then(Value::as_bool).unwrap_or(default)
+        self.parameters
+            .get(name)
+            .and_then(Value::as_bool)
+            .unwrap_or(default)
     }
 
     /// The path that an alias points to.
     pub(crate) fn alias_target(&self) -> Option<&str> {
-        if self.field_type == FieldType::Alias { self.text("path") } else { None }
+        if self.field_type == FieldType::Alias {
+            self.text("path")
+        } else {
+            None
+        }
     }
 
     /// The value of a string parameter, unless it is the default.
@@ -226,34 +285,70 @@ impl LeafField {
         self.parameters.get(name).and_then(Value::as_str)
     }
 
-    /// The factor for the scores of term queries. OpenSearch takes the parameter for other types too, and ignores it.
+    /// The factor for the scores of term queries. OpenSearch takes the parameter for other types
+    /// too, and ignores it.
     pub fn term_boost(&self) -> f32 {
         use FieldType::{Boolean, Date, DateNanos, Keyword, Text};
-        let applies = matches!(self.field_type, Text | Keyword | Boolean | Date | DateNanos) || self.field_type.is_range();
-        self.parameters.get("boost").and_then(Value::as_f64).filter(|boost| applies && *boost >= 0.0).map_or(1.0, |boost| boost as f32)
+        let applies = matches!(self.field_type, Text | Keyword | Boolean | Date | DateNanos)
+            || self.field_type.is_range();
+        self.parameters
+            .get("boost")
+            .and_then(Value::as_f64)
+            .filter(|boost| applies && *boost >= 0.0)
+            .map_or(1.0, |boost| boost as f32)
     }
 
     /// The result must not depend on the path, because other leaves share it.
     fn read_options(&self) -> LeafOptions {
         let field_type = self.field_type;
         // The format was validated when the mapping was parsed.
-        let locale = self.text("locale").and_then(|text| tandem_common::locale::Locale::parse(text).ok()).unwrap_or_default();
-        let format = |name: &str| Some(Arc::new(DateFormat::new(self.text(name)?).ok()?.in_locale(&locale)));
-        let usual = if field_type == FieldType::Completion { "simple" } else { "default" };
+        let locale = self
+            .text("locale")
+            .and_then(|text| tandem_common::locale::Locale::parse(text).ok())
+            .unwrap_or_default();
+        let format = |name: &str| {
+            Some(Arc::new(
+                DateFormat::new(self.text(name)?).ok()?.in_locale(&locale),
+            ))
+        };
+        let usual = if field_type == FieldType::Completion {
+            "simple"
+        } else {
+            "default"
+        };
         let analyzer = self.text("analyzer").unwrap_or(usual);
-        let date_format = format("format").unwrap_or_else(|| Arc::new(DateFormat::default().in_locale(&locale)));
-        let scaling_factor = self.parameters.get("scaling_factor").and_then(Value::as_f64).unwrap_or(1.0);
+        let date_format =
+            format("format").unwrap_or_else(|| Arc::new(DateFormat::default().in_locale(&locale)));
+        let scaling_factor = self
+            .parameters
+            .get("scaling_factor")
+            .and_then(Value::as_f64)
+            .unwrap_or(1.0);
         let ignore_z = self.flag("ignore_z_value", true);
         let search_analyzer = self.text("search_analyzer").unwrap_or(analyzer).to_owned();
-        let size = self.parameters.get("max_shingle_size").and_then(Value::as_u64).and_then(|size| usize::try_from(size).ok()).unwrap_or(3);
+        let size = self
+            .parameters
+            .get("max_shingle_size")
+            .and_then(Value::as_u64)
+            .and_then(|size| usize::try_from(size).ok())
+            .unwrap_or(3);
         let (analyzer, search_analyzer) = match field_type {
-            FieldType::Shingle => (shingle_analyzer(analyzer, size), shingle_analyzer(&search_analyzer, size)),
-            FieldType::Prefix => (prefix_analyzer(analyzer, size), shingle_analyzer(&search_analyzer, size)),
+            FieldType::Shingle => (
+                shingle_analyzer(analyzer, size),
+                shingle_analyzer(&search_analyzer, size),
+            ),
+            FieldType::Prefix => (
+                prefix_analyzer(analyzer, size),
+                shingle_analyzer(&search_analyzer, size),
+            ),
             _ => (analyzer.to_owned(), search_analyzer),
         };
         LeafOptions {
             index: self.flag("index", field_type != FieldType::Binary),
-            doc_values: self.flag("doc_values", matches!(field_type, FieldType::FlatObject | FieldType::Join)),
+            doc_values: self.flag(
+                "doc_values",
+                matches!(field_type, FieldType::FlatObject | FieldType::Join),
+            ),
             store: self.flag("store", false),
             similarity: self.text("similarity").map(str::to_owned),
             use_similarity: self.flag("use_similarity", false),
@@ -264,22 +359,41 @@ impl LeafField {
                 _ => IndexOptions::Positions,
             },
             splits_queries: self.flag("split_queries_on_whitespace", false),
-            norms: self.flag("norms", matches!(field_type, FieldType::Text | FieldType::Shingle)),
-            ignore_above: self.parameters.get("ignore_above").and_then(Value::as_i64).map(|limit| usize::try_from(limit).unwrap_or(0)),
-            ignore_malformed: self.parameters.get("ignore_malformed").and_then(Value::as_bool),
+            norms: self.flag(
+                "norms",
+                matches!(field_type, FieldType::Text | FieldType::Shingle),
+            ),
+            ignore_above: self
+                .parameters
+                .get("ignore_above")
+                .and_then(Value::as_i64)
+                .map(|limit| usize::try_from(limit).unwrap_or(0)),
+            ignore_malformed: self
+                .parameters
+                .get("ignore_malformed")
+                .and_then(Value::as_bool),
             coerce: self.parameters.get("coerce").and_then(Value::as_bool),
-            null_value: self.parameters.get("null_value").and_then(|value| match field_type {
-                FieldType::ScaledFloat => value.as_f64().map(|value| FieldValue::Long(scaled(value, scaling_factor))),
-                FieldType::GeoPoint => GeoPoint::read(value, ignore_z).ok().map(|point| FieldValue::Unsigned(point.encode())),
-                _ => null_value(field_type, value, &date_format),
-            }),
+            null_value: self
+                .parameters
+                .get("null_value")
+                .and_then(|value| match field_type {
+                    FieldType::ScaledFloat => value
+                        .as_f64()
+                        .map(|value| FieldValue::Long(scaled(value, scaling_factor))),
+                    FieldType::GeoPoint => GeoPoint::read(value, ignore_z)
+                        .ok()
+                        .map(|point| FieldValue::Unsigned(point.encode())),
+                    _ => null_value(field_type, value, &date_format),
+                }),
             date_format,
             print_format: format("print_format"),
             search_quote_analyzer: self.text("search_quote_analyzer").map(str::to_owned),
-            index_prefixes: self
-                .parameters
-                .get("index_prefixes")
-                .and_then(|lengths| Some((lengths["min_chars"].as_u64()? as usize, lengths["max_chars"].as_u64()? as usize))),
+            index_prefixes: self.parameters.get("index_prefixes").and_then(|lengths| {
+                Some((
+                    lengths["min_chars"].as_u64()? as usize,
+                    lengths["max_chars"].as_u64()? as usize,
+                ))
+            }),
             search_analyzer,
             analyzer,
             position_increment_gap: self
@@ -303,9 +417,15 @@ impl LeafField {
                 .and_then(Value::as_i64)
                 .map_or(50, |length| usize::try_from(length).unwrap_or(0)),
             counts_places: self.flag("enable_position_increments", true),
-            vector: (field_type == FieldType::KnnVector).then(|| VectorOptions::read(&self.parameters, &self.path).ok()).flatten(),
+            vector: (field_type == FieldType::KnnVector)
+                .then(|| VectorOptions::read(&self.parameters, &self.path).ok())
+                .flatten(),
             relations: Relations::of(&self.parameters),
-            contexts: self.parameters.get("contexts").and_then(|given| CompletionContext::read_all(given).ok()).unwrap_or_default(),
+            contexts: self
+                .parameters
+                .get("contexts")
+                .and_then(|given| CompletionContext::read_all(given).ok())
+                .unwrap_or_default(),
             positive_score_impact: self.flag("positive_score_impact", true),
             geometry: GeometryOptions {
                 coerce: self.flag("coerce", false),
@@ -330,16 +450,22 @@ fn null_value(field_type: FieldType, value: &Value, format: &DateFormat) -> Opti
         FieldType::Text | FieldType::Keyword | FieldType::Wildcard => Some(FieldValue::Text(text)),
         FieldType::Boolean => value.as_bool().map(FieldValue::Bool),
         FieldType::Date => moment().map(|moment| FieldValue::Long(moment.millis)),
-        FieldType::DateNanos => moment().and_then(|moment: Moment| moment.to_nanos().ok()).map(FieldValue::Long),
-        FieldType::XyPoint => {
-            Geometry::read_xy_point(value, GeometryOptions::LENIENT).ok().map(|point| FieldValue::Unsigned(Surface::Plane.encode(point)))
-        }
+        FieldType::DateNanos => moment()
+            .and_then(|moment: Moment| moment.to_nanos().ok())
+            .map(FieldValue::Long),
+        FieldType::XyPoint => Geometry::read_xy_point(value, GeometryOptions::LENIENT)
+            .ok()
+            .map(|point| FieldValue::Unsigned(Surface::Plane.encode(point))),
         FieldType::Ip => parse_ip(&text).ok().map(FieldValue::Ip),
         FieldType::UnsignedLong => unsigned_from_text(&text).ok().map(FieldValue::Unsigned),
-        field_type if field_type.is_number() => number_from_text(&text, field_type).ok().map(|number| match number {
-            Number::Whole(value) => FieldValue::Long(value),
-            Number::Float(value) => FieldValue::Double(value),
-        }),
+        field_type if field_type.is_number() => {
+            number_from_text(&text, field_type)
+                .ok()
+                .map(|number| match number {
+                    Number::Whole(value) => FieldValue::Long(value),
+                    Number::Float(value) => FieldValue::Double(value),
+                })
+        }
         _ => None,
     }
 }
@@ -350,7 +476,11 @@ pub(crate) fn shown(parameters: &Map<String, Value>, name: &str, kind: Kind) -> 
         (Some(Value::String(text)), _) => text.clone(),
         (Some(value), Kind::Prefixes) => {
             let length = |name: &str| value.get(name).and_then(Value::as_i64).unwrap_or_default();
-            format!("{{ min_chars={}, max_chars={} }}", length("min_chars"), length("max_chars"))
+            format!(
+                "{{ min_chars={}, max_chars={} }}",
+                length("min_chars"),
+                length("max_chars")
+            )
         }
         (Some(value), _) => value.to_string(),
         (None, Kind::Bool(default) | Kind::ExplicitBool(default)) => default.to_string(),
@@ -359,14 +489,22 @@ pub(crate) fn shown(parameters: &Map<String, Value>, name: &str, kind: Kind) -> 
         (None, Kind::Word(words)) => words.first().copied().unwrap_or_default().to_owned(),
         (None, Kind::Text(default)) => default.unwrap_or("null").to_owned(),
         (None, Kind::Format) => super::field_types::DATE_FORMAT_DEFAULT.to_owned(),
-        (None, Kind::Analyzer) if name == "search_analyzer" || name == "search_quote_analyzer" => match parameters.get("analyzer") {
-            Some(Value::String(text)) => text.clone(),
-            _ => "default".to_owned(),
-        },
+        (None, Kind::Analyzer) if name == "search_analyzer" || name == "search_quote_analyzer" => {
+            match parameters.get("analyzer") {
+                Some(Value::String(text)) => text.clone(),
+                _ => "default".to_owned(),
+            }
+        }
         (None, Kind::Analyzer | Kind::Normalizer) => "default".to_owned(),
         (
             None,
-            Kind::NullValue | Kind::Structured | Kind::Frequencies | Kind::Prefixes | Kind::Similarity | Kind::Path | Kind::Positive,
+            Kind::NullValue
+            | Kind::Structured
+            | Kind::Frequencies
+            | Kind::Prefixes
+            | Kind::Similarity
+            | Kind::Path
+            | Kind::Positive,
         ) => "null".to_owned(),
         (None, Kind::Meta | Kind::Fields) => "{}".to_owned(),
     }

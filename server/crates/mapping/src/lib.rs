@@ -2,10 +2,10 @@
 //!
 //! - *What it is*: the mapping of one index, as plain data without tantivy or I/O.
 //! - *Types to know*: [`Mapping`], [`LeafField`], [`ParsedDocument`], [`MappingRules`].
-//! - **Invariants**: a field never changes its type, and keeps the mapping version that added it. Leaf fields are numbered in the order
-//!   in which they were added, and no number is reused.
-//! - *How it fails*: [`tandem_common::Error::MapperParsing`] for a bad mapping or document, [`tandem_common::Error::IllegalArgument`] for a mapping that
-//!   conflicts with the existing one.
+//! - **Invariants**: a field never changes its type, and keeps the mapping version that added it.
+//!   Leaf fields are numbered in the order in which they were added, and no number is reused.
+//! - *How it fails*: [`tandem_common::Error::MapperParsing`] for a bad mapping or document,
+//!   [`tandem_common::Error::IllegalArgument`] for a mapping that conflicts with the existing one.
 //! - *How it is tested*: table tests.
 #![warn(missing_docs)]
 
@@ -35,7 +35,9 @@ mod timestamp;
 pub use capabilities::FieldCapability;
 pub use derived::{DerivedField, DerivedFields};
 pub use document::DocumentLimits;
-pub use feature_level::{PLAIN_PATH_BYTES_MAX, is_loosely_written, level_3_feature, level_12_feature, plugin_analyzers};
+pub use feature_level::{
+    PLAIN_PATH_BYTES_MAX, is_loosely_written, level_3_feature, level_12_feature, plugin_analyzers,
+};
 pub use field_types::{FieldType, RangeBounds};
 pub use leaf::{IndexOptions, LeafField, LeafOptions};
 pub use rules::{ANALYSIS_LANGUAGES, ANALYZERS_ADDED, ANALYZERS_BUILT_IN, MappingRules};
@@ -64,8 +66,9 @@ pub struct Mapping {
     /// Index-level defaults for parsing values.
     #[serde(default)]
     value_defaults: ValueDefaults,
-    /// Whether tokens at one position count once in the length of a field, as in Lucene. Indices from before feature level 7 count each.
-    /// It never changes, or equal documents would score differently, and is kept here because the mapping goes wherever the segments go.
+    /// Whether tokens at one position count once in the length of a field, as in Lucene. Indices
+    /// from before feature level 7 count each. It never changes, or equal documents would score
+    /// differently, and is kept here because the mapping goes wherever the segments go.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     discounts_overlaps: bool,
     /// The rule for tokens, which is kept in the same way.
@@ -81,7 +84,8 @@ pub struct Mapping {
 pub struct ValueDefaults {
     /// `index.mapping.ignore_malformed`: malformed values are skipped.
     pub ignore_malformed: bool,
-    /// `index.mapping.coerce`: strings are converted to numbers, and fractions are truncated for integer fields.
+    /// `index.mapping.coerce`: strings are converted to numbers, and fractions are truncated for
+    /// integer fields.
     pub coerce: bool,
     /// `index.knn`: vectors are searched through graphs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -90,7 +94,11 @@ pub struct ValueDefaults {
 
 impl Default for ValueDefaults {
     fn default() -> Self {
-        ValueDefaults { ignore_malformed: false, coerce: true, knn: false }
+        ValueDefaults {
+            ignore_malformed: false,
+            coerce: true,
+            knn: false,
+        }
     }
 }
 
@@ -149,7 +157,8 @@ struct ObjectNode {
     dynamic: Option<Dynamic>,
     /// Whether the object's fields are parsed.
     enabled: bool,
-    /// `disable_objects`, if it was given. If it is true, all children are fields, and their names may have dots.
+    /// `disable_objects`, if it was given. If it is true, all children are fields, and their names
+    /// may have dots.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     disable_objects: Option<bool>,
     /// Set for the `nested` type.
@@ -171,7 +180,14 @@ struct Nested {
 
 impl Default for ObjectNode {
     fn default() -> Self {
-        ObjectNode { dynamic: None, enabled: true, disable_objects: None, nested: None, since_version: 0, children: IndexMap::default() }
+        ObjectNode {
+            dynamic: None,
+            enabled: true,
+            disable_objects: None,
+            nested: None,
+            since_version: 0,
+            children: IndexMap::default(),
+        }
     }
 }
 
@@ -194,12 +210,15 @@ struct FieldNode {
 /// How strictly a document is parsed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ParseMode {
-    /// On the primary, before the operation is sequenced. Invalid values are errors, and new fields are reported.
+    /// On the primary, before the operation is sequenced. Invalid values are errors, and new fields
+    /// are reported.
     Strict,
-    /// For applying a translog operation under the mapping version recorded with it. Never fails: invalid values are skipped and listed as
-    /// ignored, and fields newer than that version count as unmapped.
+    /// For applying a translog operation under the mapping version recorded with it. Never fails:
+    /// invalid values are skipped and listed as ignored, and fields newer than that version count
+    /// as unmapped.
     Replay(u64),
-    /// For stored fields. Like `Replay`, but all mapped fields count, and values keep their original precision.
+    /// For stored fields. Like `Replay`, but all mapped fields count, and values keep their
+    /// original precision.
     Stored,
 }
 
@@ -239,9 +258,11 @@ pub struct Suggestion {
     pub input: String,
     /// The weight that ranks the suggestion.
     pub weight: u32,
-    /// The indexed terms, one for each combination of synonyms; empty until the input has been analyzed.
+    /// The indexed terms, one for each combination of synonyms; empty until the input has been
+    /// analyzed.
     pub entries: Vec<String>,
-    /// Its encoded context values. Each term is indexed once per context value, with that value as its prefix.
+    /// Its encoded context values. Each term is indexed once per context value, with that value as
+    /// its prefix.
     pub contexts: Vec<String>,
 }
 
@@ -269,8 +290,9 @@ pub struct ParsedDocument {
     pub doc_count: Option<i64>,
     /// The join field in which the document names a parent.
     pub child_in: Option<Arc<str>>,
-    /// The mapping update (`{"properties": …}`) required to index this document. If set, `values` refers to the extended mapping, not the
-    /// current one: parse the document again after the update is applied.
+    /// The mapping update (`{"properties": …}`) required to index this document. If set, `values`
+    /// refers to the extended mapping, not the current one: parse the document again after the
+    /// update is applied.
     pub dynamic_update: Option<Value>,
 }
 
@@ -295,11 +317,18 @@ pub enum Resolved<'a> {
 impl Mapping {
     /// The fields whose malformed values in `source` were ignored, as `_ignored` lists them.
     pub fn ignored_in(&self, source: &[u8]) -> Vec<String> {
-        let is_lenient = |leaf: &LeafField| leaf.options().ignore_malformed.unwrap_or(self.value_defaults.ignore_malformed);
+        let is_lenient = |leaf: &LeafField| {
+            leaf.options()
+                .ignore_malformed
+                .unwrap_or(self.value_defaults.ignore_malformed)
+        };
         if !self.leaves.iter().any(is_lenient) {
             return Vec::new();
         }
-        let mut ignored = self.parse_document("", source, ParseMode::Stored).unwrap_or_default().ignored;
+        let mut ignored = self
+            .parse_document("", source, ParseMode::Stored)
+            .unwrap_or_default()
+            .ignored;
         ignored.retain(|path| self.field(path).is_some_and(|(_, leaf)| is_lenient(leaf)));
         ignored
     }
@@ -316,7 +345,10 @@ impl Mapping {
 
     /// Returns a copy for an index that counts field lengths as given.
     pub fn discounting_overlaps(&self, discounts_overlaps: bool) -> Mapping {
-        Mapping { discounts_overlaps, ..self.clone() }
+        Mapping {
+            discounts_overlaps,
+            ..self.clone()
+        }
     }
 
     /// The rule by which the index makes tokens.
@@ -331,21 +363,27 @@ impl Mapping {
 
     /// Whether it has a `knn_vector` field.
     pub fn has_vectors(&self) -> bool {
-        self.leaves.iter().any(|leaf| leaf.field_type == FieldType::KnnVector)
+        self.leaves
+            .iter()
+            .any(|leaf| leaf.field_type == FieldType::KnnVector)
     }
 
-    /// Whether vectors are cut out of the stored source, and may be quantized. Release 0.11 cannot read such segments.
+    /// Whether vectors are cut out of the stored source, and may be quantized. Release 0.11 cannot
+    /// read such segments.
     pub fn compact_vectors(&self) -> bool {
         self.compact_vectors
     }
 
     /// Returns the mapping for an index with or without [compact vectors](Self::compact_vectors).
     pub fn with_compact_vectors(self, compact_vectors: bool) -> Mapping {
-        Mapping { compact_vectors, ..self }
+        Mapping {
+            compact_vectors,
+            ..self
+        }
     }
 
-    /// Returns a copy with the rules of `other` for field lengths and tokens. It has compact vectors if either has, because a resync
-    /// may leave a follower with segments of both.
+    /// Returns a copy with the rules of `other` for field lengths and tokens. It has compact
+    /// vectors if either has, because a resync may leave a follower with segments of both.
     pub fn with_rules_of(&self, other: &Mapping) -> Mapping {
         self.discounting_overlaps(other.discounts_overlaps)
             .with_token_rule(other.token_rule)
@@ -357,14 +395,21 @@ impl Mapping {
         self.leaves.get(usize::try_from(number).ok()?)
     }
 
-    /// Resolves `path` to a field or object, following aliases. Multi-fields are addressed as `title.keyword`.
+    /// Resolves `path` to a field or object, following aliases. Multi-fields are addressed as
+    /// `title.keyword`.
     pub fn resolve(&self, path: &str) -> Option<Resolved<'_>> {
         // The parent ids of a join field are leaves outside the tree.
-        self.resolve_in_tree(path).or_else(|| path.contains('#').then(|| self.resolve_field(path)).flatten())
+        self.resolve_in_tree(path).or_else(|| {
+            path.contains('#')
+                .then(|| self.resolve_field(path))
+                .flatten()
+        })
     }
 
     fn resolve_in_tree(&self, path: &str) -> Option<Resolved<'_>> {
-        let NodeRef::Field(field) = self.root.find(path)? else { return Some(Resolved::Object) };
+        let NodeRef::Field(field) = self.root.find(path)? else {
+            return Some(Resolved::Object);
+        };
         let leaf = self.leaf(field.leaf)?;
         match leaf.alias_target() {
             None => Some(Resolved::Leaf(field.leaf, leaf)),
@@ -375,20 +420,33 @@ impl Mapping {
 
     /// Returns the node of the field or multi-field at `path`, following an alias.
     fn field_node(&self, path: &str) -> Option<&FieldNode> {
-        let NodeRef::Field(field) = self.root.find(path)? else { return None };
+        let NodeRef::Field(field) = self.root.find(path)? else {
+            return None;
+        };
         // An alias never points to another alias.
-        self.leaf(field.leaf)?.alias_target().map_or(Some(field), |target| self.field_node(target))
+        self.leaf(field.leaf)?
+            .alias_target()
+            .map_or(Some(field), |target| self.field_node(target))
     }
 
-    /// Returns the path of the parent, if `path` is that of a multi-field. Under `disable_objects`, `a` and `a.b` may be unrelated.
+    /// Returns the path of the parent, if `path` is that of a multi-field. Under `disable_objects`,
+    /// `a` and `a.b` may be unrelated.
     pub fn multi_field_parent<'p>(&self, path: &'p str) -> Option<&'p str> {
         let (parent, name) = path.rsplit_once('.')?;
-        self.field_node(parent)?.fields.contains_key(name).then_some(parent)
+        self.field_node(parent)?
+            .fields
+            .contains_key(name)
+            .then_some(parent)
     }
 
     /// Returns the non-alias field at `path`.
     fn resolve_field(&self, path: &str) -> Option<Resolved<'_>> {
-        let number = u32::try_from(self.leaves.iter().position(|leaf| *leaf.path == *path && leaf.field_type != FieldType::Alias)?).ok()?;
+        let number = u32::try_from(
+            self.leaves
+                .iter()
+                .position(|leaf| *leaf.path == *path && leaf.field_type != FieldType::Alias)?,
+        )
+        .ok()?;
         self.leaf(number).map(|leaf| Resolved::Leaf(number, leaf))
     }
 
@@ -400,7 +458,8 @@ impl Mapping {
         }
     }
 
-    /// Returns the `flat_object` field that contains `path`, and the rest of the path: `labels` and `app.name` for `labels.app.name`.
+    /// Returns the `flat_object` field that contains `path`, and the rest of the path: `labels` and
+    /// `app.name` for `labels.app.name`.
     pub fn flat_field<'p>(&self, path: &'p str) -> Option<(u32, &LeafField, &'p str)> {
         self.enclosing_field(path, FieldType::FlatObject)
     }
@@ -412,15 +471,23 @@ impl Mapping {
 
     /// Returns the `join` field. A mapping has at most one.
     pub fn join_field(&self) -> Option<(u32, &LeafField)> {
-        (0..).zip(&self.leaves).find(|(_, leaf)| leaf.field_type == FieldType::Join)
+        (0..)
+            .zip(&self.leaves)
+            .find(|(_, leaf)| leaf.field_type == FieldType::Join)
     }
 
-    fn enclosing_field<'p>(&self, path: &'p str, field_type: FieldType) -> Option<(u32, &LeafField, &'p str)> {
+    fn enclosing_field<'p>(
+        &self,
+        path: &'p str,
+        field_type: FieldType,
+    ) -> Option<(u32, &LeafField, &'p str)> {
         // Without the bound, a name of many parts takes quadratic time.
-        path.match_indices('.').take(definition::DEPTH_MAX + 1).find_map(|(at, _)| {
-            let (number, leaf) = self.field(path.get(..at)?)?;
-            (leaf.field_type == field_type).then_some((number, leaf, path.get(at + 1..)?))
-        })
+        path.match_indices('.')
+            .take(definition::DEPTH_MAX + 1)
+            .find_map(|(at, _)| {
+                let (number, leaf) = self.field(path.get(..at)?)?;
+                (leaf.field_type == field_type).then_some((number, leaf, path.get(at + 1..)?))
+            })
     }
 
     /// Returns the target of an alias, or else the leaf itself.
@@ -434,7 +501,9 @@ impl Mapping {
     /// The leaves below an object, sub-fields included.
     pub fn fields_under<'a>(&'a self, object: &str) -> impl Iterator<Item = &'a LeafField> {
         let prefix = format!("{object}.");
-        self.leaves.iter().filter(move |leaf| leaf.path.starts_with(&prefix))
+        self.leaves
+            .iter()
+            .filter(move |leaf| leaf.path.starts_with(&prefix))
     }
 
     /// The paths of the nested objects, outer ones before inner ones.
@@ -485,7 +554,12 @@ impl Mapping {
     fn nested_scope(&self, path: &str) -> Option<String> {
         let mut object = &self.root;
         let mut scope = None;
-        for (at, name) in path.match_indices('.').map(|(at, _)| at).chain([path.len()]).zip(path.split('.')) {
+        for (at, name) in path
+            .match_indices('.')
+            .map(|(at, _)| at)
+            .chain([path.len()])
+            .zip(path.split('.'))
+        {
             match object.children.get(name) {
                 Some(Node::Object(inner)) => object = inner,
                 _ => break,
@@ -507,7 +581,8 @@ impl Mapping {
         self.options.source_enabled.unwrap_or(true)
     }
 
-    /// Returns `_source.includes` and `_source.excludes`. Both are empty if the whole source is kept.
+    /// Returns `_source.includes` and `_source.excludes`. Both are empty if the whole source is
+    /// kept.
     pub fn source_patterns(&self) -> (&[String], &[String]) {
         (&self.options.source_includes, &self.options.source_excludes)
     }

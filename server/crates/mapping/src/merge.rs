@@ -1,7 +1,10 @@
-//! Merges mappings. An update can add fields and change a few parameters, but never removes anything.
+//! Merges mappings. An update can add fields and change a few parameters, but never removes
+//! anything.
 
 use super::definition::{Definition, FieldDefinition, NodeDefinition, ObjectDefinition};
-use super::field_types::{COLLATION_TYPE, Relations, Update, declared_parameters, is_collated, parent_id_path};
+use super::field_types::{
+    COLLATION_TYPE, Relations, Update, declared_parameters, is_collated, parent_id_path,
+};
 use super::leaf::shown;
 use super::{FieldNode, FieldType, LeafField, Mapping, MappingRules, Node, ObjectNode, Resolved};
 use serde_json::Value;
@@ -13,7 +16,8 @@ impl Mapping {
     /// Reads the `mappings` of a new index. The version is 1, or 0 for an empty body.
     ///
     /// # Errors
-    /// `mapper_parsing_exception` for a body of the wrong shape, `illegal_argument_exception` for one beyond a limit.
+    /// `mapper_parsing_exception` for a body of the wrong shape, `illegal_argument_exception` for
+    /// one beyond a limit.
     pub fn parse(body: &Value, rules: &MappingRules) -> Result<Mapping> {
         let wrapped = |cause: Error| Error::MapperParsing {
             reason: format!("Failed to parse mapping [_doc]: {cause}"),
@@ -23,43 +27,63 @@ impl Mapping {
             && fields.len() == 1
             && fields.contains_key("_doc")
         {
-            return Err(Error::illegal_argument("The mapping definition cannot be nested under a type"));
+            return Err(Error::illegal_argument(
+                "The mapping definition cannot be nested under a type",
+            ));
         }
-        let mut definition = Definition::parse(body, &Mapping::default(), rules).map_err(wrapped)?;
+        let mut definition =
+            Definition::parse(body, &Mapping::default(), rules).map_err(wrapped)?;
         let composite = definition.options.composite.take();
         let mut mapping = Mapping::default().merge_definition(definition, rules, true)?;
-        composite.iter().try_for_each(|composite| mapping.check_star_trees(composite)).map_err(wrapped)?;
+        composite
+            .iter()
+            .try_for_each(|composite| mapping.check_star_trees(composite))
+            .map_err(wrapped)?;
         mapping.options.composite = composite;
-        Ok(Mapping { value_defaults: rules.value_defaults, ..mapping })
+        Ok(Mapping {
+            value_defaults: rules.value_defaults,
+            ..mapping
+        })
     }
 
     /// Returns this mapping merged with `body`. The version is incremented if anything changed.
     ///
     /// # Errors
-    /// `mapper_parsing_exception` for a malformed body, `illegal_argument_exception` for one that conflicts with the mapping or exceeds a
-    /// limit.
+    /// `mapper_parsing_exception` for a malformed body, `illegal_argument_exception` for one that
+    /// conflicts with the mapping or exceeds a limit.
     pub fn merge(&self, body: &Value, rules: &MappingRules) -> Result<Mapping> {
         let definition = Definition::parse(body, self, rules)?;
         self.merge_definition(definition, rules, false)
     }
 
-    /// As [`Mapping::merge`], but the first mapping of an index may also set `_source` and `_routing`.
+    /// As [`Mapping::merge`], but the first mapping of an index may also set `_source` and
+    /// `_routing`.
     ///
     /// # Errors
     /// As [`Mapping::merge`].
     pub fn merge_or_begin(&self, body: &Value, rules: &MappingRules) -> Result<Mapping> {
-        let is_first = self.root.children.is_empty() && self.to_json().as_object().is_some_and(|mapping| mapping.is_empty());
+        let is_first = self.root.children.is_empty()
+            && self
+                .to_json()
+                .as_object()
+                .is_some_and(|mapping| mapping.is_empty());
         self.merge_definition(Definition::parse(body, self, rules)?, rules, is_first)
     }
 
-    fn merge_definition(&self, definition: Definition, rules: &MappingRules, is_new: bool) -> Result<Mapping> {
+    fn merge_definition(
+        &self,
+        definition: Definition,
+        rules: &MappingRules,
+        is_new: bool,
+    ) -> Result<Mapping> {
         if definition.options.composite.is_some() {
             return Err(Error::illegal_argument(
                 "Composite fields must be specified during index creation, addition of new composite fields during update is not supported",
             ));
         }
         if !is_new {
-            self.root.check_disable_objects(definition.root.disable_objects, "_doc")?;
+            self.root
+                .check_disable_objects(definition.root.disable_objects, "_doc")?;
         }
         let mut merged = self.clone();
         let version = self.version + 1;
@@ -70,7 +94,11 @@ impl Mapping {
             merged.check_unique_paths()?;
         }
         merged.add_parent_ids(version)?;
-        merged.merge_options(&definition.options, (definition.mentions_source, definition.mentions_routing), is_new)?;
+        merged.merge_options(
+            &definition.options,
+            (definition.mentions_source, definition.mentions_routing),
+            is_new,
+        )?;
         if is_new {
             merged.options.timestamp_field = definition.options.timestamp_field;
         } else if definition.mentions_timestamp {
@@ -87,14 +115,28 @@ impl Mapping {
 
     /// Adds a keyword leaf for each new parent relation of the join field.
     fn add_parent_ids(&mut self, version: u64) -> Result<()> {
-        let defined_twice = |path: &str| Err(Error::mapper_parsing(format!("Field [{path}] is defined more than once")));
-        let mut joins = self.leaves.iter().filter(|leaf| leaf.field_type == FieldType::Join);
-        let Some(field) = joins.next() else { return Ok(()) };
+        let defined_twice = |path: &str| {
+            Err(Error::mapper_parsing(format!(
+                "Field [{path}] is defined more than once"
+            )))
+        };
+        let mut joins = self
+            .leaves
+            .iter()
+            .filter(|leaf| leaf.field_type == FieldType::Join);
+        let Some(field) = joins.next() else {
+            return Ok(());
+        };
         if joins.next().is_some() {
             return defined_twice("_parent_join");
         }
         let mut added = Vec::new();
-        for path in field.options().relations.parents().map(|parent| parent_id_path(&field.path, parent)) {
+        for path in field
+            .options()
+            .relations
+            .parents()
+            .map(|parent| parent_id_path(&field.path, parent))
+        {
             budget::spend(1 + self.leaves.len() / 16);
             if self.resolve_in_tree(&path).is_some() {
                 return defined_twice(&path);
@@ -107,7 +149,12 @@ impl Mapping {
         Ok(())
     }
 
-    fn merge_options(&mut self, new: &super::RootOptions, (source, routing): (bool, bool), is_new: bool) -> Result<()> {
+    fn merge_options(
+        &mut self,
+        new: &super::RootOptions,
+        (source, routing): (bool, bool),
+        is_new: bool,
+    ) -> Result<()> {
         let mut conflicts = Vec::new();
         let own = &mut self.options;
         if source {
@@ -120,24 +167,34 @@ impl Mapping {
                     new.source_enabled.unwrap_or(true).to_string(),
                 ));
             }
-            for (name, before, after) in
-                [("includes", &own.source_includes, &new.source_includes), ("excludes", &own.source_excludes, &new.source_excludes)]
-            {
+            for (name, before, after) in [
+                ("includes", &own.source_includes, &new.source_includes),
+                ("excludes", &own.source_excludes, &new.source_excludes),
+            ] {
                 if before != after {
                     conflicts.push(("_source", name, changed(before), changed(after)));
                 }
             }
         }
         if routing && own.routing_required != new.routing_required {
-            conflicts.push(("_routing", "required", own.routing_required.to_string(), new.routing_required.to_string()));
+            conflicts.push((
+                "_routing",
+                "required",
+                own.routing_required.to_string(),
+                new.routing_required.to_string(),
+            ));
         }
         if !is_new && let Some((field, _, _, _)) = conflicts.first() {
             let lines: String = conflicts
                 .iter()
                 .filter(|(other, ..)| other == field)
-                .map(|(_, name, before, after)| format!("\n\tCannot update parameter [{name}] from [{before}] to [{after}]"))
+                .map(|(_, name, before, after)| {
+                    format!("\n\tCannot update parameter [{name}] from [{before}] to [{after}]")
+                })
                 .collect();
-            return Err(Error::illegal_argument(format!("Mapper for [{field}] conflicts with existing mapper:{lines}")));
+            return Err(Error::illegal_argument(format!(
+                "Mapper for [{field}] conflicts with existing mapper:{lines}"
+            )));
         }
         if source {
             own.source_enabled = new.source_enabled.or(own.source_enabled);
@@ -150,10 +207,16 @@ impl Mapping {
         own.field_names_enabled = new.field_names_enabled.or(own.field_names_enabled);
         own.derived.merge(&new.derived);
         own.meta = new.meta.clone().or(own.meta.take());
-        own.dynamic_date_formats = new.dynamic_date_formats.clone().or(own.dynamic_date_formats.take());
+        own.dynamic_date_formats = new
+            .dynamic_date_formats
+            .clone()
+            .or(own.dynamic_date_formats.take());
         own.date_detection = new.date_detection.or(own.date_detection);
         own.numeric_detection = new.numeric_detection.or(own.numeric_detection);
-        own.dynamic_templates = new.dynamic_templates.clone().or(own.dynamic_templates.take());
+        own.dynamic_templates = new
+            .dynamic_templates
+            .clone()
+            .or(own.dynamic_templates.take());
         Ok(())
     }
 
@@ -161,11 +224,17 @@ impl Mapping {
     fn check_references(&self) -> Result<()> {
         for leaf in &self.leaves {
             if leaf.field_type == FieldType::Completion {
-                leaf.options().contexts.iter().try_for_each(|context| context.check_path(self))?;
+                leaf.options()
+                    .contexts
+                    .iter()
+                    .try_for_each(|context| context.check_path(self))?;
             }
             if let Some(target) = leaf.alias_target() {
                 let refuse = |what: &str| {
-                    let reason = format!("Invalid [path] value [{target}] for field alias [{}]: an alias {what}", leaf.path);
+                    let reason = format!(
+                        "Invalid [path] value [{target}] for field alias [{}]: an alias {what}",
+                        leaf.path
+                    );
                     Err(Error::mapper_parsing(reason))
                 };
                 if target == &*leaf.path {
@@ -174,25 +243,37 @@ impl Mapping {
                 let own = self.nested_scope(&leaf.path);
                 let other = self.nested_scope(target);
                 if own != other && self.leaves.iter().any(|leaf| *leaf.path == *target) {
-                    let own = own.map_or("The alias is not nested".to_owned(), |own| format!("The alias's nested scope is [{own}]"));
+                    let own = own.map_or("The alias is not nested".to_owned(), |own| {
+                        format!("The alias's nested scope is [{own}]")
+                    });
                     let other = match other {
                         Some(other) => format!("the target's nested scope is [{other}]"),
                         None => "the target is not nested".to_owned(),
                     };
-                    let start = format!("Invalid [path] value [{target}] for field alias [{}]: an alias", leaf.path);
-                    let reason = format!("{start} must have the same nested scope as its target. {own}, but {other}.");
+                    let start = format!(
+                        "Invalid [path] value [{target}] for field alias [{}]: an alias",
+                        leaf.path
+                    );
+                    let reason = format!(
+                        "{start} must have the same nested scope as its target. {own}, but {other}."
+                    );
                     return Err(Error::illegal_argument(reason));
                 }
                 match self.leaves.iter().find(|leaf| *leaf.path == *target) {
                     None => return refuse("must refer to an existing field in the mappings."),
-                    Some(found) if found.field_type == FieldType::Alias => return refuse("cannot refer to another alias."),
+                    Some(found) if found.field_type == FieldType::Alias => {
+                        return refuse("cannot refer to another alias.");
+                    }
                     Some(_) => {}
                 }
             }
             for target in &leaf.copy_to {
                 let from = self.nested_scope(&leaf.path);
                 let to = self.nested_scope(target);
-                let is_around = |outer: &str| from.as_deref().is_some_and(|from| from == outer || from.starts_with(&format!("{outer}.")));
+                let is_around = |outer: &str| {
+                    from.as_deref()
+                        .is_some_and(|from| from == outer || from.starts_with(&format!("{outer}.")))
+                };
                 if let Some(to) = to.filter(|to| !is_around(to)) {
                     let from = from.unwrap_or_else(|| "null".to_owned());
                     return Err(Error::illegal_argument(format!(
@@ -202,7 +283,9 @@ impl Mapping {
                     )));
                 }
                 if let Some(Resolved::Object) = self.resolve(target) {
-                    return Err(Error::illegal_argument(format!("Cannot copy to field [{target}] since it is mapped as an object")));
+                    return Err(Error::illegal_argument(format!(
+                        "Cannot copy to field [{target}] since it is mapped as an object"
+                    )));
                 }
             }
         }
@@ -213,9 +296,16 @@ impl Mapping {
     fn check_limits(&self, rules: &MappingRules) -> Result<()> {
         let mut counted = Counted::default();
         count_objects(&self.root, 1, "", rules, &mut counted);
-        let Counted { objects, too_deep, too_long } = counted;
+        let Counted {
+            objects,
+            too_deep,
+            too_long,
+        } = counted;
         if self.leaves.len() + objects > rules.total_fields_max {
-            return Err(Error::illegal_argument(format!("Limit of total fields [{}] has been exceeded", rules.total_fields_max)));
+            return Err(Error::illegal_argument(format!(
+                "Limit of total fields [{}] has been exceeded",
+                rules.total_fields_max
+            )));
         }
         if let Some(path) = too_deep {
             let limit = rules.depth_max;
@@ -227,9 +317,12 @@ impl Mapping {
             check_name(&name, rules)?;
         }
         let nested_max = rules.nested_fields_max;
-        // Few mappings have more objects than the limit on nested ones, so the cheap check comes first.
+        // Few mappings have more objects than the limit on nested ones, so the cheap check comes
+        // first.
         if objects > nested_max && self.nested_paths().len() > nested_max {
-            return Err(Error::illegal_argument(format!("Limit of nested fields [{nested_max}] has been exceeded")));
+            return Err(Error::illegal_argument(format!(
+                "Limit of nested fields [{nested_max}] has been exceeded"
+            )));
         }
         for leaf in &self.leaves {
             check_name(leaf.path.rsplit('.').next().unwrap_or_default(), rules)?;
@@ -242,7 +335,9 @@ fn check_name(name: &str, rules: &MappingRules) -> Result<()> {
     let limit = rules.field_name_length_max;
     // A name never has more characters than bytes.
     if name.len() > limit && name.chars().count() > limit {
-        return Err(Error::illegal_argument(format!("Field name [{name}] is longer than the limit of [{limit}] characters")));
+        return Err(Error::illegal_argument(format!(
+            "Field name [{name}] is longer than the limit of [{limit}] characters"
+        )));
     }
     Ok(())
 }
@@ -257,7 +352,13 @@ struct Counted {
     too_long: Option<String>,
 }
 
-fn count_objects(object: &ObjectNode, depth: usize, path: &str, rules: &MappingRules, counted: &mut Counted) {
+fn count_objects(
+    object: &ObjectNode,
+    depth: usize,
+    path: &str,
+    rules: &MappingRules,
+    counted: &mut Counted,
+) {
     if depth > rules.depth_max && counted.too_deep.is_none() {
         counted.too_deep = Some(path.to_owned());
     }
@@ -273,7 +374,11 @@ fn count_objects(object: &ObjectNode, depth: usize, path: &str, rules: &MappingR
 }
 
 pub(crate) fn join(parent: &str, name: &str) -> String {
-    if parent.is_empty() { name.to_owned() } else { [parent, ".", name].concat() }
+    if parent.is_empty() {
+        name.to_owned()
+    } else {
+        [parent, ".", name].concat()
+    }
 }
 
 fn merge_object(
@@ -301,22 +406,34 @@ fn merge_object(
                     return Err(Error::illegal_argument(match (before, after) {
                         (true, false) => "cannot change object mapping from nested to non-nested",
                         (false, true) => "cannot change object mapping from non-nested to nested",
-                        _ => "the [include_in_parent] parameter can't be updated on a nested object mapping",
+                        _ => {
+                            "the [include_in_parent] parameter can't be updated on a nested object mapping"
+                        }
                     }));
                 }
                 if new.enabled.is_some_and(|enabled| enabled != known.enabled) {
-                    let reason = format!("the [enabled] parameter can't be updated for the object mapping [{path}]");
+                    let reason = format!(
+                        "the [enabled] parameter can't be updated for the object mapping [{path}]"
+                    );
                     return Err(Error::illegal_argument(reason));
                 }
                 known.check_disable_objects(new.disable_objects, &path)?;
                 merge_object(known, new, &path, version, leaves)?;
             }
-            (Some(Node::Field(known)), NodeDefinition::Field(new)) => merge_field(known, new, &path, version, leaves)?,
+            (Some(Node::Field(known)), NodeDefinition::Field(new)) => {
+                merge_field(known, new, &path, version, leaves)?
+            }
             (Some(_), _) => {
-                return Err(Error::illegal_argument(format!("can't merge a non object mapping [{path}] with an object mapping")));
+                return Err(Error::illegal_argument(format!(
+                    "can't merge a non object mapping [{path}] with an object mapping"
+                )));
             }
             (None, NodeDefinition::Object(new)) => {
-                let mut added = ObjectNode { since_version: version, nested: new.nested, ..ObjectNode::default() };
+                let mut added = ObjectNode {
+                    since_version: version,
+                    nested: new.nested,
+                    ..ObjectNode::default()
+                };
                 merge_object(&mut added, new, &path, version, leaves)?;
                 object.children.insert(name, Node::Object(added));
             }
@@ -330,15 +447,26 @@ fn merge_object(
     Ok(())
 }
 
-fn add_field(definition: FieldDefinition, path: &str, version: u64, leaves: &mut Vec<LeafField>) -> Result<FieldNode> {
-    let leaf = u32::try_from(leaves.len()).map_err(|_| Error::illegal_argument("too many fields"))?;
+fn add_field(
+    definition: FieldDefinition,
+    path: &str,
+    version: u64,
+    leaves: &mut Vec<LeafField>,
+) -> Result<FieldNode> {
+    let leaf =
+        u32::try_from(leaves.len()).map_err(|_| Error::illegal_argument("too many fields"))?;
     let mut field = LeafField::new(path, version, definition.field_type);
     field.set_parameters(definition.parameters, definition.copy_to);
     let implied = field.implied();
     leaves.push(field);
     let mut fields = BTreeMap::new();
     for (name, field_type, parameters) in implied {
-        let definition = FieldDefinition { field_type, parameters, copy_to: Vec::new(), fields: BTreeMap::new() };
+        let definition = FieldDefinition {
+            field_type,
+            parameters,
+            copy_to: Vec::new(),
+            fields: BTreeMap::new(),
+        };
         let added = add_field(definition, &join(path, &name), version, leaves)?;
         fields.insert(name, added);
     }
@@ -349,20 +477,40 @@ fn add_field(definition: FieldDefinition, path: &str, version: u64, leaves: &mut
     Ok(FieldNode { leaf, fields })
 }
 
-fn merge_field(node: &mut FieldNode, new: FieldDefinition, path: &str, version: u64, leaves: &mut Vec<LeafField>) -> Result<()> {
+fn merge_field(
+    node: &mut FieldNode,
+    new: FieldDefinition,
+    path: &str,
+    version: u64,
+    leaves: &mut Vec<LeafField>,
+) -> Result<()> {
     let number = usize::try_from(node.leaf).unwrap_or(usize::MAX);
     let Some(leaf) = leaves.get(number) else {
-        return Err(Error::internal(format!("the mapping has no leaf for [{path}]")));
+        return Err(Error::internal(format!(
+            "the mapping has no leaf for [{path}]"
+        )));
     };
     if leaf.field_type != new.field_type || leaf.is_collated() != is_collated(&new.parameters) {
         if leaf.field_type == FieldType::Alias {
-            let reason = format!("Cannot merge a field alias mapping [{path}] with a mapping that is not for a field alias.");
+            let reason = format!(
+                "Cannot merge a field alias mapping [{path}] with a mapping that is not for a field alias."
+            );
             return Err(Error::illegal_argument(reason));
         }
         let before = leaf.type_name();
-        let after = if is_collated(&new.parameters) { COLLATION_TYPE } else { new.field_type.name() };
-        let after = if new.field_type == FieldType::Alias { "FieldAliasMapper" } else { after };
-        return Err(Error::illegal_argument(format!("mapper [{path}] cannot be changed from type [{before}] to [{after}]")));
+        let after = if is_collated(&new.parameters) {
+            COLLATION_TYPE
+        } else {
+            new.field_type.name()
+        };
+        let after = if new.field_type == FieldType::Alias {
+            "FieldAliasMapper"
+        } else {
+            after
+        };
+        return Err(Error::illegal_argument(format!(
+            "mapper [{path}] cannot be changed from type [{before}] to [{after}]"
+        )));
     }
     // Sub-fields first, as a conflict in one is reported before those of the field.
     for (name, sub) in new.fields {
@@ -375,11 +523,19 @@ fn merge_field(node: &mut FieldNode, new: FieldDefinition, path: &str, version: 
             }
         }
     }
-    let Some(leaf) = leaves.get_mut(number) else { return Ok(()) };
+    let Some(leaf) = leaves.get_mut(number) else {
+        return Ok(());
+    };
     if leaf.field_type == FieldType::Join {
-        let list = leaf.options().relations.conflicts(&Relations::of(&new.parameters), path).join(", ");
+        let list = leaf
+            .options()
+            .relations
+            .conflicts(&Relations::of(&new.parameters), path)
+            .join(", ");
         if !list.is_empty() {
-            return Err(Error::illegal_argument(format!("Mapper for [{path}] conflicts with existing mapping:\n[{list}]")));
+            return Err(Error::illegal_argument(format!(
+                "Mapper for [{path}] conflicts with existing mapping:\n[{list}]"
+            )));
         }
     }
     let mut conflicts = String::new();
@@ -392,22 +548,36 @@ fn merge_field(node: &mut FieldNode, new: FieldDefinition, path: &str, version: 
             Update::ToFalse => after == "false",
         };
         if before != after && !allowed {
-            conflicts.push_str(&format!("\n\tCannot update parameter [{}] from [{before}] to [{after}]", parameter.name));
+            conflicts.push_str(&format!(
+                "\n\tCannot update parameter [{}] from [{before}] to [{after}]",
+                parameter.name
+            ));
         }
     }
     if !conflicts.is_empty() {
         if leaf.field_type.is_spatial() {
-            let names = ["store", "doc_values"].into_iter().filter(|name| conflicts.contains(&format!("[{name}]")));
-            let list: Vec<String> = names.map(|name| format!("mapper [{path}] has different [{name}] values")).collect();
+            let names = ["store", "doc_values"]
+                .into_iter()
+                .filter(|name| conflicts.contains(&format!("[{name}]")));
+            let list: Vec<String> = names
+                .map(|name| format!("mapper [{path}] has different [{name}] values"))
+                .collect();
             let list = list.join(", ");
-            return Err(Error::illegal_argument(format!("Mapper for [{path}] conflicts with existing mapping:\n[{list}]")));
+            return Err(Error::illegal_argument(format!(
+                "Mapper for [{path}] conflicts with existing mapping:\n[{list}]"
+            )));
         }
-        return Err(Error::illegal_argument(format!("Mapper for [{path}] conflicts with existing mapper:{conflicts}")));
+        return Err(Error::illegal_argument(format!(
+            "Mapper for [{path}] conflicts with existing mapper:{conflicts}"
+        )));
     }
     if leaf.parameters != new.parameters || leaf.copy_to != new.copy_to {
         leaf.set_parameters(new.parameters, new.copy_to);
         for (name, _, parameters) in leaf.implied() {
-            let number = node.fields.get(&name).and_then(|field| usize::try_from(field.leaf).ok());
+            let number = node
+                .fields
+                .get(&name)
+                .and_then(|field| usize::try_from(field.leaf).ok());
             if let Some(implied) = number.and_then(|number| leaves.get_mut(number)) {
                 implied.set_parameters(parameters, Vec::new());
             }
@@ -436,17 +606,28 @@ mod tests {
 
     #[test]
     fn added_fields_are_sorted_among_the_others() {
-        let merged = base().merge(&json!({"properties": {"a": {"type": "long"}, "m": {"type": "long"}}}), &rules()).unwrap();
+        let merged = base()
+            .merge(
+                &json!({"properties": {"a": {"type": "long"}, "m": {"type": "long"}}}),
+                &rules(),
+            )
+            .unwrap();
         let read: Mapping = serde_json::from_str(&serde_json::to_string(&merged).unwrap()).unwrap();
         for mapping in [merged, read] {
-            assert_eq!(mapping.root.children.keys().collect::<Vec<_>>(), ["a", "d", "k", "l", "m", "o", "od", "t"]);
+            assert_eq!(
+                mapping.root.children.keys().collect::<Vec<_>>(),
+                ["a", "d", "k", "l", "m", "o", "od", "t"]
+            );
         }
     }
 
     #[test]
     fn conflicting_updates_are_rejected() {
         let cases = [
-            (json!({"properties": {"l": {"type": "integer"}}}), "mapper [l] cannot be changed from type [long] to [integer]"),
+            (
+                json!({"properties": {"l": {"type": "integer"}}}),
+                "mapper [l] cannot be changed from type [long] to [integer]",
+            ),
             (
                 json!({"properties": {"l": {"type": "long", "store": true, "index": false, "coerce": false}}}),
                 "Mapper for [l] conflicts with existing mapper:\n\tCannot update parameter [index] from [true] to [false]\
@@ -479,18 +660,37 @@ mod tests {
                 json!({"properties": {"k": {"properties": {"z": {"type": "long"}}}}}),
                 "can't merge a non object mapping [k] with an object mapping",
             ),
-            (json!({"properties": {"o": {"type": "long"}}}), "can't merge a non object mapping [o] with an object mapping"),
+            (
+                json!({"properties": {"o": {"type": "long"}}}),
+                "can't merge a non object mapping [o] with an object mapping",
+            ),
             (
                 json!({"_source": {"enabled": false}}),
                 "Mapper for [_source] conflicts with existing mapper:\n\tCannot update parameter [enabled] from [true] to [false]",
             ),
-            (json!({"properties": {"h": {"type": "nosuch"}}}), "No handler for type [nosuch] declared on field [h]"),
-            (json!({"properties": {"": {"type": "long"}}}), "name cannot be empty string"),
-            (json!({"foo": 1}), "Root mapping definition has unsupported parameters:  [foo : 1]"),
-            (json!({"properties": {"o": {"dynamic": "strict"}}}), "No type specified for field [o]"),
+            (
+                json!({"properties": {"h": {"type": "nosuch"}}}),
+                "No handler for type [nosuch] declared on field [h]",
+            ),
+            (
+                json!({"properties": {"": {"type": "long"}}}),
+                "name cannot be empty string",
+            ),
+            (
+                json!({"foo": 1}),
+                "Root mapping definition has unsupported parameters:  [foo : 1]",
+            ),
+            (
+                json!({"properties": {"o": {"dynamic": "strict"}}}),
+                "No type specified for field [o]",
+            ),
         ];
         for (body, expected) in cases {
-            assert_eq!(base().merge(&body, &rules()).unwrap_err().to_string(), expected, "{body}");
+            assert_eq!(
+                base().merge(&body, &rules()).unwrap_err().to_string(),
+                expected,
+                "{body}"
+            );
         }
     }
 
@@ -498,9 +698,16 @@ mod tests {
     fn additions_raise_the_version_and_nothing_else_does() {
         let before = base();
         assert_eq!(before.version, 1);
-        let same = before.merge(&json!({"properties": {"l": {"type": "long"}}}), &rules()).unwrap();
+        let same = before
+            .merge(&json!({"properties": {"l": {"type": "long"}}}), &rules())
+            .unwrap();
         assert_eq!(same, before);
-        let after = before.merge(&json!({"properties": {"o.y": {"type": "boolean"}}}), &rules()).unwrap();
+        let after = before
+            .merge(
+                &json!({"properties": {"o.y": {"type": "boolean"}}}),
+                &rules(),
+            )
+            .unwrap();
         assert_eq!(after.version, 2);
         assert_eq!(after.field("o.y").unwrap().1.since_version, 2);
         assert_eq!(after.field("l").unwrap().1.since_version, 1);
@@ -512,35 +719,76 @@ mod tests {
     #[test]
     fn an_updatable_parameter_changes_and_is_parsed_again() {
         let before = base();
-        assert_eq!(before.field("k").unwrap().1.options().ignore_above, Some(10));
-        let after = before.merge(&json!({"properties": {"k": {"type": "keyword", "ignore_above": 20}}}), &rules()).unwrap();
+        assert_eq!(
+            before.field("k").unwrap().1.options().ignore_above,
+            Some(10)
+        );
+        let after = before
+            .merge(
+                &json!({"properties": {"k": {"type": "keyword", "ignore_above": 20}}}),
+                &rules(),
+            )
+            .unwrap();
         assert_eq!(after.field("k").unwrap().1.options().ignore_above, Some(20));
         let norms = json!({"properties": {"t": {"type": "text", "norms": false}}});
         let after = after.merge(&norms, &rules()).unwrap();
-        let back = after.merge(&json!({"properties": {"t": {"type": "text"}}}), &rules()).unwrap_err();
-        assert!(back.to_string().ends_with("Cannot update parameter [norms] from [false] to [true]"));
+        let back = after
+            .merge(&json!({"properties": {"t": {"type": "text"}}}), &rules())
+            .unwrap_err();
+        assert!(
+            back.to_string()
+                .ends_with("Cannot update parameter [norms] from [false] to [true]")
+        );
     }
 
     #[test]
     fn limits_are_enforced() {
-        let few = MappingRules { total_fields_max: 3, ..rules() };
+        let few = MappingRules {
+            total_fields_max: 3,
+            ..rules()
+        };
         let body = json!({"properties": {"a": {"type": "text", "fields": {"k": {"type": "keyword"}}}, "o": {"properties": {"z": {"type": "long"}}}}});
-        assert_eq!(Mapping::parse(&body, &few).unwrap_err().to_string(), "Limit of total fields [3] has been exceeded");
-        assert!(Mapping::parse(&body, &MappingRules { total_fields_max: 4, ..rules() }).is_ok());
+        assert_eq!(
+            Mapping::parse(&body, &few).unwrap_err().to_string(),
+            "Limit of total fields [3] has been exceeded"
+        );
+        assert!(
+            Mapping::parse(
+                &body,
+                &MappingRules {
+                    total_fields_max: 4,
+                    ..rules()
+                }
+            )
+            .is_ok()
+        );
         let mut deep = json!({"type": "long"});
         for _ in 0..21 {
             deep = json!({"properties": {"a": deep}});
         }
         let error = Mapping::parse(&deep, &rules()).unwrap_err();
         let path = ["a"; 20].join(".");
-        assert_eq!(error.to_string(), format!("Limit of mapping depth [20] has been exceeded due to object field [{path}]"));
+        assert_eq!(
+            error.to_string(),
+            format!("Limit of mapping depth [20] has been exceeded due to object field [{path}]")
+        );
     }
 
     #[test]
     fn the_error_for_a_bad_mapping_of_a_new_index_is_wrapped() {
-        let error = Mapping::parse(&json!({"properties": {"a": {"type": "text", "foo": 1}}}), &rules()).unwrap_err();
-        assert_eq!(error.to_string(), "Failed to parse mapping [_doc]: unknown parameter [foo] on mapper [a] of type [text]");
-        assert_eq!(error.cause().unwrap().to_string(), "unknown parameter [foo] on mapper [a] of type [text]");
+        let error = Mapping::parse(
+            &json!({"properties": {"a": {"type": "text", "foo": 1}}}),
+            &rules(),
+        )
+        .unwrap_err();
+        assert_eq!(
+            error.to_string(),
+            "Failed to parse mapping [_doc]: unknown parameter [foo] on mapper [a] of type [text]"
+        );
+        assert_eq!(
+            error.cause().unwrap().to_string(),
+            "unknown parameter [foo] on mapper [a] of type [text]"
+        );
     }
 
     #[test]

@@ -22,7 +22,11 @@ impl ObjectNode {
             }
             rest = &below[1..];
         }
-        let mut ends = rest.match_indices('.').map(|(at, _)| at).take(DEPTH_MAX + 1).chain([rest.len()]);
+        let mut ends = rest
+            .match_indices('.')
+            .map(|(at, _)| at)
+            .take(DEPTH_MAX + 1)
+            .chain([rest.len()]);
         ends.find_map(|end| match object.children.get(&rest[..end])? {
             Node::Field(field) => field.multi_field(&rest[end..]).map(NodeRef::Field),
             Node::Object(_) => None,
@@ -33,6 +37,9 @@ impl ObjectNode {
 impl FieldNode {
     /// Follows `suffix`, which is empty or begins with a dot.
     fn multi_field(&self, suffix: &str) -> Option<&FieldNode> {
-        suffix.split('.').skip(1).try_fold(self, |field, name| field.fields.get(name))
+        suffix
+            .split('.')
+            .skip(1)
+            .try_fold(self, |field, name| field.fields.get(name))
     }
 }

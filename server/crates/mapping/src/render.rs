@@ -16,7 +16,11 @@ impl Mapping {
         if !self.root.enabled {
             out.insert("enabled".to_owned(), false.into());
         }
-        out.extend(self.root.disable_objects.map(|flag| (disable_objects::KEY.to_owned(), Value::from(flag))));
+        out.extend(
+            self.root
+                .disable_objects
+                .map(|flag| (disable_objects::KEY.to_owned(), Value::from(flag))),
+        );
         if let Some(meta) = &options.meta {
             out.insert("_meta".to_owned(), meta.clone());
         }
@@ -45,7 +49,12 @@ impl Mapping {
         if let Some(detection) = options.numeric_detection {
             out.insert("numeric_detection".to_owned(), detection.into());
         }
-        out.extend(options.composite.clone().map(|composite| (star_tree::KEY.to_owned(), composite)));
+        out.extend(
+            options
+                .composite
+                .clone()
+                .map(|composite| (star_tree::KEY.to_owned(), composite)),
+        );
         if !options.derived.is_empty() {
             out.insert("derived".to_owned(), json!(options.derived));
         }
@@ -85,7 +94,10 @@ impl Mapping {
         let mut out = Map::new();
         if let Some(nested) = object.nested {
             out.insert("type".to_owned(), "nested".into());
-            for (name, included) in [("include_in_parent", nested.include_in_parent), ("include_in_root", nested.include_in_root)] {
+            for (name, included) in [
+                ("include_in_parent", nested.include_in_parent),
+                ("include_in_root", nested.include_in_root),
+            ] {
                 if included {
                     out.insert(name.to_owned(), true.into());
                 }
@@ -99,7 +111,11 @@ impl Mapping {
         if !object.enabled {
             out.insert("enabled".to_owned(), false.into());
         }
-        out.extend(object.disable_objects.map(|flag| (disable_objects::KEY.to_owned(), Value::from(flag))));
+        out.extend(
+            object
+                .disable_objects
+                .map(|flag| (disable_objects::KEY.to_owned(), Value::from(flag))),
+        );
         if !object.children.is_empty() {
             out.insert("properties".to_owned(), self.children_json(object));
         }
@@ -108,7 +124,9 @@ impl Mapping {
 
     pub(crate) fn field_json(&self, field: &FieldNode) -> Value {
         let mut out = Map::new();
-        let Some(leaf) = self.leaf(field.leaf) else { return out.into() };
+        let Some(leaf) = self.leaf(field.leaf) else {
+            return out.into();
+        };
         out.insert("type".to_owned(), leaf.type_name().into());
         for parameter in declared_parameters(leaf.field_type, &leaf.parameters) {
             if parameter.kind == Kind::Fields {
@@ -128,12 +146,14 @@ impl Mapping {
 
     fn sub_fields_json(&self, fields: &BTreeMap<String, FieldNode>) -> Map<String, Value> {
         let said = fields.iter().filter(|(_, field)| !self.is_implied(field));
-        said.map(|(name, field)| (name.clone(), self.field_json(field))).collect()
+        said.map(|(name, field)| (name.clone(), self.field_json(field)))
+            .collect()
     }
 
     /// Whether a field is an implicit sub-field, which its parent creates.
     pub(crate) fn is_implied(&self, field: &FieldNode) -> bool {
-        self.leaf(field.leaf).is_some_and(|leaf| leaf.field_type.is_implied())
+        self.leaf(field.leaf)
+            .is_some_and(|leaf| leaf.field_type.is_implied())
     }
 }
 
@@ -144,7 +164,11 @@ mod tests {
 
     /// Asserts that the mapping in a request renders as OpenSearch 3.1 renders it.
     fn assert_printed(name: &str, sent: Value, printed: &str) {
-        let mapping = Mapping::parse(&json!({"properties": {name: sent}}), &MappingRules::default()).unwrap();
+        let mapping = Mapping::parse(
+            &json!({"properties": {name: sent}}),
+            &MappingRules::default(),
+        )
+        .unwrap();
         let text = serde_json::to_string(&mapping.to_json()["properties"][name]).unwrap();
         assert_eq!(text, printed.replace(": ", ":").replace(", ", ","));
     }
@@ -181,7 +205,11 @@ mod tests {
             json!({"type": "date", "format": "yyyy", "ignore_malformed": true, "null_value": "2020", "store": true, "copy_to": "a"}),
             r#"{"type": "date", "store": true, "format": "yyyy", "null_value": "2020", "ignore_malformed": true, "copy_to": ["a"]}"#,
         );
-        assert_printed("f", json!({"type": "float", "null_value": 5}), r#"{"type": "float", "null_value": 5.0}"#);
+        assert_printed(
+            "f",
+            json!({"type": "float", "null_value": 5}),
+            r#"{"type": "float", "null_value": 5.0}"#,
+        );
         assert_printed(
             "k",
             json!({"type": "keyword", "index": "true", "doc_values": "false", "ignore_above": 10}),
@@ -196,8 +224,16 @@ mod tests {
             json!({"type": "object", "enabled": true, "dynamic": "strict", "properties": {"z": {"type": "long"}, "a": {"type": "long"}}}),
             r#"{"dynamic": "strict", "properties": {"a": {"type": "long"}, "z": {"type": "long"}}}"#,
         );
-        assert_printed("o", json!({"enabled": false, "type": "object"}), r#"{"type": "object", "enabled": false}"#);
-        assert_printed("o", json!({"dynamic": true, "properties": {}}), r#"{"type": "object", "dynamic": "true"}"#);
+        assert_printed(
+            "o",
+            json!({"enabled": false, "type": "object"}),
+            r#"{"type": "object", "enabled": false}"#,
+        );
+        assert_printed(
+            "o",
+            json!({"dynamic": true, "properties": {}}),
+            r#"{"type": "object", "dynamic": "true"}"#,
+        );
     }
 
     #[test]
@@ -209,10 +245,18 @@ mod tests {
         let printed = r#"{"dynamic":"strict","_meta":{"a":2,"z":1},"_routing":{"required":true},"_source":{"enabled":false,"includes":["a"],"excludes":["b"]},"dynamic_date_formats":["yyyy"],"dynamic_templates":[{"a":{"match":"x*","match_mapping_type":"string","mapping":{"type":"keyword"}}}],"date_detection":true,"numeric_detection":false,"properties":{"a":{"properties":{"b":{"type":"long"}}},"z":{"type":"long"}}}"#;
         let mapping = Mapping::parse(&sent, &MappingRules::default()).unwrap();
         assert_eq!(serde_json::to_string(&mapping.to_json()).unwrap(), printed);
-        for nothing in
-            [json!({}), json!({"properties": {}}), json!({"_source": {"enabled": true}}), json!({"_routing": {"required": false}})]
-        {
-            assert_eq!(Mapping::parse(&nothing, &MappingRules::default()).unwrap().to_json(), json!({}));
+        for nothing in [
+            json!({}),
+            json!({"properties": {}}),
+            json!({"_source": {"enabled": true}}),
+            json!({"_routing": {"required": false}}),
+        ] {
+            assert_eq!(
+                Mapping::parse(&nothing, &MappingRules::default())
+                    .unwrap()
+                    .to_json(),
+                json!({})
+            );
         }
     }
 }

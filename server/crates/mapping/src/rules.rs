@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use tandem_common::settings::Settings;
 use tandem_common::settings::analysis::PLUGIN_ANALYZERS;
 use tandem_common::settings::catalogue::{
-    FIELD_NAME_LENGTH_LIMIT, INDEX_ANALYSIS, INDEX_KNN, INDEX_SIMILARITY, MAPPING_COERCE, MAPPING_DEPTH_LIMIT, MAPPING_IGNORE_MALFORMED,
-    NESTED_FIELDS_LIMIT, TOTAL_FIELDS_LIMIT,
+    FIELD_NAME_LENGTH_LIMIT, INDEX_ANALYSIS, INDEX_KNN, INDEX_SIMILARITY, MAPPING_COERCE,
+    MAPPING_DEPTH_LIMIT, MAPPING_IGNORE_MALFORMED, NESTED_FIELDS_LIMIT, TOTAL_FIELDS_LIMIT,
 };
 
 /// The built-in language analyzers.
@@ -49,7 +49,15 @@ pub const ANALYSIS_LANGUAGES: [&str; 35] = [
 ];
 
 /// The other analyzers that every release has built in.
-pub const ANALYZERS_BUILT_IN: [&str; 7] = ["fingerprint", "keyword", "pattern", "simple", "standard", "stop", "whitespace"];
+pub const ANALYZERS_BUILT_IN: [&str; 7] = [
+    "fingerprint",
+    "keyword",
+    "pattern",
+    "simple",
+    "standard",
+    "stop",
+    "whitespace",
+];
 
 /// Built-in analyzers that earlier releases lack.
 pub const ANALYZERS_ADDED: [&str; 3] = ["chinese", "classic", "snowball"];
@@ -86,7 +94,12 @@ impl MappingRules {
     /// Reads the rules from index settings.
     pub fn from_settings(settings: &Settings) -> Self {
         let names_below = |prefix: &str| -> BTreeSet<String> {
-            let below = settings.iter().filter_map(|(key, _)| key.strip_prefix(prefix)?.split('.').next().map(str::to_owned));
+            let below = settings.iter().filter_map(|(key, _)| {
+                key.strip_prefix(prefix)?
+                    .split('.')
+                    .next()
+                    .map(str::to_owned)
+            });
             below.collect()
         };
         MappingRules {
@@ -107,11 +120,16 @@ impl MappingRules {
         }
     }
 
-    /// Returns the rules for a merge inside a Raft command. The merge must give the same result on every release, and earlier releases
-    /// reject whitespace-only field names, trailing dots, [`ANALYZERS_ADDED`], [`PLUGIN_ANALYZERS`], `icu_collation_keyword`, what
-    /// [`is_loosely_written`](crate::is_loosely_written), and each [`level_12_feature`](crate::level_12_feature).
+    /// Returns the rules for a merge inside a Raft command. The merge must give the same result on
+    /// every release, and earlier releases reject whitespace-only field names, trailing dots,
+    /// [`ANALYZERS_ADDED`], [`PLUGIN_ANALYZERS`], `icu_collation_keyword`, what
+    /// [`is_loosely_written`](crate::is_loosely_written), and each
+    /// [`level_12_feature`](crate::level_12_feature).
     pub fn of_command(settings: &Settings) -> Self {
-        MappingRules { is_for_command: true, ..Self::from_settings(settings) }
+        MappingRules {
+            is_for_command: true,
+            ..Self::from_settings(settings)
+        }
     }
 
     /// Rules without limits, for mappings that are checked elsewhere.
@@ -130,7 +148,11 @@ impl MappingRules {
         let is_added = ANALYZERS_ADDED.contains(&name) || PLUGIN_ANALYZERS.contains(&name);
         let is_built_in = ANALYZERS_BUILT_IN.contains(&name) || (!self.is_for_command && is_added);
         let is_default = name == "default" || name == "default_search";
-        self.trusts_names || is_built_in || is_default || ANALYSIS_LANGUAGES.contains(&name) || self.analyzers.contains(name)
+        self.trusts_names
+            || is_built_in
+            || is_default
+            || ANALYSIS_LANGUAGES.contains(&name)
+            || self.analyzers.contains(name)
     }
 
     pub(crate) fn knows_similarity(&self, name: &str) -> bool {
@@ -138,6 +160,9 @@ impl MappingRules {
     }
 
     pub(crate) fn knows_normalizer(&self, name: &str) -> bool {
-        self.trusts_names || name == "lowercase" || name == "default" || self.normalizers.contains(name)
+        self.trusts_names
+            || name == "lowercase"
+            || name == "default"
+            || self.normalizers.contains(name)
     }
 }

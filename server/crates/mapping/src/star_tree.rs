@@ -1,4 +1,5 @@
-//! The `composite` section of a mapping, which defines star trees. They would only speed up aggregations, so none is built.
+//! The `composite` section of a mapping, which defines star trees. They would only speed up
+//! aggregations, so none is built.
 
 use super::Mapping;
 use serde_json::Value;
@@ -11,15 +12,25 @@ impl Mapping {
     /// Checks that each entry is a star tree over fields that are mapped.
     pub(crate) fn check_star_trees(&self, composite: &Value) -> Result<()> {
         let refuse = |reason: String| Err(Error::illegal_argument(reason));
-        let Some(trees) = composite.as_object() else { return refuse(format!("[{KEY}] must be an object")) };
+        let Some(trees) = composite.as_object() else {
+            return refuse(format!("[{KEY}] must be an object"));
+        };
         for (name, tree) in trees {
             if tree["type"] != "star_tree" {
-                return refuse(format!("the type of the composite field [{name}] must be [star_tree]"));
+                return refuse(format!(
+                    "the type of the composite field [{name}] must be [star_tree]"
+                ));
             }
             let config = &tree["config"];
-            let mut entries: Vec<_> = config.get("date_dimension").map(|entry| ("date dimension", entry)).into_iter().collect();
-            for (kind, key, title) in [("dimension", "ordered_dimensions", "ordered_dimensions"), ("metric", "metrics", "metrics section")]
-            {
+            let mut entries: Vec<_> = config
+                .get("date_dimension")
+                .map(|entry| ("date dimension", entry))
+                .into_iter()
+                .collect();
+            for (kind, key, title) in [
+                ("dimension", "ordered_dimensions", "ordered_dimensions"),
+                ("metric", "metrics", "metrics section"),
+            ] {
                 let Some(listed) = config[key].as_array() else {
                     return refuse(format!("{title} is required for star tree field [{name}]"));
                 };

@@ -1,7 +1,7 @@
 //! The data directory of a node: its lock, its format and the node's identity.
 //!
-//! The format is the feature level of the cluster. It is raised only after every node is upgraded, so a node can be downgraded until then.
-//! Afterwards an older release refuses the directory.
+//! The format is the feature level of the cluster. It is raised only after every node is upgraded,
+//! so a node can be downgraded until then. Afterwards an older release refuses the directory.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -21,13 +21,20 @@ pub(crate) fn prepare(data: &Path) -> Result<(File, NodeId)> {
     let lock = lock(&data.join("node.lock"))?;
     check_format(data)?;
     let path = data.join("node.id");
-    // A node that has lost its metadata has forgotten its votes and acknowledgements, so it must take a new identity.
-    let found = if fs::exists(&data.join("raft/log")) { fs::read_if_exists(&path)? } else { None };
+    // A node that has lost its metadata has forgotten its votes and acknowledgements, so it must
+    // take a new identity.
+    let found = if fs::exists(&data.join("raft/log")) {
+        fs::read_if_exists(&path)?
+    } else {
+        None
+    };
     // Without metadata every index would look like one that was deleted.
     if found.is_none() && !fs::list(&data.join("indices"))?.is_empty() {
         let folder = data.display();
         return Err(Error::IllegalState {
-            reason: format!("[{folder}] holds indices but not the metadata that belongs to them; it is not used, so that nothing is lost"),
+            reason: format!(
+                "[{folder}] holds indices but not the metadata that belongs to them; it is not used, so that nothing is lost"
+            ),
         });
     }
     data_folder::mark_if_new(data, FEATURE_LEVEL)?;
@@ -44,9 +51,15 @@ pub(crate) fn prepare(data: &Path) -> Result<(File, NodeId)> {
 
 fn lock(path: &Path) -> Result<File> {
     let existing = fs::read_if_exists(path)?;
-    let mut file = if existing.is_some() { File::open(path)? } else { File::create(path)? };
+    let mut file = if existing.is_some() {
+        File::open(path)?
+    } else {
+        File::create(path)?
+    };
     if !file.try_lock()? {
-        let holder = existing.map(|bytes| String::from_utf8_lossy(&bytes).trim().to_owned()).unwrap_or_default();
+        let holder = existing
+            .map(|bytes| String::from_utf8_lossy(&bytes).trim().to_owned())
+            .unwrap_or_default();
         let folder = path.parent().unwrap_or(path).display().to_string();
         return Err(Error::IllegalState {
             reason: format!(
@@ -59,7 +72,8 @@ fn lock(path: &Path) -> Result<File> {
     Ok(file)
 }
 
-/// Returns the format of the directory. A new directory has the first format until its cluster reports a higher feature level.
+/// Returns the format of the directory. A new directory has the first format until its cluster
+/// reports a higher feature level.
 fn check_format(data: &Path) -> Result<u32> {
     let path = data.join(VERSION);
     let Some(found) = fs::read_if_exists(&path)? else {
@@ -78,14 +92,18 @@ fn check_format(data: &Path) -> Result<u32> {
 /// Checks the folder of a node that lacks the data role.
 ///
 /// # Errors
-/// The node holds shards, and had the role when it last ran. They may be the only copies, and would vanish from the cluster. A node that
-/// has run without the role before only warns, so that an upgrade does not stop it.
+/// The node holds shards, and had the role when it last ran. They may be the only copies, and would
+/// vanish from the cluster. A node that has run without the role before only warns, so that an
+/// upgrade does not stop it.
 pub(crate) fn check_unused_shards(data: &Path, node: &NodeId) -> Result<()> {
     let folder = data.join("indices");
     let mut shards = 0;
     for index in fs::list(&folder)? {
         let entries = fs::list(&folder.join(index)).unwrap_or_default();
-        shards += entries.iter().filter(|name| name.parse::<u32>().is_ok()).count();
+        shards += entries
+            .iter()
+            .filter(|name| name.parse::<u32>().is_ok())
+            .count();
     }
     if shards == 0 {
         return Ok(());
@@ -114,7 +132,10 @@ pub(crate) fn check_unused_shards(data: &Path, node: &NodeId) -> Result<()> {
 pub(crate) fn set_aside_unknown_indices(data: &Path, state: &ClusterState) -> Result<()> {
     let indices = data.join("indices");
     let dangling = data.join("dangling");
-    for uuid in fs::list(&indices)?.into_iter().filter(|uuid| state.index_by_uuid(&IndexUuid(uuid.clone())).is_none()) {
+    for uuid in fs::list(&indices)?
+        .into_iter()
+        .filter(|uuid| state.index_by_uuid(&IndexUuid(uuid.clone())).is_none())
+    {
         log::warn!(index_uuid = uuid, folder = %dangling.display(), "setting aside an index that the cluster does not know");
         fs::create_folders(&dangling)?;
         fs::rename(&indices.join(&uuid), &dangling.join(&uuid))?;
@@ -126,7 +147,11 @@ pub(crate) fn set_aside_unknown_indices(data: &Path, state: &ClusterState) -> Re
 
 /// Records the format of this release once the cluster has reached it.
 pub(crate) async fn record_format(data: PathBuf, mut states: watch::Receiver<Arc<ClusterState>>) {
-    if states.wait_for(|state| state.feature_level == FEATURE_LEVEL).await.is_err() {
+    if states
+        .wait_for(|state| state.feature_level == FEATURE_LEVEL)
+        .await
+        .is_err()
+    {
         return;
     }
     if let Err(error) = blocking::run(move || raise_format(&data)).await {
@@ -158,7 +183,12 @@ mod tests {
         add_metadata(folder.path());
         let (held, id) = prepare(folder.path()).unwrap();
         let error = prepare(folder.path()).expect_err("the lock is held");
-        assert!(error.to_string().contains(&format!("process with id [{}]", std::process::id())), "{error}");
+        assert!(
+            error
+                .to_string()
+                .contains(&format!("process with id [{}]", std::process::id())),
+            "{error}"
+        );
         drop(held);
         assert_eq!(prepare(folder.path()).unwrap().1, id);
         fs::remove_folder(&folder.path().join("raft")).unwrap();
@@ -170,7 +200,12 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         drop(prepare(folder.path()).unwrap());
         fs::create_folders(&folder.path().join("indices/u/0")).unwrap();
-        assert!(prepare(folder.path()).expect_err("refused").to_string().contains("so that nothing is lost"));
+        assert!(
+            prepare(folder.path())
+                .expect_err("refused")
+                .to_string()
+                .contains("so that nothing is lost")
+        );
         add_metadata(folder.path());
         assert!(prepare(folder.path()).is_ok());
     }
@@ -179,7 +214,12 @@ mod tests {
     fn data_of_another_layout_is_refused() {
         let folder = tempfile::tempdir().unwrap();
         fs::write_durably(&folder.path().join("VERSION"), b"99").unwrap();
-        assert!(prepare(folder.path()).expect_err("refused").to_string().contains("version [99]"));
+        assert!(
+            prepare(folder.path())
+                .expect_err("refused")
+                .to_string()
+                .contains("version [99]")
+        );
     }
 
     #[test]
@@ -211,7 +251,10 @@ mod tests {
             let is_used = fs::exists(&data.join("raft/log"));
             assert!(is_used || position < has_metadata, "{what}");
             assert_eq!(found == id, is_used, "{what}");
-            assert!(check_format(data).unwrap() == FEATURE_LEVEL || position < has_format, "{what}");
+            assert!(
+                check_format(data).unwrap() == FEATURE_LEVEL || position < has_format,
+                "{what}"
+            );
             assert!(fs::exists(&data.join("CREATED")), "{what}");
         }
     }

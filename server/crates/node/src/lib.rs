@@ -1,9 +1,10 @@
 //! A node without its listeners.
 //!
-//! - *What it is*: opens the data directory, builds the services, and starts and stops the background tasks. `lifecycle` is here because
-//!   it uses both the actions and replication.
+//! - *What it is*: opens the data directory, builds the services, and starts and stops the
+//!   background tasks. `lifecycle` is here because it uses both the actions and replication.
 //! - *Types to know*: [`Node`].
-//! - **Invariants**: one process holds the data directory. Shards are reconciled only after the node has joined its cluster.
+//! - **Invariants**: one process holds the data directory. Shards are reconciled only after the
+//!   node has joined its cluster.
 //! - *How it fails*: at startup, with the reason.
 //! - *How it is tested*: by every process test.
 #![warn(missing_docs)]
@@ -33,18 +34,30 @@ use tandem_shard::IndexBuffer;
 use tandem_state::command::without_connections;
 use tandem_state::{DiscoveryNode, FEATURE_LEVEL};
 
-/// How long the start of a node waits for its cluster (OpenSearch's `discovery.initial_state_timeout`).
+/// How long the start of a node waits for its cluster (OpenSearch's
+/// `discovery.initial_state_timeout`).
 const JOIN_WAIT: Duration = Duration::from_secs(30);
 /// How long tasks may take to end when the node stops.
 const STOP_LIMIT: Duration = Duration::from_secs(4);
 
 /// The kinds of leader. The last takes what no other does.
-const SOURCES: &[&dyn Source] = &[&tandem_bridge::RestSource { check_policy: lifecycle::policies::check }, &Native];
+const SOURCES: &[&dyn Source] = &[
+    &tandem_bridge::RestSource {
+        check_policy: lifecycle::policies::check,
+    },
+    &Native,
+];
 
 /// Returns the handlers of the gRPC method `AskReplication`.
 pub fn replication_requests() -> Vec<&'static [Handler<CcrServices>]> {
-    [tandem_following::requests::ALL, wiring::requests::ALL, tandem_bridge::requests::ALL, tandem_archive::REQUESTS, tandem_alter::REQUESTS]
-        .concat()
+    [
+        tandem_following::requests::ALL,
+        wiring::requests::ALL,
+        tandem_bridge::requests::ALL,
+        tandem_archive::REQUESTS,
+        tandem_alter::REQUESTS,
+    ]
+    .concat()
 }
 
 /// The published addresses of a node's listeners.
@@ -65,11 +78,12 @@ pub struct Node {
 }
 
 impl Node {
-    /// Locks the data directory, opens the metadata and starts discovery. The caller must then serve requests from other nodes and call
-    /// [`Self::join`].
+    /// Locks the data directory, opens the metadata and starts discovery. The caller must then
+    /// serve requests from other nodes and call [`Self::join`].
     ///
     /// # Errors
-    /// The directory is locked by another process or was written by a newer version; the metadata is corrupt.
+    /// The directory is locked by another process or was written by a newer version; the metadata
+    /// is corrupt.
     #[tandem_common::boxed]
     pub async fn open(config: Config, addresses: Addresses) -> Result<Node> {
         let data = config.data_path();
@@ -78,7 +92,9 @@ impl Node {
         let authenticator = Arc::new(tandem_action::security::open(&config).await?);
         let tasks = Tasks::new();
         let node = DiscoveryNode {
-            name: config.node_name().unwrap_or_else(|| id.as_str().chars().take(7).collect()),
+            name: config
+                .node_name()
+                .unwrap_or_else(|| id.as_str().chars().take(7).collect()),
             id,
             session: SessionId::random(),
             transport_address: addresses.transport,
@@ -99,10 +115,15 @@ impl Node {
             accept_old_metadata: config.accepts_old_metadata(),
         };
         let folder = data.join("raft");
-        let has_new_identity = blocking::run(move || tandem_cluster::service::has_new_identity(&folder)).await?;
+        let has_new_identity =
+            blocking::run(move || tandem_cluster::service::has_new_identity(&folder)).await?;
         let is_isolated = has_new_identity || !NEW_IDENTITY.text(&config).is_empty();
         // The configuration of a copy is usually copied too.
-        let settings = Arc::new(if is_isolated { without_connections(&config.settings()) } else { config.settings() });
+        let settings = Arc::new(if is_isolated {
+            without_connections(&config.settings())
+        } else {
+            config.settings()
+        });
         check_rest_remotes(&settings, &settings)?;
         check_remotes(&settings)?;
         let cluster_config = ClusterConfig {
@@ -114,16 +135,29 @@ impl Node {
         };
         let cluster = ClusterService::open_with(cluster_config, config.tls.clone(), &tasks).await?;
         tandem_failover::group::standby::offer_file_copies(&cluster);
-        tasks.spawn("data-format", data_directory::record_format(data.clone(), cluster.watch()));
+        tasks.spawn(
+            "data-format",
+            data_directory::record_format(data.clone(), cluster.watch()),
+        );
         let remotes = RemoteClusters::new(Arc::clone(&settings)).with_tls(config.tls.clone());
         let buffer = IndexBuffer::from_setting(INDEX_BUFFER_SIZE.text(&config), memory::total())?;
         let repositories = Arc::new(tandem_repository::Repositories::new(Arc::clone(&settings)));
-        let indices =
-            IndicesService::new(data.join("indices"), cluster.clone(), remotes.clone(), tasks.clone(), buffer, Arc::clone(&repositories));
+        let indices = IndicesService::new(
+            data.join("indices"),
+            cluster.clone(),
+            remotes.clone(),
+            tasks.clone(),
+            buffer,
+            Arc::clone(&repositories),
+        );
         tandem_archive::restore::serve_recoveries(&indices);
         tasks.spawn("file-copies", Arc::clone(&indices).follow_file_copies());
         let memory = RequestMemory::new(&settings)?;
-        let access = AccessControl { cluster: cluster.clone(), authorizer: Arc::default(), settings: Arc::clone(&settings) };
+        let access = AccessControl {
+            cluster: cluster.clone(),
+            authorizer: Arc::default(),
+            settings: Arc::clone(&settings),
+        };
         let history = HistoryServices {
             cluster: cluster.clone(),
             indices: Arc::clone(&indices),
@@ -136,7 +170,9 @@ impl Node {
             indices,
             remotes,
             tasks: tasks.clone(),
-            task_manager: Arc::new(tandem_action::task_manager::TaskManager::new(data.join("tasks"))),
+            task_manager: Arc::new(tandem_action::task_manager::TaskManager::new(
+                data.join("tasks"),
+            )),
             settings,
             memory,
             contexts: Arc::default(),
@@ -159,7 +195,11 @@ impl Node {
             listings: Arc::default(),
             restore_points: Default::default(),
         };
-        Ok(Node { services: CcrServices::new(services.into(), SOURCES, &wiring::HOOKS), data, _lock: lock })
+        Ok(Node {
+            services: CcrServices::new(services.into(), SOURCES, &wiring::HOOKS),
+            data,
+            _lock: lock,
+        })
     }
 
     /// Calls [`Self::open`] and [`Self::join`], for a single-node cluster.
@@ -173,8 +213,9 @@ impl Node {
         Ok(node)
     }
 
-    /// Starts shard reconciliation and the other background tasks once this process has joined the cluster. Waits only a limited time for
-    /// the join, because a node without a cluster must still respond to requests.
+    /// Starts shard reconciliation and the other background tasks once this process has joined the
+    /// cluster. Waits only a limited time for the join, because a node without a cluster must still
+    /// respond to requests.
     #[tandem_common::boxed]
     pub async fn join(&self) {
         let sampled = self.services.clone();
@@ -186,10 +227,15 @@ impl Node {
         let data = self.data.clone();
         services.tasks.clone().spawn("join", async move {
             let mut states = services.cluster.watch();
-            if states.wait_for(|_| services.cluster.is_member()).await.is_err() {
+            if states
+                .wait_for(|_| services.cluster.is_member())
+                .await
+                .is_err()
+            {
                 return;
             }
-            // Only after the join is the cluster state recent enough to tell which indices were deleted.
+            // Only after the join is the cluster state recent enough to tell which indices were
+            // deleted.
             if let Err(error) = clear_unknown_indices(&services, data).await {
                 log::warn!(%error, "the data of deleted indices was not removed");
             }
@@ -211,7 +257,11 @@ impl Node {
             tandem_archive::start(&services);
             tandem_alter::start(&services);
         });
-        let context = Context::with_timeout(Subject::Node, Action("internal:cluster/coordination/join"), JOIN_WAIT);
+        let context = Context::with_timeout(
+            Subject::Node,
+            Action("internal:cluster/coordination/join"),
+            JOIN_WAIT,
+        );
         if let Err(error) = self.services.cluster.joined_unless_isolated(&context).await {
             log::debug!(%error, "starting without a cluster");
         }
@@ -237,7 +287,8 @@ impl Node {
         tandem_archive::write::flush::before_shutdown(&self.services).await;
     }
 
-    /// Leaves the cluster, which hands this node's primaries to their replicas. The shards stay open until [`Self::stop`].
+    /// Leaves the cluster, which hands this node's primaries to their replicas. The shards stay
+    /// open until [`Self::stop`].
     #[tandem_common::boxed]
     pub async fn leave(&self) {
         self.services.indices.stop_reconciling();
@@ -254,7 +305,8 @@ impl Node {
     }
 }
 
-/// Removes the data of the indices that the cluster state lacks. A detached node keeps them: the cluster may only have lost track of them.
+/// Removes the data of the indices that the cluster state lacks. A detached node keeps them: the
+/// cluster may only have lost track of them.
 async fn clear_unknown_indices(services: &CcrServices, data: PathBuf) -> Result<()> {
     let state = services.cluster.state();
     if !services.cluster.was_detached() {

@@ -1,4 +1,5 @@
-//! The word in a group's `status`. As with OpenSearch's followers it says what the group is doing, not how safe the data are.
+//! The word in a group's `status`. As with OpenSearch's followers it says what the group is doing,
+//! not how safe the data are.
 
 use crate::Assessment;
 use crate::leadership::Leadership;
@@ -29,14 +30,18 @@ impl Assessment {
         }
         let members = self.replicas.0.values().map(|replica| match replica.state {
             ReplicaState::Paused | ReplicaState::Failed | ReplicaState::Blocked => Progress::Stuck,
-            ReplicaState::Bootstrapping | ReplicaState::Resyncing | ReplicaState::Unknown => Progress::Starting,
+            ReplicaState::Bootstrapping | ReplicaState::Resyncing | ReplicaState::Unknown => {
+                Progress::Starting
+            }
             ReplicaState::InSync
             | ReplicaState::Following
             | ReplicaState::OutOfSync
             | ReplicaState::Behind
             | ReplicaState::Disconnected => Progress::Steady,
             // These are no working members.
-            ReplicaState::LeaderDeleted | ReplicaState::Promoted | ReplicaState::Missing => Progress::Steady,
+            ReplicaState::LeaderDeleted | ReplicaState::Promoted | ReplicaState::Missing => {
+                Progress::Steady
+            }
         });
         match members.fold(task, Progress::max) {
             _ if group.is_paused() => ReplicationState::Paused,

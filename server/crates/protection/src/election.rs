@@ -13,7 +13,8 @@ use tandem_state::groups::Group;
 use tandem_state::lead::{Candidacy, Record, Vote};
 
 /// What a person does about clones.
-pub const CLONE_ADVICE: &str = "stop the copy, and send POST /_plugins/_replication/_votes/_keep to the cluster that stays";
+pub const CLONE_ADVICE: &str =
+    "stop the copy, and send POST /_plugins/_replication/_votes/_keep to the cluster that stays";
 
 /// The observations of a group's failover task.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -56,17 +57,21 @@ pub struct LeadStatus {
     pub state: &'static str,
     /// The newest record that this cluster knows.
     pub record: Arc<Record>,
-    /// The in-sync clusters that a quorum is known to have stored, by UUID; without this one if it could not take over.
+    /// The in-sync clusters that a quorum is known to have stored, by UUID; without this one if it
+    /// could not take over.
     pub in_sync: Vec<String>,
-    /// Why this cluster may lack acknowledged writes because of a copy, whatever its cached sync state says.
+    /// Why this cluster may lack acknowledged writes because of a copy, whatever its cached sync
+    /// state says.
     pub doubt: Option<&'static str>,
-    /// On the follower: whether it could be elected if the leader were lost, and why. `None` if that is not known.
+    /// On the follower: whether it could be elected if the leader were lost, and why. `None` if
+    /// that is not known.
     pub eligibility: Option<(bool, String)>,
     /// For how long this node still holds the leader lease.
     pub lease_left: Duration,
     /// Whether an operator has made this cluster lead without a quorum.
     pub is_forced: bool,
-    /// In a follower, the regular indices that match the group's pattern. They reject writes, and prevent followers of the same name.
+    /// In a follower, the regular indices that match the group's pattern. They reject writes, and
+    /// prevent followers of the same name.
     pub not_following: Vec<String>,
     /// The cluster manager's report; empty if it did not respond.
     pub report: Report,
@@ -88,23 +93,36 @@ pub struct Takeover {
 }
 
 /// Returns the status of a group that has failover.
-pub fn assess(state: &ClusterState, group: &Group, lease: NodeLease, mut report: Report, now_millis: i64) -> Option<LeadStatus> {
+pub fn assess(
+    state: &ClusterState,
+    group: &Group,
+    lease: NodeLease,
+    mut report: Report,
+    now_millis: i64,
+) -> Option<LeadStatus> {
     let candidacy = state.candidacy(&group.name)?;
     let record = candidacy.record();
     // The report may be older than the record.
     if report.standing == Some(Standing::InSync) && !record.in_sync.contains(candidacy.me) {
         report.standing = Some(Standing::OutOfSync);
     }
-    // The leader removes the standby from the in-sync set as soon as it hears of such an index. This cluster knows of it first.
-    if matches!(report.standing, Some(Standing::InSync | Standing::WithinMaxLoss))
-        && let Some((index, why)) = state.unfollowed_indices(group).pop_first()
+    // The leader removes the standby from the in-sync set as soon as it hears of such an index.
+    // This cluster knows of it first.
+    if matches!(
+        report.standing,
+        Some(Standing::InSync | Standing::WithinMaxLoss)
+    ) && let Some((index, why)) = state.unfollowed_indices(group).pop_first()
     {
         report.standing = Some(Standing::Unfit);
         report.unfit = Some(format!("index [{index}] {why}"));
     }
 
     let mut leadership = Leadership::by_lease(candidacy, group, lease);
-    let is_barred = report.is_stranger || report.objections.values().any(|objection| *objection == Objection::Barred);
+    let is_barred = report.is_stranger
+        || report
+            .objections
+            .values()
+            .any(|objection| *objection == Objection::Barred);
     if is_barred && matches!(leadership, Leadership::HandingOver | Leadership::TakingOver) {
         leadership = Leadership::NoQuorum;
     }
@@ -116,15 +134,34 @@ pub fn assess(state: &ClusterState, group: &Group, lease: NodeLease, mut report:
     if is_eligible == Some(true)
         && let Some(until) = state.maintenance_until(&group.name, now_millis)
     {
-        eligibility = Some((false, format!("automatic failover is suspended for maintenance until {}", iso_time(until))));
+        eligibility = Some((
+            false,
+            format!(
+                "automatic failover is suspended for maintenance until {}",
+                iso_time(until)
+            ),
+        ));
     }
 
-    let stored = &candidacy.lead.settled.as_ref().unwrap_or(&candidacy.vote.record).in_sync;
-    let is_stray = |index: &&String| state.lead_over(index).is_some_and(|over| over.lead.id == record.id);
+    let stored = &candidacy
+        .lead
+        .settled
+        .as_ref()
+        .unwrap_or(&candidacy.vote.record)
+        .in_sync;
+    let is_stray = |index: &&String| {
+        state
+            .lead_over(index)
+            .is_some_and(|over| over.lead.id == record.id)
+    };
     Some(LeadStatus {
         state: leadership.as_str(),
         record: Arc::clone(&candidacy.vote.record),
-        in_sync: stored.iter().filter(|cluster| !is_refused || cluster.as_str() != candidacy.me).cloned().collect(),
+        in_sync: stored
+            .iter()
+            .filter(|cluster| !is_refused || cluster.as_str() != candidacy.me)
+            .cloned()
+            .collect(),
         doubt,
         eligibility,
         lease_left: lease.leader_lease.unwrap_or_default(),
@@ -134,7 +171,9 @@ pub fn assess(state: &ClusterState, group: &Group, lease: NodeLease, mut report:
         } else {
             Vec::new()
         },
-        is_in_sync: record.is_automatic() && !is_refused && report.standing == Some(Standing::InSync),
+        is_in_sync: record.is_automatic()
+            && !is_refused
+            && report.standing == Some(Standing::InSync),
         report,
     })
 }
@@ -148,7 +187,12 @@ pub(crate) fn outlook(status: Option<&LeadStatus>) -> Takeover {
         Some(None) => (false, "its cluster manager has not reported".to_owned()),
         Some(Some(eligibility)) => eligibility,
     };
-    Takeover { is_automatic, would_happen, is_in_sync: status.is_some_and(|status| status.is_in_sync), reason }
+    Takeover {
+        is_automatic,
+        would_happen,
+        is_in_sync: status.is_some_and(|status| status.is_in_sync),
+        reason,
+    }
 }
 
 fn eligibility(record: &Record, report: &Report) -> Option<(bool, String)> {
@@ -162,7 +206,10 @@ fn eligibility(record: &Record, report: &Report) -> Option<(bool, String)> {
         Standing::WithinMaxLoss => "its lag is within the allowed data loss (max_loss)",
         Standing::ByHand => "it is being promoted",
         Standing::OutOfSync => "it may lack acknowledged writes",
-        Standing::Unfit => report.unfit.as_deref().unwrap_or("its indices are not ready"),
+        Standing::Unfit => report
+            .unfit
+            .as_deref()
+            .unwrap_or("its indices are not ready"),
     };
     let behind = (report.is_copy && standing == Standing::OutOfSync).then_some(Objection::Behind);
     if let Some(objection) = report.objections.values().copied().chain(behind).max() {
@@ -190,7 +237,9 @@ pub(crate) fn witness_failure(record: &Record, report: &Report) -> Option<String
     let why = match (report.voters.get(&witness.uuid), report.witness_answer_age) {
         (None, _) => "has not answered yet".to_owned(),
         (Some(Some(error)), _) => format!("does not answer: {error}"),
-        (Some(None), Some(age)) if age > record.terms.lease * 2 => format!("has not answered for {} s", age.as_secs()),
+        (Some(None), Some(age)) if age > record.terms.lease * 2 => {
+            format!("has not answered for {} s", age.as_secs())
+        }
         (Some(None), _) => return None,
     };
     Some(format!("the witness [{}] {why}", witness.name))
@@ -209,32 +258,62 @@ pub fn describe_objection(objection: Objection) -> String {
     }
 }
 
-/// Returns the in-sync clusters in a voter's record, except one that it would refuse because of a copy. Only the leader can remove that.
+/// Returns the in-sync clusters in a voter's record, except one that it would refuse because of a
+/// copy. Only the leader can remove that.
 pub fn accepted_in_sync(vote: &Vote) -> Vec<&str> {
     let record = &vote.record;
     let is_refused = |cluster: &str| {
-        let Some(known) = vote.acquaintance.contenders.get(cluster) else { return false };
-        known.clone.is_some() || record.incarnations.get(cluster).is_some_and(|named| !known.inherits(named.mark))
+        let Some(known) = vote.acquaintance.contenders.get(cluster) else {
+            return false;
+        };
+        known.clone.is_some()
+            || record
+                .incarnations
+                .get(cluster)
+                .is_some_and(|named| !known.inherits(named.mark))
     };
-    record.in_sync.iter().map(String::as_str).filter(|cluster| *cluster == record.holder || !is_refused(cluster)).collect()
+    record
+        .in_sync
+        .iter()
+        .map(String::as_str)
+        .filter(|cluster| *cluster == record.holder || !is_refused(cluster))
+        .collect()
 }
 
-/// Whether this cluster follows, and another with its identity may have confirmed writes that it lacks.
+/// Whether this cluster follows, and another with its identity may have confirmed writes that it
+/// lacks.
 fn is_suspect(candidacy: Candidacy<'_>, report: &Report) -> bool {
-    let is_unproven = candidacy.record().incarnations.get(candidacy.me).is_some_and(|named| named.is_unproven);
-    let is_refused = report.objections.values().any(|objection| *objection >= Objection::Behind);
+    let is_unproven = candidacy
+        .record()
+        .incarnations
+        .get(candidacy.me)
+        .is_some_and(|named| named.is_unproven);
+    let is_refused = report
+        .objections
+        .values()
+        .any(|objection| *objection >= Objection::Behind);
     !candidacy.is_holder() && (report.is_copy || is_unproven || is_refused)
 }
 
-/// Returns why what this follower remembers of its last contact with the leader does not show that it has every acknowledged write.
+/// Returns why what this follower remembers of its last contact with the leader does not show that
+/// it has every acknowledged write.
 fn copy_warning(candidacy: Candidacy<'_>, report: &Report) -> Option<&'static str> {
     let record = candidacy.record();
-    let is_unheard = report.replied.iter().all(|voter| voter == candidacy.me) || !report.voters.contains_key(&record.terms.witness.uuid);
+    let is_unheard = report.replied.iter().all(|voter| voter == candidacy.me)
+        || !report.voters.contains_key(&record.terms.witness.uuid);
     let is_unchecked = !report.objections.is_empty() || is_unheard;
     if is_suspect(candidacy, report) || report.is_stranger {
-        Some("this cluster may lack acknowledged writes: it was started from a copy of its data, or has had a clone")
-    } else if is_unchecked && !candidacy.is_holder() && record.is_automatic() && record.incarnations.contains_key(candidacy.me) {
-        Some("this cluster may lack acknowledged writes: the voters cannot tell yet whether it runs on an old copy of its data")
+        Some(
+            "this cluster may lack acknowledged writes: it was started from a copy of its data, or has had a clone",
+        )
+    } else if is_unchecked
+        && !candidacy.is_holder()
+        && record.is_automatic()
+        && record.incarnations.contains_key(candidacy.me)
+    {
+        Some(
+            "this cluster may lack acknowledged writes: the voters cannot tell yet whether it runs on an old copy of its data",
+        )
     } else {
         None
     }

@@ -10,7 +10,11 @@ use tandem_state::promotions::{Cause, Promotion};
 
 /// Returns the promotions of a group in this cluster, the oldest first.
 pub(crate) fn leader_changes(state: &ClusterState, group: &Group) -> Vec<LeaderChange> {
-    let records = state.promotions.history.iter().filter(|record| record.group.as_ref() == Some(&group.name) && !record.is_partial);
+    let records = state
+        .promotions
+        .history
+        .iter()
+        .filter(|record| record.group.as_ref() == Some(&group.name) && !record.is_partial);
     let here = ClusterLabels::new(state, &group.peer).here;
     records.map(|record| describe(&here, record)).collect()
 }
@@ -18,11 +22,23 @@ pub(crate) fn leader_changes(state: &ClusterState, group: &Group) -> Vec<LeaderC
 fn describe(leader: &str, record: &Promotion) -> LeaderChange {
     let (kind, how) = match record.occasion.cause {
         Cause::Takeover => (LeaderChangeKind::AutomaticFailover, "took over"),
-        Cause::Switchover | Cause::Cutover => (LeaderChangeKind::Switchover, "took over by a switchover"),
-        Cause::Promote | Cause::Stop => (LeaderChangeKind::ManualFailover, "took over by a manual failover"),
+        Cause::Switchover | Cause::Cutover => {
+            (LeaderChangeKind::Switchover, "took over by a switchover")
+        }
+        Cause::Promote | Cause::Stop => (
+            LeaderChangeKind::ManualFailover,
+            "took over by a manual failover",
+        ),
     };
-    let writes_paused_seconds = record.cost.and_then(|cost| cost.paused_millis).map(|millis| millis as f64 / 1e3);
-    let is_proven = record.cost.map_or(kind == LeaderChangeKind::Switchover, |cost| cost.is_lossless);
+    let writes_paused_seconds = record
+        .cost
+        .and_then(|cost| cost.paused_millis)
+        .map(|millis| millis as f64 / 1e3);
+    let is_proven = record
+        .cost
+        .map_or(kind == LeaderChangeKind::Switchover, |cost| {
+            cost.is_lossless
+        });
     let pause = match writes_paused_seconds {
         None => String::new(),
         Some(seconds) if seconds < 1.0 => "; writes paused for less than a second".to_owned(),
@@ -31,13 +47,20 @@ fn describe(leader: &str, record: &Promotion) -> LeaderChange {
         Some(seconds) => format!("; writes paused for up to {seconds:.0} s"),
     };
 
-    let has_uncovered = record.readiness.as_ref().is_some_and(|readiness| ProblemKind::NotCovered.is_among(&readiness.problems));
+    let has_uncovered = record
+        .readiness
+        .as_ref()
+        .is_some_and(|readiness| ProblemKind::NotCovered.is_among(&readiness.problems));
     let has_left_indices = !record.missing.is_empty() || has_uncovered;
     let loss = match (is_proven, record.cost) {
-        (true, _) if has_left_indices => "indices that were not replicated stayed behind, and no other acknowledged write was lost",
+        (true, _) if has_left_indices => {
+            "indices that were not replicated stayed behind, and no other acknowledged write was lost"
+        }
         (true, _) => "no acknowledged write was lost",
         (false, None) => "its cost was not recorded",
-        (false, Some(_)) => "acknowledged writes may have been lost, and the former leader lists any as lost writes when it has rejoined",
+        (false, Some(_)) => {
+            "acknowledged writes may have been lost, and the former leader lists any as lost writes when it has rejoined"
+        }
     };
     LeaderChange {
         at: iso_time(record.at_millis),
@@ -46,7 +69,10 @@ fn describe(leader: &str, record: &Promotion) -> LeaderChange {
         leader: leader.to_owned(),
         writes_paused_seconds,
         lossless: is_proven && !has_left_indices,
-        description: format!("{leader} {how} at {}{pause}; {loss}", clock_time(record.at_millis)),
+        description: format!(
+            "{leader} {how} at {}{pause}; {loss}",
+            clock_time(record.at_millis)
+        ),
     }
 }
 

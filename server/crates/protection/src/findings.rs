@@ -1,4 +1,5 @@
-//! Readiness: what a follower would be without after a promotion. Whatever cannot be checked is a finding too.
+//! Readiness: what a follower would be without after a promotion. Whatever cannot be checked is a
+//! finding too.
 
 use crate::coverage;
 use crate::election::Takeover;
@@ -41,9 +42,11 @@ pub struct Findings {
     pub is_reachable: bool,
     /// If it has not: what was found when it last did.
     pub last_known: Option<LastReadiness>,
-    /// A sentence for each thing that a promotion now would be without. Only the answers to requests have this and `last_known`.
+    /// A sentence for each thing that a promotion now would be without. Only the answers to
+    /// requests have this and `last_known`.
     pub will_be_missing: Vec<String>,
-    /// The one of those sentences that is about the writes since the last contact, unless the voters rule them out.
+    /// The one of those sentences that is about the writes since the last contact, unless the
+    /// voters rule them out.
     pub late_writes: Option<String>,
     /// Why this cluster is not ready.
     pub problems: Vec<Problem>,
@@ -72,7 +75,10 @@ pub(crate) fn for_group(
     let mut findings = Findings::new(&group.rule.leader_alias, &survey, replicas, seen, &|_| true);
     findings.cluster_name.clone_from(&group.peer.name);
     if group.is_paused() {
-        findings.add(ProblemKind::NotFollowed, format!("replication is paused: {}", group.reason));
+        findings.add(
+            ProblemKind::NotFollowed,
+            format!("replication is paused: {}", group.reason),
+        );
     }
 
     let needed = Needed::by(state, group);
@@ -84,32 +90,61 @@ pub(crate) fn for_group(
 
     // Whoever asks about a standby means all of the leader's indices.
     if group.options.standby
-        && let Some(names) = coverage::in_leader(state, group, seen.leader_indices(group), seen.is_shown)
+        && let Some(names) =
+            coverage::in_leader(state, group, seen.leader_indices(group), seen.is_shown)
     {
-        findings.add(ProblemKind::NotCovered, format!("the pattern leaves out indices that are hidden or begin with a dot: {names}"));
+        findings.add(
+            ProblemKind::NotCovered,
+            format!("the pattern leaves out indices that are hidden or begin with a dot: {names}"),
+        );
     }
 
     findings.add_preflight(&seen.preflight);
-    if let Some(sync) = sync.filter(|sync| group.options.synchronous && sync.state != PartState::Complete) {
+    if let Some(sync) =
+        sync.filter(|sync| group.options.synchronous && sync.state != PartState::Complete)
+    {
         findings.add(
             ProblemKind::NotInSync,
             format!("the leader may have acknowledged writes without this cluster, whose sync state is [{}]", sync.state.as_str()),
         );
     }
     if failover.is_automatic && !failover.would_happen {
-        findings.add(ProblemKind::NoTakeover, format!("this cluster would not take over: {}", failover.reason));
+        findings.add(
+            ProblemKind::NoTakeover,
+            format!("this cluster would not take over: {}", failover.reason),
+        );
     }
 
     if let Ok(survey) = survey {
         if let Some(error) = survey.rejoin_blockers.get(&group.name) {
-            findings.add(ProblemKind::RejoinBlocked, format!("the leader would not rejoin after a failover: {error}"));
+            findings.add(
+                ProblemKind::RejoinBlocked,
+                format!("the leader would not rejoin after a failover: {error}"),
+            );
         }
-        for blocker in survey.forwarding_blockers.get(&group.name).into_iter().flatten() {
-            findings.add(ProblemKind::ForwardingBlocked, format!("forwarding or a switchover would fail: {blocker}"));
+        for blocker in survey
+            .forwarding_blockers
+            .get(&group.name)
+            .into_iter()
+            .flatten()
+        {
+            findings.add(
+                ProblemKind::ForwardingBlocked,
+                format!("forwarding or a switchover would fail: {blocker}"),
+            );
         }
         // A cluster that is down has been reported above.
-        if !findings.problems.iter().any(|problem| problem.kind.traits().subject == Subject::Failover) {
-            for failure in survey.reconnect_failures.get(&group.name).into_iter().flatten() {
+        if !findings
+            .problems
+            .iter()
+            .any(|problem| problem.kind.traits().subject == Subject::Failover)
+        {
+            for failure in survey
+                .reconnect_failures
+                .get(&group.name)
+                .into_iter()
+                .flatten()
+            {
                 findings.add(ProblemKind::ConnectionBroken, failure.clone());
             }
         }
@@ -119,17 +154,30 @@ pub(crate) fn for_group(
 
 /// Returns the followers over a connection that are in no group.
 pub fn single_followers(state: &ClusterState, alias: &str) -> Vec<String> {
-    let followers =
-        state.replications.iter().filter(|(name, entry)| entry.leader_alias == alias && state.group_of_follower(name).is_none());
+    let followers = state.replications.iter().filter(|(name, entry)| {
+        entry.leader_alias == alias && state.group_of_follower(name).is_none()
+    });
     followers.map(|(name, _)| name.clone()).collect()
 }
 
-/// Returns the readiness for what the leader behind `alias` has outside groups, and its indices that have no follower at all.
-pub fn outside_groups(state: &ClusterState, alias: &str, seen: &Observations<'_>) -> (Findings, Vec<String>) {
+/// Returns the readiness for what the leader behind `alias` has outside groups, and its indices
+/// that have no follower at all.
+pub fn outside_groups(
+    state: &ClusterState,
+    alias: &str,
+    seen: &Observations<'_>,
+) -> (Findings, Vec<String>) {
     let groups = coverage::groups_from(state, alias);
-    let entries = || state.replications.values().filter(|entry| entry.leader_alias == alias);
-    let expected: Vec<&str> =
-        entries().map(|entry| entry.leader_cluster.as_str()).chain(groups.iter().map(|group| group.peer.uuid.as_str())).collect();
+    let entries = || {
+        state
+            .replications
+            .values()
+            .filter(|entry| entry.leader_alias == alias)
+    };
+    let expected: Vec<&str> = entries()
+        .map(|entry| entry.leader_cluster.as_str())
+        .chain(groups.iter().map(|group| group.peer.uuid.as_str()))
+        .collect();
     let survey = seen.survey(alias, &expected);
     let singles = single_followers(state, alias);
     let replicas = replica::assess_each(state, &singles, &seen.streams, seen.lag_max);
@@ -140,19 +188,35 @@ pub fn outside_groups(state: &ClusterState, alias: &str, seen: &Observations<'_>
         coverage::holds_data(index)
             && index.leader_cluster != state.cluster_uuid
             && !followed.contains(index.uuid.as_str())
-            && !groups.iter().any(|group| coverage::is_covered(group, index))
+            && !groups
+                .iter()
+                .any(|group| coverage::is_covered(group, index))
     };
-    let mut uncovered: Vec<String> =
-        survey.iter().flat_map(|survey| &survey.indices).filter(is_uncovered).map(|index| index.name.clone()).collect();
+    let mut uncovered: Vec<String> = survey
+        .iter()
+        .flat_map(|survey| &survey.indices)
+        .filter(is_uncovered)
+        .map(|index| index.name.clone())
+        .collect();
     let count = uncovered.len();
     uncovered.retain(|name| (seen.is_shown)(name));
     if count > 0 {
-        findings.add(ProblemKind::NotCovered, format!("indices of the leader are not replicated: {}", named(&uncovered, count)));
+        findings.add(
+            ProblemKind::NotCovered,
+            format!(
+                "indices of the leader are not replicated: {}",
+                named(&uncovered, count)
+            ),
+        );
     }
 
     if survey.as_ref().is_ok_and(|survey| survey.refuses_rule) {
-        findings
-            .add(ProblemKind::LeaderPutBack, format!("the leader {PUT_BACK}, so a rule follows no new index; [autofollow_stats] names it"));
+        findings.add(
+            ProblemKind::LeaderPutBack,
+            format!(
+                "the leader {PUT_BACK}, so a rule follows no new index; [autofollow_stats] names it"
+            ),
+        );
     }
     findings.add_definitions(&survey, &|_, _| true);
     findings.add_index_filters(state, singles.iter().filter(|name| (seen.is_shown)(name)));
@@ -168,18 +232,35 @@ impl Findings {
         self.is_reachable && self.problems.is_empty()
     }
 
-    fn new(alias: &str, survey: &Result<&Survey>, replicas: &Replicas, seen: &Observations<'_>, is_shown: &dyn Fn(&str) -> bool) -> Self {
-        let mut findings =
-            Findings { leader_alias: alias.to_owned(), is_reachable: survey.is_ok(), lag: replicas.lag(), ..Findings::default() };
+    fn new(
+        alias: &str,
+        survey: &Result<&Survey>,
+        replicas: &Replicas,
+        seen: &Observations<'_>,
+        is_shown: &dyn Fn(&str) -> bool,
+    ) -> Self {
+        let mut findings = Findings {
+            leader_alias: alias.to_owned(),
+            is_reachable: survey.is_ok(),
+            lag: replicas.lag(),
+            ..Findings::default()
+        };
         match survey {
             Ok(survey) => {
                 findings.cluster_name.clone_from(&survey.peer.name);
                 findings.definitions = survey.differences.clone().ok();
             }
-            Err(error) => findings.add(ProblemKind::LeaderUnreachable, format!("what the leader has now is not known: {error}")),
+            Err(error) => findings.add(
+                ProblemKind::LeaderUnreachable,
+                format!("what the leader has now is not known: {error}"),
+            ),
         }
 
-        let Lag { operations, seconds, .. } = findings.lag;
+        let Lag {
+            operations,
+            seconds,
+            ..
+        } = findings.lag;
         if seconds > seen.lag_max.as_secs_f64() {
             findings.add(
                 ProblemKind::FollowerLag,
@@ -192,7 +273,10 @@ impl Findings {
         let count = findings.not_followed.len();
         findings.not_followed.retain(|index, _| is_shown(index));
         if count > 0 {
-            findings.add(ProblemKind::NotFollowed, describe_not_followed(&findings.not_followed, count));
+            findings.add(
+                ProblemKind::NotFollowed,
+                describe_not_followed(&findings.not_followed, count),
+            );
         }
         findings
     }
@@ -201,36 +285,70 @@ impl Findings {
         self.problems.push(Problem { kind, reason });
     }
 
-    /// Adds a problem for each kind of definition of which one that `counts` is missing or different.
+    /// Adds a problem for each kind of definition of which one that `counts` is missing or
+    /// different.
     fn add_definitions(&mut self, survey: &Result<&Survey>, counts: &dyn Fn(&str, &str) -> bool) {
         match survey.as_ref().map(|survey| &survey.differences) {
             Ok(Ok(differences)) => {
                 for (kind, of_kind) in differences {
-                    let names: Vec<String> =
-                        of_kind.missing.iter().chain(&of_kind.different).filter(|name| counts(kind, name)).cloned().collect();
-                    let count = names.len() + if counts(kind, "") { of_kind.withheld } else { 0 };
+                    let names: Vec<String> = of_kind
+                        .missing
+                        .iter()
+                        .chain(&of_kind.different)
+                        .filter(|name| counts(kind, name))
+                        .cloned()
+                        .collect();
+                    let count = names.len()
+                        + if counts(kind, "") {
+                            of_kind.withheld
+                        } else {
+                            0
+                        };
                     if count > 0 {
-                        self.add(ProblemKind::MetadataDiffers, format!("{kind} are missing or different here: {}", named(&names, count)));
+                        self.add(
+                            ProblemKind::MetadataDiffers,
+                            format!(
+                                "{kind} are missing or different here: {}",
+                                named(&names, count)
+                            ),
+                        );
                     }
                 }
             }
-            Ok(Err(error)) => self.add(ProblemKind::MetadataUnchecked, format!("they cannot be compared: {error}")),
+            Ok(Err(error)) => self.add(
+                ProblemKind::MetadataUnchecked,
+                format!("they cannot be compared: {error}"),
+            ),
             Err(_) => {}
         }
     }
 
-    /// Adds what the members of a group need and this cluster lacks. That is known without the leader.
+    /// Adds what the members of a group need and this cluster lacks. That is known without the
+    /// leader.
     fn add_lacks(&mut self, state: &ClusterState, group: &Group) {
-        let mut lacks = state.members_of(group).into_iter().map(|index| (&index.name, Lacks::of(state, index, "")));
+        let mut lacks = state
+            .members_of(group)
+            .into_iter()
+            .map(|index| (&index.name, Lacks::of(state, index, "")));
         if let Some((index, lacks)) = lacks.find(|(_, lacks)| *lacks != Lacks::default()) {
-            self.add(ProblemKind::MetadataDiffers, format!("[{index}] needs what this cluster lacks: {}", serde_json::json!(lacks)));
+            self.add(
+                ProblemKind::MetadataDiffers,
+                format!(
+                    "[{index}] needs what this cluster lacks: {}",
+                    serde_json::json!(lacks)
+                ),
+            );
         }
     }
 }
 
 /// Lists the first of `count` names. Those that the caller may not see are only counted.
 pub fn named(shown: &[String], count: usize) -> String {
-    let first: Vec<String> = shown.iter().take(NAMED_MAX).map(|name| format!("[{name}]")).collect();
+    let first: Vec<String> = shown
+        .iter()
+        .take(NAMED_MAX)
+        .map(|name| format!("[{name}]"))
+        .collect();
     with_rest(first.join(", "), count - first.len())
 }
 
@@ -244,6 +362,10 @@ pub(crate) fn with_rest(first: String, rest: usize) -> String {
 
 /// Lists the first of `count` indices that do not follow, with their reasons.
 pub fn describe_not_followed(shown: &BTreeMap<String, String>, count: usize) -> String {
-    let each: Vec<String> = shown.iter().take(NAMED_MAX).map(|(index, why)| format!("[{index}] {why}")).collect();
+    let each: Vec<String> = shown
+        .iter()
+        .take(NAMED_MAX)
+        .map(|(index, why)| format!("[{index}] {why}"))
+        .collect();
     with_rest(each.join("; "), count - each.len())
 }

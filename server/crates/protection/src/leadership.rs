@@ -10,7 +10,8 @@ use tandem_state::lead::{Blocked, Candidacy};
 pub enum Leadership {
     Leading,
     Following,
-    /// It has won the election, and has no lease yet. Or it has just started, and has yet to ask its standby.
+    /// It has won the election, and has no lease yet. Or it has just started, and has yet to ask
+    /// its standby.
     TakingOver,
     /// It has stopped its writes for a switchover.
     HandingOver,
@@ -50,24 +51,53 @@ pub fn assess(state: &ClusterState, group: &Group, lease: NodeLease) -> Leadersh
 }
 
 /// Returns the role of a cluster that does not lead, and the reason for clients.
-pub fn refusal(state: &ClusterState, group: &Group, lease: NodeLease) -> Option<(Leadership, String)> {
+pub fn refusal(
+    state: &ClusterState,
+    group: &Group,
+    lease: NodeLease,
+) -> Option<(Leadership, String)> {
     let name = &group.name;
     let peer = &group.peer.name;
     if let Some(reason) = state.unvalidated_reason(group) {
         Some((Leadership::NoQuorum, reason))
     } else if let Some((_, reason)) = group.replacement_refusal() {
-        Some((if group.is_replaced() { Leadership::Deposed } else { Leadership::TakingOver }, reason))
-    } else if let Some(candidacy) = state.candidacy(name).filter(|candidacy| state.enforces_lead(*candidacy))
+        Some((
+            if group.is_replaced() {
+                Leadership::Deposed
+            } else {
+                Leadership::TakingOver
+            },
+            reason,
+        ))
+    } else if let Some(candidacy) = state
+        .candidacy(name)
+        .filter(|candidacy| state.enforces_lead(*candidacy))
         && let Err(blocked) = lease.leader_lease
     {
-        Some((Leadership::by_lease(candidacy, group, lease), candidacy.explain(blocked)))
+        Some((
+            Leadership::by_lease(candidacy, group, lease),
+            candidacy.explain(blocked),
+        ))
     } else if group.is_followed() {
-        Some((Leadership::Following, format!("replication group [{name}] is led by cluster [{peer}]")))
-    } else if state.operations.running().any(|operation| operation.is_fence() && operation.scope.group() == Some(name)) {
-        Some((Leadership::HandingOver, format!("replication group [{name}] is being handed over to cluster [{peer}]")))
+        Some((
+            Leadership::Following,
+            format!("replication group [{name}] is led by cluster [{peer}]"),
+        ))
+    } else if state
+        .operations
+        .running()
+        .any(|operation| operation.is_fence() && operation.scope.group() == Some(name))
+    {
+        Some((
+            Leadership::HandingOver,
+            format!("replication group [{name}] is being handed over to cluster [{peer}]"),
+        ))
     } else if lease.has_cluster_manager {
         None
     } else {
-        Some((Leadership::NoQuorum, "this node has no cluster manager".to_owned()))
+        Some((
+            Leadership::NoQuorum,
+            "this node has no cluster manager".to_owned(),
+        ))
     }
 }

@@ -1,13 +1,17 @@
-//! Decides how well the data are protected. Every route, metric, alert, command and page prints what is decided here.
+//! Decides how well the data are protected. Every route, metric, alert, command and page prints
+//! what is decided here.
 //!
-//! - *What it is*: pure functions. [`assess`] turns the committed state and timed [`Observations`] into the [`Assessment`] of a group, and
-//!   [`pair::combine`] joins those of two clusters. A route that needs only one part, such as the health check of a load balancer, calls
-//!   the function behind that part.
+//! - *What it is*: pure functions. [`assess`] turns the committed state and timed [`Observations`]
+//!   into the [`Assessment`] of a group, and [`pair::combine`] joins those of two clusters. A route
+//!   that needs only one part, such as the health check of a load balancer, calls the function
+//!   behind that part.
 //! - *Types to know*: [`Assessment`], [`Observations`], [`site::SiteReport`].
-//! - **Invariants**: a good verdict needs evidence. Leases, votes and acknowledgements never read an assessment. It calls the code that
-//!   they decide by, so "unknown" cannot hold back a failover.
+//! - **Invariants**: a good verdict needs evidence. Leases, votes and acknowledgements never read
+//!   an assessment. It calls the code that they decide by, so "unknown" cannot hold back a
+//!   failover.
 //! - *How it fails*: it does not. An observation that is missing or old gives "unknown".
-//! - *How it is tested*: by tables, and by the model checker in `failover`, which compares each verdict with what is true.
+//! - *How it is tested*: by tables, and by the model checker in `failover`, which compares each
+//!   verdict with what is true.
 
 pub mod activity;
 pub mod coverage;
@@ -68,24 +72,52 @@ pub struct Assessment {
 /// Assesses a group, on either side.
 pub fn assess(state: &ClusterState, group: &Group, seen: &Observations<'_>) -> Assessment {
     let leadership = leadership::assess(state, group, seen.lease);
-    let election = election::assess(state, group, seen.lease, seen.election.clone(), seen.now_millis);
+    let election = election::assess(
+        state,
+        group,
+        seen.lease,
+        seen.election.clone(),
+        seen.now_millis,
+    );
     let failover = election::outlook(election.as_ref());
     let sync = sync::assess(state, group, &seen.links);
 
     let mut replicas = Replicas::default();
     let mut readiness = None;
     let data_loss = if group.is_followed() {
-        replicas = replica::assess_members(state, group, seen.leader_indices(group), &seen.streams, seen.lag_max);
+        replicas = replica::assess_members(
+            state,
+            group,
+            seen.leader_indices(group),
+            &seen.streams,
+            seen.lag_max,
+        );
         replica::add_split_aliases(&mut replicas, state, group, seen.leader_indices(group));
-        readiness = Some(findings::for_group(state, group, seen, &replicas, sync.as_ref(), &failover));
+        readiness = Some(findings::for_group(
+            state,
+            group,
+            seen,
+            &replicas,
+            sync.as_ref(),
+            &failover,
+        ));
         data_loss::on_follower(state, group, seen, &replicas, &failover)
     } else {
         data_loss::on_leader(state, group, leadership, &seen.links)
     };
 
     let is_read_only = !state.global_blocks().is_empty();
-    let mut assessment =
-        Assessment { leadership, is_read_only, replicas, sync, election, failover, data_loss, readiness, problems: Vec::new() };
+    let mut assessment = Assessment {
+        leadership,
+        is_read_only,
+        replicas,
+        sync,
+        election,
+        failover,
+        data_loss,
+        readiness,
+        problems: Vec::new(),
+    };
     assessment.problems = problems::find(state, group, seen, &assessment);
     assessment
 }
@@ -93,18 +125,35 @@ pub fn assess(state: &ClusterState, group: &Group, seen: &Observations<'_>) -> A
 impl Assessment {
     /// Whether this cluster acknowledges writes itself.
     pub fn takes_writes(&self) -> bool {
-        self.leadership == Leadership::Leading && !self.is_read_only && !self.sync.as_ref().is_some_and(|sync| sync.blocks_all_writes)
+        self.leadership == Leadership::Leading
+            && !self.is_read_only
+            && !self
+                .sync
+                .as_ref()
+                .is_some_and(|sync| sync.blocks_all_writes)
     }
 
     /// Returns `tandem.protection` of the group's status.
     pub fn summary(&self) -> GroupProtection {
         let health = match self.problems.iter().map(|problem| problem.severity).max() {
             None | Some(Severity::Note) => Health::Ok,
-            Some(_) if self.problems.iter().all(|problem| problem.kind.traits().ends_by_itself) => Health::Pending,
+            Some(_)
+                if self
+                    .problems
+                    .iter()
+                    .all(|problem| problem.kind.traits().ends_by_itself) =>
+            {
+                Health::Pending
+            }
             Some(Severity::Warning) => Health::Warning,
             Some(Severity::Unknown) => Health::Unknown,
             Some(Severity::Critical) => Health::Critical,
         };
-        GroupProtection { health, takes_writes: self.takes_writes(), data_loss: self.data_loss.clone(), problems: self.problems.clone() }
+        GroupProtection {
+            health,
+            takes_writes: self.takes_writes(),
+            data_loss: self.data_loss.clone(),
+            problems: self.problems.clone(),
+        }
     }
 }

@@ -12,10 +12,12 @@ use tandem_state::view::Lag;
 
 /// The lag that is no problem, unless a request says otherwise.
 pub const LAG_MAX: Duration = Duration::from_secs(30);
-/// An observation that is older than this is no evidence. The largest clusters are polled once a minute.
+/// An observation that is older than this is no evidence. The largest clusters are polled once a
+/// minute.
 pub const AGE_MAX: Duration = Duration::from_secs(120);
 
-/// For how long the other cluster must have been silent before any advice gives it up. A restart or a short partition is over by then.
+/// For how long the other cluster must have been silent before any advice gives it up. A restart or
+/// a short partition is over by then.
 pub const GIVE_UP_AFTER: Duration = Duration::from_secs(300);
 
 /// The outcome of asking another node or cluster, and how long ago the question was sent.
@@ -27,13 +29,18 @@ pub struct Observed<T> {
 
 impl<T> Observed<T> {
     pub fn just_now(outcome: Result<T>) -> Self {
-        Self { outcome, age: Duration::ZERO }
+        Self {
+            outcome,
+            age: Duration::ZERO,
+        }
     }
 
     /// Returns the answer, if there is one that still counts.
     pub fn evidence(&self) -> Result<&T> {
         if self.age > AGE_MAX {
-            return Err(Error::Timeout { reason: format!("the last answer is {} s old", self.age.as_secs()) });
+            return Err(Error::Timeout {
+                reason: format!("the last answer is {} s old", self.age.as_secs()),
+            });
         }
         self.outcome.as_ref().map_err(Error::clone)
     }
@@ -41,7 +48,9 @@ impl<T> Observed<T> {
 
 /// The outcome of a question that was not sent.
 pub fn not_asked<T>() -> Result<T> {
-    Err(Error::Timeout { reason: "there is no answer yet".into() })
+    Err(Error::Timeout {
+        reason: "there is no answer yet".into(),
+    })
 }
 
 /// All observations about one group, or about the followers of one leader that are in no group.
@@ -87,10 +96,13 @@ impl Observations<'_> {
         self.peer_silence >= GIVE_UP_AFTER
     }
 
-    /// Returns the leader's answer, if one of the `expected` clusters has given it. A rebuilt cluster has none of the old one's indices.
+    /// Returns the leader's answer, if one of the `expected` clusters has given it. A rebuilt
+    /// cluster has none of the old one's indices.
     pub fn survey(&self, alias: &str, expected: &[&str]) -> Result<&Survey> {
         let survey = self.leader.evidence()?;
-        if expected.iter().all(|uuid| uuid.is_empty()) || expected.contains(&survey.peer.uuid.as_str()) {
+        if expected.iter().all(|uuid| uuid.is_empty())
+            || expected.contains(&survey.peer.uuid.as_str())
+        {
             return Ok(survey);
         }
         Err(other_cluster(alias, &survey.peer))
@@ -103,7 +115,9 @@ impl Observations<'_> {
 
     /// Returns the indices that a group's leader has listed; none if it has not answered.
     pub fn leader_indices(&self, group: &Group) -> &[WatchedIndex] {
-        self.group_survey(group).map(|survey| survey.indices.as_slice()).unwrap_or_default()
+        self.group_survey(group)
+            .map(|survey| survey.indices.as_slice())
+            .unwrap_or_default()
     }
 }
 
@@ -111,9 +125,11 @@ impl Observations<'_> {
 #[derive(Clone, Copy, Debug)]
 pub struct NodeLease {
     pub has_cluster_manager: bool,
-    /// For a group with failover: the time that is left of the leader lease, or why this node does not hold it.
+    /// For a group with failover: the time that is left of the leader lease, or why this node does
+    /// not hold it.
     pub leader_lease: std::result::Result<Duration, Blocked>,
-    /// Whether a voter confirms that the other cluster, which this node cannot reach, holds the leader lease.
+    /// Whether a voter confirms that the other cluster, which this node cannot reach, holds the
+    /// leader lease.
     pub is_cut_off_from_holder: bool,
 }
 
@@ -193,5 +209,8 @@ pub struct Differences {
 
 /// The error for a connection that reaches another cluster than it did.
 pub fn other_cluster(alias: &str, reached: &Peer) -> Error {
-    Error::illegal_argument(format!("[{alias}] leads to another cluster now, [{}/{}]; was it rebuilt?", reached.name, reached.uuid))
+    Error::illegal_argument(format!(
+        "[{alias}] leads to another cluster now, [{}/{}]; was it rebuilt?",
+        reached.name, reached.uuid
+    ))
 }

@@ -1,7 +1,8 @@
 //! The timeout of a query phase, and the results that are kept at it.
 //!
-//! Collectors ask between documents, and end by themselves. Work within one document or block, such as a script, is stopped by the
-//! request's budget instead, which unwinds to the collector. So no scorer ever gives a made-up answer, and every kept hit is a match.
+//! Collectors ask between documents, and end by themselves. Work within one document or block, such
+//! as a script, is stopped by the request's budget instead, which unwinds to the collector. So no
+//! scorer ever gives a made-up answer, and every kept hit is a match.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -19,8 +20,14 @@ pub(crate) struct Deadline {
 
 impl Deadline {
     /// Runs a phase. The result is `None` if it was stopped outside of every [`Deadline::attempt`].
-    pub(crate) fn after<T>(timeout: Option<Duration>, phase: impl FnOnce(&Deadline) -> Result<T>) -> Result<Option<T>> {
-        let deadline = Deadline { has_timeout: timeout.is_some(), ..Deadline::default() };
+    pub(crate) fn after<T>(
+        timeout: Option<Duration>,
+        phase: impl FnOnce(&Deadline) -> Result<T>,
+    ) -> Result<Option<T>> {
+        let deadline = Deadline {
+            has_timeout: timeout.is_some(),
+            ..Deadline::default()
+        };
         budget::with_timeout(timeout, || phase(&deadline)).transpose()
     }
 
@@ -43,9 +50,14 @@ impl Deadline {
         self.was_over()
     }
 
-    /// Runs `work`. The result is `None` if the timeout has stopped it midway; its scorers and matchers must then not be used again.
+    /// Runs `work`. The result is `None` if the timeout has stopped it midway; its scorers and
+    /// matchers must then not be used again.
     pub(crate) fn attempt<T>(&self, work: impl FnOnce() -> Result<T>) -> Result<Option<T>> {
-        let done = if self.has_timeout { budget::until_timeout(work) } else { Some(work()) };
+        let done = if self.has_timeout {
+            budget::until_timeout(work)
+        } else {
+            Some(work())
+        };
         if done.is_none() {
             self.is_over.store(true, Ordering::Relaxed);
         }

@@ -1,5 +1,5 @@
-//! Looks up terms by their ordinals. tantivy decodes a dictionary from the beginning of a block for each ordinal, which takes as long as
-//! some hundred terms do in order.
+//! Looks up terms by their ordinals. tantivy decodes a dictionary from the beginning of a block for
+//! each ordinal, which takes as long as some hundred terms do in order.
 
 use crate::index_error;
 use std::sync::Arc;
@@ -19,11 +19,16 @@ const SORTED_CHUNK: usize = 4_096;
 
 /// Resolves term ordinals that come in any order.
 pub(crate) enum Dictionary {
-    Column { column: Option<TextColumn>, pages: Vec<Page>, bytes: usize },
+    Column {
+        column: Option<TextColumn>,
+        pages: Vec<Page>,
+        bytes: usize,
+    },
     Index(Arc<InvertedIndexReader>),
 }
 
-/// A page is read when a second term is asked of it, so that a few scattered terms cost no more than themselves.
+/// A page is read when a second term is asked of it, so that a few scattered terms cost no more
+/// than themselves.
 #[derive(Clone, Default)]
 pub(crate) struct Page {
     was_asked: bool,
@@ -32,28 +37,56 @@ pub(crate) struct Page {
 
 impl Dictionary {
     pub(crate) fn of_column(column: Option<TextColumn>) -> Self {
-        let pages = vec![Page::default(); column.as_ref().map_or(0, |column| column.num_terms().div_ceil(PAGE))];
-        Dictionary::Column { column, pages, bytes: 0 }
+        let pages = vec![
+            Page::default();
+            column
+                .as_ref()
+                .map_or(0, |column| column.num_terms().div_ceil(PAGE))
+        ];
+        Dictionary::Column {
+            column,
+            pages,
+            bytes: 0,
+        }
     }
 
     pub(crate) fn of_index(segment: &SegmentReader, field: Field) -> Result<Self> {
-        segment.inverted_index(field).map(Dictionary::Index).map_err(index_error)
+        segment
+            .inverted_index(field)
+            .map(Dictionary::Index)
+            .map_err(index_error)
     }
 
     pub(crate) fn term(&mut self, ordinal: u64) -> Option<Arc<str>> {
         let mut term = Vec::new();
         let found = match self {
             Dictionary::Index(index) => index.terms().ord_to_term(ordinal, &mut term),
-            Dictionary::Column { column, pages, bytes } => {
+            Dictionary::Column {
+                column,
+                pages,
+                bytes,
+            } => {
                 let number = ordinal as usize / PAGE;
                 let offset = ordinal as usize % PAGE;
                 let column = column.as_ref()?;
                 let page = pages.get_mut(number)?;
-                if page.terms.is_empty() && std::mem::replace(&mut page.was_asked, true) && *bytes < CACHE_BYTES_MAX {
-                    let ordinals: Vec<u64> = ((number * PAGE) as u64..column.num_terms() as u64).take(PAGE).collect();
+                if page.terms.is_empty()
+                    && std::mem::replace(&mut page.was_asked, true)
+                    && *bytes < CACHE_BYTES_MAX
+                {
+                    let ordinals: Vec<u64> = ((number * PAGE) as u64..column.num_terms() as u64)
+                        .take(PAGE)
+                        .collect();
                     let keep = |term: &[u8]| page.terms.push(String::from_utf8_lossy(term).into());
-                    column.dictionary().sorted_ords_to_term_cb(&ordinals, keep).ok()?;
-                    *bytes += page.terms.iter().map(|term| term.len() + TERM_BYTES).sum::<usize>();
+                    column
+                        .dictionary()
+                        .sorted_ords_to_term_cb(&ordinals, keep)
+                        .ok()?;
+                    *bytes += page
+                        .terms
+                        .iter()
+                        .map(|term| term.len() + TERM_BYTES)
+                        .sum::<usize>();
                 }
                 if let Some(cached) = page.terms.get(offset) {
                     return Some(Arc::clone(cached));
@@ -69,7 +102,11 @@ impl Dictionary {
 ///
 /// # Errors
 /// The dictionary cannot be read.
-pub(crate) fn each_term(column: &TextColumn, mut ordinals: impl Iterator<Item = u64>, take: &mut dyn FnMut(u64, &[u8])) -> Result<()> {
+pub(crate) fn each_term(
+    column: &TextColumn,
+    mut ordinals: impl Iterator<Item = u64>,
+    take: &mut dyn FnMut(u64, &[u8]),
+) -> Result<()> {
     loop {
         let chunk: Vec<u64> = ordinals.by_ref().take(SORTED_CHUNK).collect();
         if chunk.is_empty() {
@@ -77,6 +114,10 @@ pub(crate) fn each_term(column: &TextColumn, mut ordinals: impl Iterator<Item = 
         }
         budget::spend(chunk.len());
         let mut next = chunk.iter();
-        column.dictionary().sorted_ords_to_term_cb(&chunk, |term| next.next().into_iter().for_each(|ordinal| take(*ordinal, term)))?;
+        column.dictionary().sorted_ords_to_term_cb(&chunk, |term| {
+            next.next()
+                .into_iter()
+                .for_each(|ordinal| take(*ordinal, term))
+        })?;
     }
 }

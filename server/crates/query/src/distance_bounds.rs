@@ -1,4 +1,5 @@
-//! Bounds great-circle distances from one point without trigonometry. The bounds hold everywhere, and are tight near that point.
+//! Bounds great-circle distances from one point without trigonometry. The bounds hold everywhere,
+//! and are tight near that point.
 
 use tandem_mapping::distance::EARTH_RADIUS;
 use tandem_mapping::field_types::GeoPoint;
@@ -17,10 +18,15 @@ pub(crate) struct DistanceBounds {
 impl DistanceBounds {
     pub(crate) fn new(origin: GeoPoint) -> Self {
         let (sine, cosine) = origin.latitude.to_radians().sin_cos();
-        DistanceBounds { origin, sine, cosine }
+        DistanceBounds {
+            origin,
+            sine,
+            cosine,
+        }
     }
 
-    /// Returns a lower and an upper bound on the haversine of the angle to a point, from the Taylor series of its terms.
+    /// Returns a lower and an upper bound on the haversine of the angle to a point, from the Taylor
+    /// series of its terms.
     #[inline]
     fn haversine(&self, point: GeoPoint) -> (f64, f64) {
         let north = (point.latitude - self.origin.latitude).to_radians();
@@ -50,14 +56,21 @@ pub(crate) struct CircleBounds {
 impl CircleBounds {
     pub(crate) fn new(center: GeoPoint, meters: f64) -> Self {
         let half_angle = (meters / EARTH_RADIUS).min(std::f64::consts::PI) / 2.0;
-        CircleBounds { center: DistanceBounds::new(center), haversine: half_angle.sin().powi(2) }
+        CircleBounds {
+            center: DistanceBounds::new(center),
+            haversine: half_angle.sin().powi(2),
+        }
     }
 
     /// Returns `None` if only the exact distance can tell.
     #[inline]
     pub(crate) fn contains(&self, point: GeoPoint) -> Option<bool> {
         let (low, high) = self.center.haversine(point);
-        if (low..=high).contains(&self.haversine) { None } else { Some(high < self.haversine) }
+        if (low..=high).contains(&self.haversine) {
+            None
+        } else {
+            Some(high < self.haversine)
+        }
     }
 }
 
@@ -72,13 +85,26 @@ mod tests {
         let mut random = Random(1);
         let mut share = || random.below(201) as f64 / 100.0 - 1.0;
         for spread in [1e-7, 1e-3, 1.0, 30.0, 360.0_f64].repeat(2_000) {
-            let origin = GeoPoint { latitude: share() * 90.0, longitude: share() * 180.0 };
+            let origin = GeoPoint {
+                latitude: share() * 90.0,
+                longitude: share() * 180.0,
+            };
             let latitude = (origin.latitude + share() * spread).clamp(-90.0, 90.0);
-            let point = GeoPoint { latitude, longitude: (origin.longitude + share() * spread).clamp(-180.0, 180.0) };
+            let point = GeoPoint {
+                latitude,
+                longitude: (origin.longitude + share() * spread).clamp(-180.0, 180.0),
+            };
             let meters = distance(origin, point);
-            assert!(DistanceBounds::new(origin).at_least(point) <= meters, "{origin:?} {point:?}");
+            assert!(
+                DistanceBounds::new(origin).at_least(point) <= meters,
+                "{origin:?} {point:?}"
+            );
             for radius in [meters * 0.99, meters, meters * 1.01, meters * 4.0] {
-                assert_ne!(CircleBounds::new(origin, radius).contains(point), Some(meters > radius), "{origin:?} {point:?}");
+                assert_ne!(
+                    CircleBounds::new(origin, radius).contains(point),
+                    Some(meters > radius),
+                    "{origin:?} {point:?}"
+                );
             }
         }
     }

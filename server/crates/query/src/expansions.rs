@@ -1,7 +1,8 @@
 //! What the queries of one request have expanded to: terms, bitsets and nearest neighbors.
 //!
-//! A query is built anew for each of its uses, such as a subquery of `hybrid`, highlighting, `matched_queries` and the groups of `collapse`.
-//! Only the first use searches the term dictionary or the vector graph.
+//! A query is built anew for each of its uses, such as a subquery of `hybrid`, highlighting,
+//! `matched_queries` and the groups of `collapse`. Only the first use searches the term dictionary
+//! or the vector graph.
 
 use crate::term_search::FuzzyTerm;
 use foldhash::HashMap;
@@ -40,7 +41,8 @@ pub(crate) enum ExpansionKey {
         upper: Bound<Term>,
         limit: usize,
     },
-    /// A parsed query, by its address. The entry keeps the query alive, so that no other gets that address.
+    /// A parsed query, by its address. The entry keeps the query alive, so that no other gets that
+    /// address.
     Query {
         address: usize,
         scope: Option<String>,
@@ -90,7 +92,13 @@ impl Expansions {
         key: ExpansionKey,
         expand: impl FnOnce() -> Result<Vec<Term>, E>,
     ) -> Result<Vec<Term>, E> {
-        self.get::<Vec<Term>, E>(shard, key, |terms| terms.iter().map(term_bytes).sum(), expand).map(Arc::unwrap_or_clone)
+        self.get::<Vec<Term>, E>(
+            shard,
+            key,
+            |terms| terms.iter().map(term_bytes).sum(),
+            expand,
+        )
+        .map(Arc::unwrap_or_clone)
     }
 
     pub(crate) fn count(&self) -> usize {

@@ -1,4 +1,5 @@
-//! The matches of a query in a segment, one block of documents at a time. Everything that visits every match reads them from here.
+//! The matches of a query in a segment, one block of documents at a time. Everything that visits
+//! every match reads them from here.
 
 use crate::sort::keys::index_error;
 use std::ops::{ControlFlow, Range};
@@ -49,7 +50,12 @@ pub(crate) fn each_block(
                 scores.push(scorer.score());
             }
             if docs.len() == BLOCK {
-                if take(&Matches { docs: Docs::List(&docs), scores: &scores })?.is_break() {
+                if take(&Matches {
+                    docs: Docs::List(&docs),
+                    scores: &scores,
+                })?
+                .is_break()
+                {
                     return Ok(());
                 }
                 docs.clear();
@@ -60,7 +66,10 @@ pub(crate) fn each_block(
     }
     if !docs.is_empty() {
         // This is the last block, so it does not matter whether `take` stops.
-        let _ = take(&Matches { docs: Docs::List(&docs), scores: &scores })?;
+        let _ = take(&Matches {
+            docs: Docs::List(&docs),
+            scores: &scores,
+        })?;
     }
     Ok(())
 }

@@ -76,8 +76,13 @@ impl Cursor<'_> {
         self.ordinals = self.list.1.by_ref().take(PAGE).collect();
         let ordinals = self.ordinals.iter().copied();
         match self.list.0 {
-            TermSource::Column(column) => each_term(column, ordinals, &mut |_, term| self.page.push(term))?,
-            TermSource::Memory(terms) => ordinals.for_each(|ordinal| self.page.push(terms.get(ordinal as usize).unwrap_or_default())),
+            TermSource::Column(column) => {
+                each_term(column, ordinals, &mut |_, term| self.page.push(term))?
+            }
+            TermSource::Memory(terms) => ordinals.for_each(|ordinal| {
+                self.page
+                    .push(terms.get(ordinal as usize).unwrap_or_default())
+            }),
         }
         Ok(!self.ordinals.is_empty())
     }
@@ -107,10 +112,19 @@ impl Eq for Cursor<'_> {}
 ///
 /// # Errors
 /// A dictionary cannot be read.
-pub(crate) fn merge_terms<'t>(lists: impl Iterator<Item = TermList<'t>>, take: &mut dyn FnMut(&[u8], &Holders)) -> Result<()> {
+pub(crate) fn merge_terms<'t>(
+    lists: impl Iterator<Item = TermList<'t>>,
+    take: &mut dyn FnMut(&[u8], &Holders),
+) -> Result<()> {
     let mut cursors = BinaryHeap::new();
     for (number, list) in lists.enumerate() {
-        let mut cursor = Box::new(Cursor { number, list, page: Terms::default(), ordinals: Vec::new(), at: 0 });
+        let mut cursor = Box::new(Cursor {
+            number,
+            list,
+            page: Terms::default(),
+            ordinals: Vec::new(),
+            at: 0,
+        });
         if cursor.advance()? {
             cursors.push(cursor);
         }

@@ -19,7 +19,8 @@ pub struct Lookup {
     pub routing: Option<String>,
     /// The version that it must have.
     pub version: Option<i64>,
-    /// The body of a search that takes the place of the id. The "document" is then the array of the sources of all its hits.
+    /// The body of a search that takes the place of the id. The "document" is then the array of the
+    /// sources of all its hits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub search: Option<Box<Value>>,
     pub(crate) purpose: LookupPurpose,
@@ -42,7 +43,10 @@ impl Lookup {
     /// The get failed or found nothing, and the query requires the document.
     pub fn accept<T>(&self, outcome: Result<Option<T>>) -> Result<Option<T>> {
         match (self.purpose, outcome) {
-            (LookupPurpose::MoreLikeThis, Err(Error::IndexNotFoundForWrite { .. } | Error::VersionConflict { .. })) => Ok(None),
+            (
+                LookupPurpose::MoreLikeThis,
+                Err(Error::IndexNotFoundForWrite { .. } | Error::VersionConflict { .. }),
+            ) => Ok(None),
             (LookupPurpose::Shape | LookupPurpose::Percolate, Ok(None)) => Err(self.not_found()),
             (_, outcome) => outcome,
         }
@@ -52,8 +56,12 @@ impl Lookup {
         let index = self.index.as_deref().unwrap_or_default();
         let id = &self.id;
         match self.purpose {
-            LookupPurpose::Shape => Error::illegal_argument(format!("Shape with ID [{id}] not found")),
-            _ => Error::ResourceNotFound { reason: format!("indexed document [{index}/{id}] couldn't be found") },
+            LookupPurpose::Shape => {
+                Error::illegal_argument(format!("Shape with ID [{id}] not found"))
+            }
+            _ => Error::ResourceNotFound {
+                reason: format!("indexed document [{index}/{id}] couldn't be found"),
+            },
         }
     }
 }
@@ -72,7 +80,8 @@ pub struct Resolved {
     pub refuses_expensive: bool,
     /// Whether `search.derived_field.enabled` is false.
     pub refuses_derived: bool,
-    /// The fields that an aggregation has a `missing` value for and that only some of the indices map, as one of those maps them.
+    /// The fields that an aggregation has a `missing` value for and that only some of the indices
+    /// map, as one of those maps them.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub partly_mapped: BTreeMap<String, LeafField>,
     /// The number of searches that wait for this one as their lookup.
@@ -86,10 +95,17 @@ impl Resolved {
     /// # Errors
     /// The query runs in a request that does not look documents up.
     pub(crate) fn document(&self, lookup: &Lookup) -> Result<Option<&Value>> {
-        let found = self.documents.iter().find(|(known, _)| known == lookup).map(|(_, source)| source.as_ref());
+        let found = self
+            .documents
+            .iter()
+            .find(|(known, _)| known == lookup)
+            .map(|(_, source)| source.as_ref());
         found.ok_or_else(|| match lookup.search {
             Some(_) => Error::illegal_argument("a query cannot look up terms here"),
-            None => Error::illegal_argument(format!("a query cannot refer to the document [{}] here", lookup.id)),
+            None => Error::illegal_argument(format!(
+                "a query cannot refer to the document [{}] here",
+                lookup.id
+            )),
         })
     }
 }

@@ -1,4 +1,5 @@
-//! Document- and field-level security: turns a user's rules into the searcher that shows only what they allow.
+//! Document- and field-level security: turns a user's rules into the searcher that shows only what
+//! they allow.
 
 use super::filter::{Filter, Order, SegmentContext};
 use super::query::join::level;
@@ -25,8 +26,8 @@ struct RestrictedKey {
     derived_fields: String,
 }
 
-/// The restrictions of a user's roles on one index, with the documents and scripts that their queries refer to. Sent with each shard
-/// request.
+/// The restrictions of a user's roles on one index, with the documents and scripts that their
+/// queries refer to. Sent with each shard request.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Restriction {
     /// The rules.
@@ -46,24 +47,37 @@ impl Restriction {
             [only] => Query::parse(&only.json)?,
             several => Query::parse(&json!({"bool": {"should": several}}))?,
         };
-        Ok(SearchSource { query: Some(query), ..SearchSource::default() })
+        Ok(SearchSource {
+            query: Some(query),
+            ..SearchSource::default()
+        })
     }
 
-    /// Returns a search that refers to the same documents and stored scripts as the rules. Most refer to none, and are not parsed again.
+    /// Returns a search that refers to the same documents and stored scripts as the rules. Most
+    /// refer to none, and are not parsed again.
     ///
     /// # Errors
     /// A query cannot be parsed.
     pub fn references_of(rules: &Restrictions) -> Result<SearchSource> {
-        if rules.dls.iter().all(|query| is_self_contained(query)) { Ok(SearchSource::default()) } else { Self::search_of(rules) }
+        if rules.dls.iter().all(|query| is_self_contained(query)) {
+            Ok(SearchSource::default())
+        } else {
+            Self::search_of(rules)
+        }
     }
 
-    /// Returns the error for rules that cannot be applied. The cause is only logged, because it may quote a rule or a hidden value.
+    /// Returns the error for rules that cannot be applied. The cause is only logged, because it may
+    /// quote a rule or a hidden value.
     pub fn failed(cause: Error) -> Error {
         if cause.is_retryable() {
             return cause;
         }
         log::warn!(%cause, "cannot apply the document or field rules of a role");
-        Error::named("security_exception", 500, "Error while evaluating DLS/FLS privileges")
+        Error::named(
+            "security_exception",
+            500,
+            "Error while evaluating DLS/FLS privileges",
+        )
     }
 
     /// Returns the compiled field rules, if there are any.
@@ -76,7 +90,12 @@ impl Restriction {
 
     /// Returns a cache key that is equal for equivalent restrictions.
     pub fn key(&self) -> String {
-        let Restrictions { dls, fls, masked_fields, salt } = &*self.rules;
+        let Restrictions {
+            dls,
+            fls,
+            masked_fields,
+            salt,
+        } = &*self.rules;
         let mut key = json!([dls.len(), fls, masked_fields, salt, self.resolved]).to_string();
         key.extend(dls.iter().map(|query| query.text.as_str()));
         key
@@ -88,13 +107,24 @@ impl Restriction {
     /// A rule is invalid, or does not fit the mapping.
     pub fn apply(&self, shard: &ShardSearcher, settings: &Settings) -> Result<ShardSearcher> {
         let now_millis = clock::wall_millis();
-        let key =
-            RestrictedKey { rules: self.key(), aliases: Arc::clone(&shard.aliases), derived_fields: json!(shard.derived).to_string() };
-        let second = self.rules.dls.iter().any(|query| query.mentions_now).then_some(now_millis / 1_000);
-        shard.restrict(key, second, &|| self.shown(shard, settings, now_millis)).map_err(Self::failed)
+        let key = RestrictedKey {
+            rules: self.key(),
+            aliases: Arc::clone(&shard.aliases),
+            derived_fields: json!(shard.derived).to_string(),
+        };
+        let second = self
+            .rules
+            .dls
+            .iter()
+            .any(|query| query.mentions_now)
+            .then_some(now_millis / 1_000);
+        shard
+            .restrict(key, second, &|| self.shown(shard, settings, now_millis))
+            .map_err(Self::failed)
     }
 
-    /// Computes the visible documents and fields. The rules' queries see every field, so that a rule can depend on a hidden field.
+    /// Computes the visible documents and fields. The rules' queries see every field, so that a
+    /// rule can depend on a hidden field.
     fn shown(&self, shard: &ShardSearcher, settings: &Settings, now_millis: i64) -> Result<Shown> {
         let fields = FieldRules::of(&self.rules)?;
         let mut hidden_paths = Vec::new();
@@ -107,15 +137,35 @@ impl Restriction {
         }
         // Rules refer to an index by its local name, not by `cluster:index`.
         let mut whole = shard.clone();
-        whole.shard.index = shard.shard.index.rsplit(':').next().unwrap_or_default().to_owned();
+        whole.shard.index = shard
+            .shard
+            .index
+            .rsplit(':')
+            .next()
+            .unwrap_or_default()
+            .to_owned();
         let _lookups = TermLookups::begin(&whole);
-        let search = SearchSource { resolved: Arc::clone(&self.resolved), ..Self::search_of(&self.rules)? };
+        let search = SearchSource {
+            resolved: Arc::clone(&self.resolved),
+            ..Self::search_of(&self.rules)?
+        };
         let context = QueryContext::of(&whole, settings, now_millis, &search);
-        let query = search.query.as_ref().unwrap_or(&Query::match_all()).build_on_shard(&context)?;
+        let query = search
+            .query
+            .as_ref()
+            .unwrap_or(&Query::match_all())
+            .build_on_shard(&context)?;
         let filter = Filter::of(&whole, &*without_nested(&context, query))?.cacheable();
-        let live = SegmentContext::all(&whole).map(|leaf| live_documents(&filter, leaf, &hidden_paths)).collect::<Result<_>>()?;
+        let live = SegmentContext::all(&whole)
+            .map(|leaf| live_documents(&filter, leaf, &hidden_paths))
+            .collect::<Result<_>>()?;
         context.failure.check()?;
-        let Restrictions { dls, fls, masked_fields, salt } = &*self.rules;
+        let Restrictions {
+            dls,
+            fls,
+            masked_fields,
+            salt,
+        } = &*self.rules;
         Ok(Shown {
             live,
             hides_documents: !dls.is_empty() || !hidden_paths.is_empty(),
@@ -130,16 +180,28 @@ fn is_self_contained(query: &DlsQuery) -> bool {
     }
     let has_no_lookups = |parsed| {
         let mut has_none = true;
-        SearchSource { query: Some(parsed), ..SearchSource::default() }.visit_queries(&mut |query| has_none &= query.lookups().is_empty());
+        SearchSource {
+            query: Some(parsed),
+            ..SearchSource::default()
+        }
+        .visit_queries(&mut |query| has_none &= query.lookups().is_empty());
         has_none
     };
-    let may_run_scripts = query.text.contains("script") || Query::HIDING_OTHERS.iter().any(|name| query.text.contains(name));
+    let may_run_scripts = query.text.contains("script")
+        || Query::HIDING_OTHERS
+            .iter()
+            .any(|name| query.text.contains(name));
     let found = !may_run_scripts && Query::parse(&query.json).is_ok_and(has_no_lookups);
     *query.is_self_contained.get_or_init(|| found)
 }
 
-/// Returns a bit for each root document that matches, and for its nested documents outside `hidden_paths`.
-fn live_documents(filter: &Filter, leaf: SegmentContext<'_>, hidden_paths: &[String]) -> Result<Vec<u64>> {
+/// Returns a bit for each root document that matches, and for its nested documents outside
+/// `hidden_paths`.
+fn live_documents(
+    filter: &Filter,
+    leaf: SegmentContext<'_>,
+    hidden_paths: &[String],
+) -> Result<Vec<u64>> {
     let documents = leaf.segment.max_doc() as usize;
     let mut matches = filter.open(leaf, Order::Ascending)?;
     let mut words = Vec::with_capacity(documents.div_ceil(64));
@@ -152,14 +214,20 @@ fn live_documents(filter: &Filter, leaf: SegmentContext<'_>, hidden_paths: &[Str
     }
     let bit = |doc: DocId| (doc as usize / 64, 1_u64 << (doc % 64));
     let roots = level(leaf.shard, leaf.segment, None)?;
-    let hidden = hidden_paths.iter().map(|path| level(leaf.shard, leaf.segment, Some(path))).collect::<Result<Vec<_>>>()?;
+    let hidden = hidden_paths
+        .iter()
+        .map(|path| level(leaf.shard, leaf.segment, Some(path)))
+        .collect::<Result<Vec<_>>>()?;
     // Nested documents precede their root.
     let mut first = 0;
     let mut root = roots.next(0);
     while root != TERMINATED {
         let (at, mask) = bit(root);
         if words[at] & mask != 0 {
-            for (at, mask) in (first..root).filter(|doc| !hidden.iter().any(|level| level.has(*doc))).map(bit) {
+            for (at, mask) in (first..root)
+                .filter(|doc| !hidden.iter().any(|level| level.has(*doc)))
+                .map(bit)
+            {
                 words[at] |= mask;
             }
         }
@@ -174,14 +242,26 @@ mod tests {
     use serde_json::Value;
 
     fn rules(queries: &[Value]) -> Restrictions {
-        Restrictions { dls: queries.iter().map(|query| Arc::new(query.clone().into())).collect(), ..Restrictions::default() }
+        Restrictions {
+            dls: queries
+                .iter()
+                .map(|query| Arc::new(query.clone().into()))
+                .collect(),
+            ..Restrictions::default()
+        }
     }
 
     #[test]
     fn only_rules_that_refer_to_something_are_parsed_for_each_read() {
         let plain = json!({"terms": {"k": ["a"]}});
-        let lookup = json!({"bool": {"must_not": {"terms": {"k": {"index": "i", "id": "1", "path": "k"}}}}});
-        let is_parsed = |queries: &[Value]| Restriction::references_of(&rules(queries)).unwrap().query.is_some();
+        let lookup =
+            json!({"bool": {"must_not": {"terms": {"k": {"index": "i", "id": "1", "path": "k"}}}}});
+        let is_parsed = |queries: &[Value]| {
+            Restriction::references_of(&rules(queries))
+                .unwrap()
+                .query
+                .is_some()
+        };
         assert!(!is_parsed(std::slice::from_ref(&plain)));
         assert!(is_parsed(&[plain, lookup]));
         assert!(is_parsed(&[json!({"script": {"script": {"id": "s"}}})]));
@@ -190,10 +270,16 @@ mod tests {
 
     #[test]
     fn rules_travel_as_plain_queries_and_keep_their_key() {
-        let restriction = |value: &str| Restriction { rules: Arc::new(rules(&[json!({"term": {"k": value}})])), resolved: Arc::default() };
+        let restriction = |value: &str| Restriction {
+            rules: Arc::new(rules(&[json!({"term": {"k": value}})])),
+            resolved: Arc::default(),
+        };
         let sent = json!(restriction("a"));
         assert_eq!(sent["rules"]["dls"], json!([{"term": {"k": "a"}}]));
-        assert_eq!(serde_json::from_value::<Restriction>(sent).unwrap().key(), restriction("a").key());
+        assert_eq!(
+            serde_json::from_value::<Restriction>(sent).unwrap().key(),
+            restriction("a").key()
+        );
         assert_ne!(restriction("a").key(), restriction("b").key());
     }
 }

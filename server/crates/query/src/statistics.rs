@@ -1,7 +1,8 @@
 //! The dfs phase: statistics of several shards, so that all of them score alike.
 //!
-//! A query passes each statistic of its shard through its context while it is built. In the dfs phase the context records them; in the
-//! later phases it replaces them by the sums over all shards.
+//! A query passes each statistic of its shard through its context while it is built. In the dfs
+//! phase the context records them; in the later phases it replaces them by the sums over all
+//! shards.
 
 use super::query::QueryContext;
 use super::source::SearchSource;
@@ -38,7 +39,10 @@ pub(crate) struct Counts {
 
 impl Counts {
     fn merge(&mut self, other: Counts, by: fn(u64, u64) -> u64) {
-        *self = Counts { documents: by(self.documents, other.documents), occurrences: by(self.occurrences, other.occurrences) };
+        *self = Counts {
+            documents: by(self.documents, other.documents),
+            occurrences: by(self.occurrences, other.occurrences),
+        };
     }
 }
 
@@ -48,12 +52,21 @@ impl Statistics {
         for (name, counts) in other.fields {
             let sum = self.fields.entry(name).or_default();
             sum.all.merge(counts.all, u64::saturating_add);
-            counts.terms.into_iter().for_each(|(term, counts)| sum.terms.entry(term).or_default().merge(counts, u64::saturating_add));
+            counts.terms.into_iter().for_each(|(term, counts)| {
+                sum.terms
+                    .entry(term)
+                    .or_default()
+                    .merge(counts, u64::saturating_add)
+            });
         }
     }
 
     pub(crate) fn term(&self, schema: &Schema, term: &Term) -> Option<Counts> {
-        self.fields.get(schema.get_field_name(term.field()))?.terms.get(&*key_of(term)).copied()
+        self.fields
+            .get(schema.get_field_name(term.field()))?
+            .terms
+            .get(&*key_of(term))
+            .copied()
     }
 }
 
@@ -66,12 +79,20 @@ fn key_of(term: &Term) -> Cow<'_, str> {
 ///
 /// # Errors
 /// The query does not fit the mapping.
-pub fn dfs_phase(shard: &ShardSearcher, source: &SearchSource, now_millis: i64, settings: &Settings) -> Result<Statistics> {
+pub fn dfs_phase(
+    shard: &ShardSearcher,
+    source: &SearchSource,
+    now_millis: i64,
+    settings: &Settings,
+) -> Result<Statistics> {
     let _lookups = TermLookups::begin(shard);
     let collected = Rc::new(RefCell::new(Statistics::default()));
     let mut failure = None;
     source.visit_queries(&mut |query| {
-        let context = QueryContext { collected: Some(Rc::clone(&collected)), ..QueryContext::of(shard, settings, now_millis, source) };
+        let context = QueryContext {
+            collected: Some(Rc::clone(&collected)),
+            ..QueryContext::of(shard, settings, now_millis, source)
+        };
         if failure.is_none() {
             failure = query.build_on_shard(&context).err();
         }
@@ -84,9 +105,19 @@ impl QueryContext<'_> {
     pub(crate) fn shared_field_counts(&self, field: Field, local: Counts) -> Counts {
         let name = self.shard.searcher.schema().get_field_name(field);
         if let Some(collected) = &self.collected {
-            collected.borrow_mut().fields.entry(name.to_owned()).or_default().all.merge(local, u64::max);
+            collected
+                .borrow_mut()
+                .fields
+                .entry(name.to_owned())
+                .or_default()
+                .all
+                .merge(local, u64::max);
         }
-        self.resolved.statistics.as_ref().and_then(|sums| sums.fields.get(name)).map_or(local, |field| field.all)
+        self.resolved
+            .statistics
+            .as_ref()
+            .and_then(|sums| sums.fields.get(name))
+            .map_or(local, |field| field.all)
     }
 
     /// Returns the counts that a term is scored with, given those on this shard.
@@ -94,9 +125,20 @@ impl QueryContext<'_> {
         let schema = self.shard.searcher.schema();
         if let Some(collected) = &self.collected {
             let mut collected = collected.borrow_mut();
-            let field = collected.fields.entry(schema.get_field_name(term.field()).to_owned()).or_default();
-            field.terms.entry(key_of(term).into_owned()).or_default().merge(local, u64::max);
+            let field = collected
+                .fields
+                .entry(schema.get_field_name(term.field()).to_owned())
+                .or_default();
+            field
+                .terms
+                .entry(key_of(term).into_owned())
+                .or_default()
+                .merge(local, u64::max);
         }
-        self.resolved.statistics.as_ref().and_then(|sums| sums.term(schema, term)).unwrap_or(local)
+        self.resolved
+            .statistics
+            .as_ref()
+            .and_then(|sums| sums.term(schema, term))
+            .unwrap_or(local)
     }
 }

@@ -1,14 +1,21 @@
-//! Queries for a term, a phrase and a set of terms. tantivy's scorers would verify the whole dictionary of a field to look their terms up.
+//! Queries for a term, a phrase and a set of terms. tantivy's scorers would verify the whole
+//! dictionary of a field to look their terms up.
 //!
-//! Here they get a reader in which just those terms have been verified. Filters and score plans do not use these scorers.
+//! Here they get a reader in which just those terms have been verified. Filters and score plans do
+//! not use these scorers.
 
 use crate::term_lookups::inverted_index;
 use std::ops::Deref;
 use std::sync::Arc;
 use tandem_common::budget;
-use tantivy::query::{self as library, BitSetDocSet, ConstScorer, EnableScoring, Explanation, Query as IndexQuery, Scorer, Weight};
+use tantivy::query::{
+    self as library, BitSetDocSet, ConstScorer, EnableScoring, Explanation, Query as IndexQuery,
+    Scorer, Weight,
+};
 use tantivy::schema::IndexRecordOption;
-use tantivy::{BitSet, DocId, DocSet as _, Score, SeekDangerResult, SegmentReader, TantivyError, Term};
+use tantivy::{
+    BitSet, DocId, DocSet as _, Score, SeekDangerResult, SegmentReader, TantivyError, Term,
+};
 
 pub(crate) type TermQuery = OfTerms<library::TermQuery>;
 pub(crate) type PhraseQuery = OfTerms<library::PhraseQuery>;
@@ -47,7 +54,10 @@ impl<Q: IndexQuery + Clone> IndexQuery for OfTerms<Q> {
     fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
         let mut terms = Vec::new();
         self.0.query_terms(&mut |term, _| terms.push(term.clone()));
-        Ok(Box::new(OfTermsWeight { inner: self.0.weight(scoring)?, terms }))
+        Ok(Box::new(OfTermsWeight {
+            inner: self.0.weight(scoring)?,
+            terms,
+        }))
     }
 
     fn query_terms<'a>(&'a self, visitor: &mut dyn FnMut(&'a Term, bool)) {
@@ -61,8 +71,14 @@ struct OfTermsWeight {
 }
 
 impl OfTermsWeight {
-    fn with_reader<T>(&self, segment: &SegmentReader, read: impl FnOnce(&SegmentReader) -> tantivy::Result<T>) -> tantivy::Result<T> {
-        let Some(first) = self.terms.first() else { return read(segment) };
+    fn with_reader<T>(
+        &self,
+        segment: &SegmentReader,
+        read: impl FnOnce(&SegmentReader) -> tantivy::Result<T>,
+    ) -> tantivy::Result<T> {
+        let Some(first) = self.terms.first() else {
+            return read(segment);
+        };
         read(inverted_index(segment, first.field())?.reader_for(segment, &self.terms)?)
     }
 }
@@ -72,8 +88,15 @@ impl Weight for OfTermsWeight {
         self.with_reader(segment, |reader| self.inner.scorer(reader, boost))
     }
 
-    fn scorer_danger(&self, segment: &SegmentReader, target: DocId, boost: Score) -> tantivy::Result<(SeekDangerResult, Box<dyn Scorer>)> {
-        self.with_reader(segment, |reader| self.inner.scorer_danger(reader, target, boost))
+    fn scorer_danger(
+        &self,
+        segment: &SegmentReader,
+        target: DocId,
+        boost: Score,
+    ) -> tantivy::Result<(SeekDangerResult, Box<dyn Scorer>)> {
+        self.with_reader(segment, |reader| {
+            self.inner.scorer_danger(reader, target, boost)
+        })
     }
 
     fn explain(&self, segment: &SegmentReader, doc: DocId) -> tantivy::Result<Explanation> {
@@ -95,8 +118,16 @@ impl TermSetQuery {
 
 impl IndexQuery for TermSetQuery {
     fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
-        match self.0.iter().map(|term| scoring.schema().get_field_entry(term.field())).find(|field| !field.is_indexed()) {
-            Some(field) => Err(TantivyError::SchemaError(format!("Field {:?} is not indexed.", field.name()))),
+        match self
+            .0
+            .iter()
+            .map(|term| scoring.schema().get_field_entry(term.field()))
+            .find(|field| !field.is_indexed())
+        {
+            Some(field) => Err(TantivyError::SchemaError(format!(
+                "Field {:?} is not indexed.",
+                field.name()
+            ))),
             None => Ok(Box::new(self.clone())),
         }
     }
@@ -113,22 +144,34 @@ impl Weight for TermSetQuery {
             let index = inverted_index(segment, terms[0].field())?;
             for term in terms {
                 budget::spend(16);
-                let Some(mut postings) = index.read_block_postings(term, IndexRecordOption::Basic)? else { continue };
+                let Some(mut postings) =
+                    index.read_block_postings(term, IndexRecordOption::Basic)?
+                else {
+                    continue;
+                };
                 while !postings.docs().is_empty() {
                     budget::tick();
-                    postings.docs().iter().for_each(|doc| _ = documents.insert(*doc));
+                    postings
+                        .docs()
+                        .iter()
+                        .for_each(|doc| _ = documents.insert(*doc));
                     postings.advance();
                 }
             }
         }
-        Ok(Box::new(ConstScorer::new(BitSetDocSet::from(documents), boost)))
+        Ok(Box::new(ConstScorer::new(
+            BitSetDocSet::from(documents),
+            boost,
+        )))
     }
 
     fn explain(&self, segment: &SegmentReader, doc: DocId) -> tantivy::Result<Explanation> {
         let mut scorer = self.scorer(segment, 1.0)?;
         match scorer.doc() <= doc && scorer.seek(doc) == doc {
             true => Ok(Explanation::new("TermSetQuery", 1.0)),
-            false => Err(TantivyError::InvalidArgument(format!("document [{doc}] does not match"))),
+            false => Err(TantivyError::InvalidArgument(format!(
+                "document [{doc}] does not match"
+            ))),
         }
     }
 }

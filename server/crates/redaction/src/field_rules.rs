@@ -1,7 +1,8 @@
 //! Applies field-level security and field masking to a source and to a mapping.
 //!
-//! A rule for a path also covers everything below it. The source is filtered by path. The index cannot be filtered as finely: if a field
-//! indexes any part of a hidden or masked value, the whole field is removed from the mapping, even if its part of the source stays visible.
+//! A rule for a path also covers everything below it. The source is filtered by path. The index
+//! cannot be filtered as finely: if a field indexes any part of a hidden or masked value, the whole
+//! field is removed from the mapping, even if its part of the source stays visible.
 
 use super::mask::{Mask, between_slashes};
 use bytes::Bytes;
@@ -26,22 +27,39 @@ struct Pattern {
 impl Pattern {
     fn parse(text: &str) -> Result<Self> {
         let regex = between_slashes(text).map(JavaRegex::whole).transpose()?;
-        let beginning = if regex.is_none() { text.split(['*', '?']).next().unwrap_or_default() } else { "" };
-        Ok(Pattern { beginning: beginning.to_owned(), text: text.to_owned(), regex })
+        let beginning = if regex.is_none() {
+            text.split(['*', '?']).next().unwrap_or_default()
+        } else {
+            ""
+        };
+        Ok(Pattern {
+            beginning: beginning.to_owned(),
+            text: text.to_owned(),
+            regex,
+        })
     }
 
     /// Whether the pattern matches the path or one of its parent objects.
     fn covers(&self, path: &str) -> bool {
         budget::spend(1 + self.text.len() / 256);
-        let mut paths = path.match_indices('.').filter_map(|(end, _)| path.get(..end)).chain([path]);
+        let mut paths = path
+            .match_indices('.')
+            .filter_map(|(end, _)| path.get(..end))
+            .chain([path]);
         path.starts_with(&self.beginning)
-            && paths.any(|path| self.regex.as_ref().map_or_else(|| pattern::matches_glob(&self.text, path), |regex| regex.is_in(path)))
+            && paths.any(|path| {
+                self.regex.as_ref().map_or_else(
+                    || pattern::matches_glob(&self.text, path),
+                    |regex| regex.is_in(path),
+                )
+            })
     }
 
     /// Whether it could match something below the path.
     fn reaches_below(&self, path: &str) -> bool {
         let below = format!("{path}.");
-        self.beginning.starts_with(&below) || (below.starts_with(&self.beginning) && self.beginning != self.text)
+        self.beginning.starts_with(&below)
+            || (below.starts_with(&self.beginning) && self.beginning != self.text)
     }
 }
 
@@ -62,7 +80,11 @@ impl FieldRules {
         if restrictions.fls.is_empty() && restrictions.masked_fields.is_empty() {
             return Ok(None);
         }
-        let mut rules = FieldRules { kept: Vec::new(), dropped: Vec::new(), masks: Vec::new() };
+        let mut rules = FieldRules {
+            kept: Vec::new(),
+            dropped: Vec::new(),
+            masks: Vec::new(),
+        };
         for entry in &restrictions.fls {
             match entry.strip_prefix(['~', '!']) {
                 Some(dropped) => rules.dropped.push(Pattern::parse(dropped)?),
@@ -82,11 +104,15 @@ impl FieldRules {
 
     /// Whether the field is visible, masked or not.
     pub fn shows(&self, path: &str) -> bool {
-        !self.drops(path) && (self.kept.is_empty() || self.kept.iter().any(|pattern| pattern.covers(path)))
+        !self.drops(path)
+            && (self.kept.is_empty() || self.kept.iter().any(|pattern| pattern.covers(path)))
     }
 
     fn mask(&self, path: &str) -> Option<&Arc<Mask>> {
-        self.masks.iter().find(|(pattern, _)| pattern.covers(path)).map(|(_, mask)| mask)
+        self.masks
+            .iter()
+            .find(|(pattern, _)| pattern.covers(path))
+            .map(|(_, mask)| mask)
     }
 
     fn is_plain(&self, path: &str) -> bool {
@@ -105,18 +131,26 @@ impl FieldRules {
 
     /// Returns the mapping without the fields whose index would reveal a hidden or masked value.
     pub fn narrow(&self, mapping: &Mapping) -> Mapping {
-        mapping.narrowed(&|leaf| self.keeps(mapping, leaf), &|object| self.shows(object))
+        mapping.narrowed(&|leaf| self.keeps(mapping, leaf), &|object| {
+            self.shows(object)
+        })
     }
 
     fn keeps(&self, mapping: &Mapping, leaf: &LeafField) -> bool {
         let path = &*leaf.path;
-        if !self.shows(path) || !mapping.origins(leaf).iter().all(|origin| self.is_plain(origin) && !self.covers_part_of(mapping, origin)) {
+        if !self.shows(path)
+            || !mapping
+                .origins(leaf)
+                .iter()
+                .all(|origin| self.is_plain(origin) && !self.covers_part_of(mapping, origin))
+        {
             return false;
         }
         if self.mask(path).is_none() {
             return !self.covers_part_of(mapping, path);
         }
-        // Only strings can be masked. Any other field would reveal the value, or the length of a text.
+        // Only strings can be masked. Any other field would reveal the value, or the length of a
+        // text.
         match leaf.field_type {
             // Without terms, a keyword is searched through its unmasked column.
             FieldType::Keyword => leaf.options().index,
@@ -126,27 +160,39 @@ impl FieldRules {
 
     /// Whether a rule covers only a part of a field's values, such as one key of an object.
     fn covers_part_of(&self, mapping: &Mapping, path: &str) -> bool {
-        let Some(field_type) = mapping.field(path).map(|(_, leaf)| leaf.field_type) else { return false };
-        let mut patterns = self.dropped.iter().chain(self.masks.iter().map(|(pattern, _)| pattern));
+        let Some(field_type) = mapping.field(path).map(|(_, leaf)| leaf.field_type) else {
+            return false;
+        };
+        let mut patterns = self
+            .dropped
+            .iter()
+            .chain(self.masks.iter().map(|(pattern, _)| pattern));
         match field_type {
-            FieldType::FlatObject | FieldType::RankFeatures | FieldType::Percolator => patterns.any(|pattern| pattern.reaches_below(path)),
+            FieldType::FlatObject | FieldType::RankFeatures | FieldType::Percolator => {
+                patterns.any(|pattern| pattern.reaches_below(path))
+            }
             FieldType::Completion => {
                 let contexts = format!("{path}.contexts");
                 patterns.any(|pattern| pattern.beginning.starts_with(&contexts))
                     || self.restricts_any_key(path, &["input", "weight", "contexts"])
             }
             FieldType::Join => self.restricts_any_key(path, &["name", "parent"]),
-            _ if field_type.is_spatial() => self.restricts_any_key(path, &["lat", "lon", "x", "y", "type", "coordinates", "geometries"]),
+            _ if field_type.is_spatial() => self.restricts_any_key(
+                path,
+                &["lat", "lon", "x", "y", "type", "coordinates", "geometries"],
+            ),
             _ if field_type.is_range() => self.restricts_any_key(path, &["gt", "gte", "lt", "lte"]),
             _ => false,
         }
     }
 
     fn restricts_any_key(&self, path: &str, keys: &[&str]) -> bool {
-        keys.iter().any(|key| !self.is_plain(&format!("{path}.{key}")))
+        keys.iter()
+            .any(|key| !self.is_plain(&format!("{path}.{key}")))
     }
 
-    /// Returns a source without its hidden fields, and with the strings of masked fields replaced and their other values removed.
+    /// Returns a source without its hidden fields, and with the strings of masked fields replaced
+    /// and their other values removed.
     ///
     /// # Errors
     /// The source is not JSON.
@@ -166,7 +212,11 @@ impl FieldRules {
         match &mut node.value {
             NodeValue::Object(fields) => {
                 fields.retain_mut(|(key, value)| {
-                    let path = if depth == 0 { key.to_string() } else { format!("{path}.{key}") };
+                    let path = if depth == 0 {
+                        key.to_string()
+                    } else {
+                        format!("{path}.{key}")
+                    };
                     !self.drops(&path) && self.prune(value, &path, depth + 1)
                 });
                 is_shown || !fields.is_empty()
@@ -174,7 +224,8 @@ impl FieldRules {
             NodeValue::Array(items) => {
                 let had_items = !items.is_empty();
                 let mut has_content = false;
-                // An emptied object keeps its place, because nested documents are found by their position.
+                // An emptied object keeps its place, because nested documents are found by their
+                // position.
                 items.retain_mut(|item| {
                     let stays = self.prune(item, path, depth + 1);
                     has_content |= stays;
@@ -205,7 +256,13 @@ mod tests {
 
     fn rules(fls: &[&str], masked: &[&str]) -> FieldRules {
         let list = |entries: &[&str]| entries.iter().map(|entry| (*entry).to_owned()).collect();
-        FieldRules::of(&Restrictions { fls: list(fls), masked_fields: list(masked), ..Restrictions::default() }).unwrap().unwrap()
+        FieldRules::of(&Restrictions {
+            fls: list(fls),
+            masked_fields: list(masked),
+            ..Restrictions::default()
+        })
+        .unwrap()
+        .unwrap()
     }
 
     #[test]
@@ -217,7 +274,10 @@ mod tests {
             (rules(&["o"], &[]), r#"{"o":{"x":"u","y":2},"o.x":"v"}"#),
             (rules(&["*.q"], &[]), r#"{"l":[{},{"q":"w"}]}"#),
             (rules(&["/[ab]/", "?.y"], &[]), r#"{"a":1,"o":{"y":2}}"#),
-            (rules(&["o", "a"], &["o::/./::*", "a"]), r#"{"o":{"x":"*"},"o.x":"*"}"#),
+            (
+                rules(&["o", "a"], &["o::/./::*", "a"]),
+                r#"{"o":{"x":"*"},"o.x":"*"}"#,
+            ),
             (rules(&["l"], &["l::/./::*"]), r#"{"l":[{},{"q":"*"}]}"#),
             (rules(&["nothing"], &[]), "{}"),
         ] {
@@ -235,19 +295,34 @@ mod tests {
             "labels": {"type": "flat_object"},
             "place": {"type": "geo_point"},
         }});
-        let mapping = Mapping::default().merge(&properties, &MappingRules::from_settings(&Settings::new())).unwrap();
+        let mapping = Mapping::default()
+            .merge(&properties, &MappingRules::from_settings(&Settings::new()))
+            .unwrap();
         for (rules, lost) in [
-            (rules(&["~name"], &[]), vec!["all", "called", "name", "name.raw"]),
+            (
+                rules(&["~name"], &[]),
+                vec!["all", "called", "name", "name.raw"],
+            ),
             (rules(&["~name.raw", "~all"], &[]), vec!["all", "name.raw"]),
-            (rules(&["~labels.owner", "~place.lat"], &[]), vec!["labels", "place"]),
+            (
+                rules(&["~labels.owner", "~place.lat"], &[]),
+                vec!["labels", "place"],
+            ),
             (rules(&["~*secret"], &[]), vec!["labels"]),
             (rules(&[], &["name", "code"]), vec!["all", "code.number"]),
         ] {
             let narrowed = rules.narrow(&mapping);
-            let mut missing: Vec<&str> =
-                mapping.leaves().iter().map(|leaf| &*leaf.path).filter(|path| narrowed.field(path).is_none()).collect();
+            let mut missing: Vec<&str> = mapping
+                .leaves()
+                .iter()
+                .map(|leaf| &*leaf.path)
+                .filter(|path| narrowed.field(path).is_none())
+                .collect();
             missing.sort_unstable();
-            assert_eq!((missing.len(), &missing), (mapping.leaves().len() - narrowed.leaves().len(), &lost));
+            assert_eq!(
+                (missing.len(), &missing),
+                (mapping.leaves().len() - narrowed.leaves().len(), &lost)
+            );
         }
     }
 }

@@ -1,4 +1,5 @@
-//! The key of an archive, which also encrypts the snapshots beside it. It seals records with ChaCha20-Poly1305.
+//! The key of an archive, which also encrypts the snapshots beside it. It seals records with
+//! ChaCha20-Poly1305.
 
 use super::Cipher;
 use base64::Engine as _;
@@ -38,8 +39,15 @@ impl Key {
     /// # Errors
     /// It is not 32 bytes in base64. The error does not quote it.
     pub fn parse(text: &str) -> Result<Self> {
-        let bytes = STANDARD.decode(text.trim()).ok().and_then(|bytes| <[u8; KEY_BYTES]>::try_from(bytes).ok());
-        bytes.map(Self).ok_or_else(|| Error::illegal_argument(format!("the key of an archive must be [{KEY_BYTES}] bytes in base64")))
+        let bytes = STANDARD
+            .decode(text.trim())
+            .ok()
+            .and_then(|bytes| <[u8; KEY_BYTES]>::try_from(bytes).ok());
+        bytes.map(Self).ok_or_else(|| {
+            Error::illegal_argument(format!(
+                "the key of an archive must be [{KEY_BYTES}] bytes in base64"
+            ))
+        })
     }
 
     /// Returns it in base64.
@@ -49,7 +57,10 @@ impl Key {
 
     /// Returns a name that tells it from other keys, and gives nothing away.
     pub fn id(&self) -> String {
-        sha256(&[b"tandem archive key ".as_slice(), &self.0].concat()).chars().take(ID_LENGTH).collect()
+        sha256(&[b"tandem archive key ".as_slice(), &self.0].concat())
+            .chars()
+            .take(ID_LENGTH)
+            .collect()
     }
 
     /// Returns the cipher for packs and the files of shards.
@@ -62,9 +73,15 @@ impl Key {
         let mut nonce = [0; NONCE_LEN];
         let mut bytes = to_bytes(secrets)?.to_vec();
         rng::fill(&mut nonce);
-        let sealed = self.cipher().seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), Aad::from(owner), &mut bytes);
+        let sealed = self.cipher().seal_in_place_append_tag(
+            Nonce::assume_unique_for_key(nonce),
+            Aad::from(owner),
+            &mut bytes,
+        );
         sealed.map_err(|_| Error::internal("the secrets cannot be sealed"))?;
-        Ok(Sealed(STANDARD.encode([nonce.as_slice(), &bytes].concat()).into()))
+        Ok(Sealed(
+            STANDARD.encode([nonce.as_slice(), &bytes].concat()).into(),
+        ))
     }
 
     /// Opens the secrets of an owner.
@@ -75,13 +92,24 @@ impl Key {
         let opened = || -> Option<T> {
             let mut bytes = STANDARD.decode(sealed.0.as_bytes()).ok()?;
             let (nonce, rest) = bytes.split_first_chunk_mut::<NONCE_LEN>()?;
-            let json = self.cipher().open_in_place(Nonce::assume_unique_for_key(*nonce), Aad::from(owner), rest).ok()?;
+            let json = self
+                .cipher()
+                .open_in_place(Nonce::assume_unique_for_key(*nonce), Aad::from(owner), rest)
+                .ok()?;
             serde_json::from_slice(json).ok()
         };
-        opened().ok_or_else(|| Error::illegal_argument(format!("the key [{}] does not open the secrets of [{owner}]", self.id())))
+        opened().ok_or_else(|| {
+            Error::illegal_argument(format!(
+                "the key [{}] does not open the secrets of [{owner}]",
+                self.id()
+            ))
+        })
     }
 
     fn cipher(&self) -> LessSafeKey {
-        LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, &self.0).expect("the key has the length of the cipher's"))
+        LessSafeKey::new(
+            UnboundKey::new(&CHACHA20_POLY1305, &self.0)
+                .expect("the key has the length of the cipher's"),
+        )
     }
 }

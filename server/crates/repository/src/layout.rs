@@ -15,7 +15,8 @@
 //! tandem/archive/                          the archive, which has a format of its own and which no sweep looks at
 //! ```
 //!
-//! A record is JSON with its format number, followed by a checksum line. Within a format, a new field needs a default.
+//! A record is JSON with its format number, followed by a checksum line. Within a format, a new
+//! field needs a default.
 
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
@@ -43,7 +44,8 @@ pub(crate) const DAMAGED: &str = "tandem/damaged/";
 pub(crate) const DATA: &str = "tandem/data/";
 pub(crate) const PROBES: &str = "tandem/probes/";
 
-/// Marks a snapshot as being written. It protects the objects that the snapshot writes or reuses from a sweep.
+/// Marks a snapshot as being written. It protects the objects that the snapshot writes or reuses
+/// from a sweep.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Marker {
     /// The name of the snapshot.
@@ -97,7 +99,8 @@ pub struct MissingShard {
     pub reason: String,
 }
 
-/// The metadata of an index, read after its shards were copied, so that the mapping covers all their documents.
+/// The metadata of an index, read after its shards were copied, so that the mapping covers all
+/// their documents.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct IndexRecord {
     /// When the index was created, in milliseconds since the epoch.
@@ -169,7 +172,10 @@ pub fn global_key(uuid: &str) -> String {
 
 /// Returns the key of the mark that says that an object is damaged.
 pub(crate) fn damage_key(key: &str) -> String {
-    format!("{DAMAGED}{}", key.trim_start_matches(DATA).replace('/', "."))
+    format!(
+        "{DAMAGED}{}",
+        key.trim_start_matches(DATA).replace('/', ".")
+    )
 }
 
 /// Returns the UUID of the snapshot whose folder contains an object.
@@ -177,15 +183,22 @@ pub fn owner_of(key: &str) -> Option<&str> {
     Some(key.strip_prefix(DATA)?.split_once('/')?.0)
 }
 
-/// Rejects a key that could escape the repository. Keys are read from records, which anybody with access to the store can write.
+/// Rejects a key that could escape the repository. Keys are read from records, which anybody with
+/// access to the store can write.
 pub(crate) fn check_key(key: &str) -> Result<()> {
     let plain = |part: &str| {
-        !part.is_empty() && !part.starts_with('.') && part.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte))
+        !part.is_empty()
+            && !part.starts_with('.')
+            && part
+                .bytes()
+                .all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte))
     };
     if key.starts_with(ROOT) && key.split('/').all(plain) {
         return Ok(());
     }
-    Err(Error::Corrupt { reason: format!("[{key}] is not the key of an object in a repository") })
+    Err(Error::Corrupt {
+        reason: format!("[{key}] is not the key of an object in a repository"),
+    })
 }
 
 #[derive(Serialize, Deserialize)]
@@ -196,13 +209,18 @@ struct Envelope<T> {
 
 /// Encodes a record.
 pub fn encode<T: Serialize>(record: &T) -> Result<Bytes> {
-    Ok(checked_file::seal(&to_bytes(&Envelope { format: FORMAT, record })?).into())
+    Ok(checked_file::seal(&to_bytes(&Envelope {
+        format: FORMAT,
+        record,
+    })?)
+    .into())
 }
 
 /// Decodes the record that was read from `key`.
 pub(crate) fn decode<T: DeserializeOwned>(key: &str, bytes: &[u8]) -> Result<T> {
     let body = unsealed(key, bytes)?;
-    let envelope: Envelope<T> = serde_json::from_slice(&body).map_err(|error| unreadable(key, &error))?;
+    let envelope: Envelope<T> =
+        serde_json::from_slice(&body).map_err(|error| unreadable(key, &error))?;
     Ok(envelope.record)
 }
 
@@ -213,15 +231,20 @@ fn unsealed(key: &str, bytes: &[u8]) -> Result<Vec<u8>> {
         format: u32,
     }
     let body = checked_file::unseal(Path::new(key), bytes)?;
-    let Format { format } = serde_json::from_slice(&body).map_err(|error| unreadable(key, &error))?;
+    let Format { format } =
+        serde_json::from_slice(&body).map_err(|error| unreadable(key, &error))?;
     if format > FORMAT {
         return Err(Error::Corrupt {
-            reason: format!("[{key}] has format [{format}] of a later release; this one reads up to [{FORMAT}]"),
+            reason: format!(
+                "[{key}] has format [{format}] of a later release; this one reads up to [{FORMAT}]"
+            ),
         });
     }
     Ok(body)
 }
 
 fn unreadable(key: &str, error: &serde_json::Error) -> Error {
-    Error::Corrupt { reason: format!("[{key}] cannot be read: {error}") }
+    Error::Corrupt {
+        reason: format!("[{key}] cannot be read: {error}"),
+    }
 }

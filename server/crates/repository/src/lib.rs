@@ -1,11 +1,15 @@
-//! Snapshot repositories: their stores, their stored format, and the copying of shard files. `docs/internals/snapshots.md` has the design.
+//! Snapshot repositories: their stores, their stored format, and the copying of shard files.
+//! `docs/internals/snapshots.md` has the design.
 //!
 //! - *What it is*: [`Repositories`], which opens a registered repository on this node.
 //! - *Types to know*: `Repository`, `store::Store`, and the records of [`layout`].
-//! - **Invariants**: a snapshot exists once its manifest does, and the manifest is written last. A snapshot writes only into its own folder.
-//!   Nothing takes a lock, so several clusters may share a repository. Credentials come from the node, never from the cluster state.
-//! - *How it fails*: with `repository_exception`, after the store's own retries. A damaged record is `Error::Corrupt`.
-//! - *How it is tested*: the catalog and the sweep on a temporary folder, the rest with real clusters in `cluster-tests`.
+//! - **Invariants**: a snapshot exists once its manifest does, and the manifest is written last. A
+//!   snapshot writes only into its own folder. Nothing takes a lock, so several clusters may share
+//!   a repository. Credentials come from the node, never from the cluster state.
+//! - *How it fails*: with `repository_exception`, after the store's own retries. A damaged record
+//!   is `Error::Corrupt`.
+//! - *How it is tested*: the catalog and the sweep on a temporary folder, the rest with real
+//!   clusters in `cluster-tests`.
 #![warn(missing_docs)]
 
 mod catalog;
@@ -68,28 +72,54 @@ pub struct Repository {
 impl Repositories {
     /// Creates the service for a node with these settings.
     pub fn new(settings: Arc<Settings>) -> Self {
-        Self { settings, opened: Mutex::default(), copy_turns: Semaphore::new(SHARD_COPIES_MAX), copies: Mutex::default() }
+        Self {
+            settings,
+            opened: Mutex::default(),
+            copy_turns: Semaphore::new(SHARD_COPIES_MAX),
+            copies: Mutex::default(),
+        }
     }
 
     /// Returns the registered repository of this name, opening it at its first use.
     pub async fn get(&self, state: &ClusterState, name: &str) -> Result<Arc<Repository>> {
         let metadata = state.snapshots.repository(name)?;
-        let known = self.opened.lock().get(name).filter(|open| open.metadata == **metadata).cloned();
+        let known = self
+            .opened
+            .lock()
+            .get(name)
+            .filter(|open| open.metadata == **metadata)
+            .cloned();
         if let Some(open) = known {
             open.note_use(state);
             return Ok(open);
         }
         let open = self.open(state, name, metadata).await?;
         let mut opened = self.opened.lock();
-        opened.retain(|name, open| state.snapshots.repositories.get(name).is_some_and(|metadata| **metadata == open.metadata));
-        // If it was opened twice concurrently, only one instance may be used, because each has its own rate limit.
+        opened.retain(|name, open| {
+            state
+                .snapshots
+                .repositories
+                .get(name)
+                .is_some_and(|metadata| **metadata == open.metadata)
+        });
+        // If it was opened twice concurrently, only one instance may be used, because each has its
+        // own rate limit.
         Ok(Arc::clone(opened.entry(name.to_owned()).or_insert(open)))
     }
 
-    /// Checks the settings of a repository against this node's and opens it. Neither reads nor writes its store.
-    pub async fn open(&self, state: &ClusterState, name: &str, metadata: &RepositoryMetadata) -> Result<Arc<Repository>> {
+    /// Checks the settings of a repository against this node's and opens it. Neither reads nor
+    /// writes its store.
+    pub async fn open(
+        &self,
+        state: &ClusterState,
+        name: &str,
+        metadata: &RepositoryMetadata,
+    ) -> Result<Arc<Repository>> {
         if !store::KINDS.contains(&metadata.kind.as_str()) {
-            return Err(failure(name, format!("repository type [{}] does not exist", metadata.kind)));
+            return Err(failure(
+                name,
+                format!("repository type [{}] does not exist", metadata.kind),
+            ));
         }
         let unusable = |error: Error| Error::Named {
             name: "repository_exception".into(),
@@ -98,7 +128,9 @@ impl Repositories {
             cause: Some(Box::new(failure(name, error))),
         };
         let options = Options::parse(metadata).map_err(unusable)?;
-        let store = store::open(metadata, options, &self.settings).await.map_err(unusable)?;
+        let store = store::open(metadata, options, &self.settings)
+            .await
+            .map_err(unusable)?;
         let repository = Repository {
             name: name.to_owned(),
             metadata: metadata.clone(),
@@ -131,10 +163,12 @@ impl Repository {
         self.append_only
     }
 
-    /// Returns a read-only view without all that was written after a time, by the store's clock. In a versioned S3 bucket, it also has the
-    /// objects that were overwritten or deleted since.
+    /// Returns a read-only view without all that was written after a time, by the store's clock. In
+    /// a versioned S3 bucket, it also has the objects that were overwritten or deleted since.
     pub fn as_of(&self, millis: i64) -> Result<Arc<Repository>> {
-        let store = self.store.as_of(millis).ok_or_else(|| self.failure("a web server does not tell when its objects were written"))?;
+        let store = self.store.as_of(millis).ok_or_else(|| {
+            self.failure("a web server does not tell when its objects were written")
+        })?;
         Ok(Arc::new(Repository {
             name: self.name.clone(),
             metadata: self.metadata.clone(),
@@ -148,33 +182,49 @@ impl Repository {
         }))
     }
 
-    /// Keeps a folder that has held a snapshot from being made anew, also on a node that has never seen it.
+    /// Keeps a folder that has held a snapshot from being made anew, also on a node that has never
+    /// seen it.
     fn note_use(&self, state: &ClusterState) {
         if !self.readonly {
-            self.store.set_used(state.snapshots.used_locations(&self.name));
+            self.store
+                .set_used(state.snapshots.used_locations(&self.name));
         }
     }
 
-    /// Prepares the store of a repository that is being registered. `former` is what was registered under its name so far: a folder that
-    /// this one wrote to is not made anew, because its mount may be absent.
+    /// Prepares the store of a repository that is being registered. `former` is what was registered
+    /// under its name so far: a folder that this one wrote to is not made anew, because its mount
+    /// may be absent.
     pub async fn create(&self, former: Option<&RepositoryMetadata>) -> Result<()> {
-        let writable = former.filter(|former| Options::parse(former).is_ok_and(|options| !options.readonly));
+        let writable =
+            former.filter(|former| Options::parse(former).is_ok_and(|options| !options.readonly));
         let written = writable.and_then(RepositoryMetadata::folder);
         if self.readonly || (written.is_some() && written == self.metadata.folder()) {
             return Ok(());
         }
-        self.store.create(written.map(str::to_owned)).await.map_err(|error| self.failure(error))
+        self.store
+            .create(written.map(str::to_owned))
+            .await
+            .map_err(|error| self.failure(error))
     }
 
     /// Fails with `refusal` if the repository is read-only.
     pub fn require_writable(&self, refusal: &str) -> Result<()> {
-        if self.readonly { Err(self.failure(refusal)) } else { Ok(()) }
+        if self.readonly {
+            Err(self.failure(refusal))
+        } else {
+            Ok(())
+        }
     }
 
-    /// The same, and also fails if the repository is append-only. Even a new snapshot deletes an object, its marker.
+    /// The same, and also fails if the repository is append-only. Even a new snapshot deletes an
+    /// object, its marker.
     pub fn require_deletable(&self, refusal: &str) -> Result<()> {
         self.require_writable(refusal)?;
-        if self.append_only { Err(self.failure("this needs to delete objects, but the repository is [append_only]")) } else { Ok(()) }
+        if self.append_only {
+            Err(self.failure("this needs to delete objects, but the repository is [append_only]"))
+        } else {
+            Ok(())
+        }
     }
 
     fn failure(&self, detail: impl std::fmt::Display) -> Error {
@@ -184,5 +234,9 @@ impl Repository {
 
 /// Creates a `repository_exception`.
 pub fn failure(repository: &str, detail: impl std::fmt::Display) -> Error {
-    Error::named("repository_exception", 500, format!("[{repository}] {detail}"))
+    Error::named(
+        "repository_exception",
+        500,
+        format!("[{repository}] {detail}"),
+    )
 }

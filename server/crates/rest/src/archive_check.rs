@@ -1,4 +1,5 @@
-//! `POST /_plugins/_archive/_check`: restores a sample of the archive, and compares it with the live shards.
+//! `POST /_plugins/_archive/_check`: restores a sample of the archive, and compares it with the
+//! live shards.
 
 use crate::framework::routes::Route;
 use crate::framework::typed::Json;
@@ -13,7 +14,13 @@ use tandem_common::{Action, Error, Result};
 
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
-    vec![Route::typed(&[Method::POST], "/_plugins/_archive/_check", Action("cluster:admin/plugins/archive/check"), &[], run)]
+    vec![Route::typed(
+        &[Method::POST],
+        "/_plugins/_archive/_check",
+        Action("cluster:admin/plugins/archive/check"),
+        &[],
+        run,
+    )]
 }
 
 #[derive(Default, Deserialize)]
@@ -25,8 +32,13 @@ struct Request {
 async fn run(app: App, call: Call) -> Result<Json<ArchiveCheckJson>> {
     // It reads every index, and tells their names and sizes.
     require_full_admin(&app.services, &call.context, "checking the archive")?;
-    let request = call.json()?.map(serde_json::from_value::<Request>).transpose();
-    let request = request.map_err(|error| Error::illegal_argument(format!("the body is not valid: {error}")))?.unwrap_or_default();
+    let request = call
+        .json()?
+        .map(serde_json::from_value::<Request>)
+        .transpose();
+    let request = request
+        .map_err(|error| Error::illegal_argument(format!("the body is not valid: {error}")))?
+        .unwrap_or_default();
     let Report { check, sample } = check::run(&app.services, request.indices).await?;
     Json::ok(&ArchiveCheckJson {
         passed: check.problem.is_none(),
@@ -41,7 +53,9 @@ async fn run(app: App, call: Call) -> Result<Json<ArchiveCheckJson>> {
     })
 }
 
-fn archive_checked_shard_json((index, shard, compared): (String, u32, Result<Compared>)) -> ArchiveCheckedShardJson {
+fn archive_checked_shard_json(
+    (index, shard, compared): (String, u32, Result<Compared>),
+) -> ArchiveCheckedShardJson {
     let (result, reason) = match compared.as_ref().map(Compared::difference) {
         Ok(None) => (CheckResult::Equal, None),
         Ok(difference) => (CheckResult::Different, difference),

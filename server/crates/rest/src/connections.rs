@@ -1,7 +1,9 @@
-//! Limits the connections of a port to a share of the file descriptors, so that shards and peers always find one.
+//! Limits the connections of a port to a share of the file descriptors, so that shards and peers
+//! always find one.
 //!
-//! A full port makes room by closing the connection whose client has kept it waiting longest, as nginx does. Only if all wait for the
-//! node is the oldest request given up, so that long polls cannot lock others out either.
+//! A full port makes room by closing the connection whose client has kept it waiting longest, as
+//! nginx does. Only if all wait for the node is the oldest request given up, so that long polls
+//! cannot lock others out either.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -12,7 +14,8 @@ use tandem_common::env::machine;
 use tandem_common::tasks::CancellationToken;
 use tokio::sync::Notify;
 
-/// A port takes this many connections however few descriptors are left, so that an operator gets through.
+/// A port takes this many connections however few descriptors are left, so that an operator gets
+/// through.
 const CONNECTIONS_MIN: usize = 32;
 /// One in this many descriptors stays free, in addition to those that shards and peers have open.
 const RESERVE_SHARE: usize = 8;
@@ -74,7 +77,12 @@ pub fn share_of_descriptors(share: usize, most: usize) -> usize {
 impl Connections {
     /// Allows at most this many connections.
     pub fn new(most: usize) -> Self {
-        Self { shared: Arc::default(), next_id: 0, most, capacity: (most, clock::now()) }
+        Self {
+            shared: Arc::default(),
+            next_id: 0,
+            most,
+            capacity: (most, clock::now()),
+        }
     }
 
     /// Returns the slot for a new connection, once there is room for it.
@@ -83,11 +91,23 @@ impl Connections {
             self.evict();
             clock::timeout(RETRY_INTERVAL, self.shared.closed.notified()).await;
         }
-        let state = State { requests: 0, awaited_bodies: 0, progressed: clock::now(), bytes: 0 };
-        let usage = Usage { state: Arc::new(Mutex::new(state)), evicted: CancellationToken::new() };
+        let state = State {
+            requests: 0,
+            awaited_bodies: 0,
+            progressed: clock::now(),
+            bytes: 0,
+        };
+        let usage = Usage {
+            state: Arc::new(Mutex::new(state)),
+            evicted: CancellationToken::new(),
+        };
         self.next_id += 1;
         self.shared.open.lock().insert(self.next_id, usage.clone());
-        Slot { shared: Arc::clone(&self.shared), id: self.next_id, usage }
+        Slot {
+            shared: Arc::clone(&self.shared),
+            id: self.next_id,
+            usage,
+        }
     }
 
     fn is_full(&mut self) -> bool {
@@ -98,16 +118,27 @@ impl Connections {
         if clock::now().saturating_duration_since(self.capacity.1) >= COUNT_INTERVAL {
             let limit = machine::open_files_limit();
             let others = machine::open_files().saturating_sub(open);
-            self.capacity = ((limit - limit / RESERVE_SHARE).saturating_sub(others).min(self.most), clock::now());
+            self.capacity = (
+                (limit - limit / RESERVE_SHARE)
+                    .saturating_sub(others)
+                    .min(self.most),
+                clock::now(),
+            );
         }
         open >= self.capacity.0
     }
 
-    /// A connection that is still closing is chosen again, so that only one is closed for each new one.
+    /// A connection that is still closing is chosen again, so that only one is closed for each new
+    /// one.
     fn evict(&self) {
         let open = self.shared.open.lock();
-        let first = open.values().map(|usage| (usage.patience(), usage)).min_by_key(|(patience, _)| *patience);
-        if let Some((_, usage)) = first.filter(|((patience, since), _)| clock::now() >= *since + *patience) {
+        let first = open
+            .values()
+            .map(|usage| (usage.patience(), usage))
+            .min_by_key(|(patience, _)| *patience);
+        if let Some((_, usage)) =
+            first.filter(|((patience, since), _)| clock::now() >= *since + *patience)
+        {
             usage.evicted.cancel();
         }
     }
@@ -157,7 +188,14 @@ impl Usage {
     /// Returns how long the connection is safe from eviction, and since when.
     fn patience(&self) -> (Duration, Instant) {
         let state = self.state.lock();
-        (if state.requests <= state.awaited_bodies { WAITED_MIN } else { SERVED_MIN }, state.progressed)
+        (
+            if state.requests <= state.awaited_bodies {
+                WAITED_MIN
+            } else {
+                SERVED_MIN
+            },
+            state.progressed,
+        )
     }
 }
 

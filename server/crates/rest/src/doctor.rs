@@ -37,27 +37,62 @@ struct LocalClient {
 
 pub(super) async fn findings(app: App, call: Call) -> Result<Json<DoctorJson>> {
     let lag_max = call.params.time("max_lag")?.unwrap_or(LAG_MAX);
-    let answer_timeout = call.params.time("answer_timeout")?.unwrap_or(ANSWER_TIMEOUT).min(TIMEOUT_MAX);
-    let user = if let Subject::User(user) = &call.context.subject { Some(Arc::clone(user)) } else { None };
-    let client =
-        LocalClient { dispatcher: Dispatcher::new(app), user, answer_timeout, deadline: clock::now() + total_timeout(answer_timeout) };
+    let answer_timeout = call
+        .params
+        .time("answer_timeout")?
+        .unwrap_or(ANSWER_TIMEOUT)
+        .min(TIMEOUT_MAX);
+    let user = if let Subject::User(user) = &call.context.subject {
+        Some(Arc::clone(user))
+    } else {
+        None
+    };
+    let client = LocalClient {
+        dispatcher: Dispatcher::new(app),
+        user,
+        answer_timeout,
+        deadline: clock::now() + total_timeout(answer_timeout),
+    };
     Json::ok(&tandem_doctor::diagnose(&client, lag_max).await?)
 }
 
 #[tandem_common::boxed]
 impl Client for LocalClient {
     async fn fetch(&self, method: &str, path: &str, body: Option<&Value>) -> Result<Vec<u8>> {
-        let timeout = self.deadline.saturating_duration_since(clock::now()).min(self.answer_timeout);
-        let body = body.map(|body| body.to_string().into_bytes()).unwrap_or_default();
-        let answer = clock::timeout(timeout, ask(&self.dispatcher, self.user.clone(), method, path, body)).await;
-        let (status, body) = answer.unwrap_or_else(|| Err(Error::Timeout { reason: "the node has not answered in time".to_owned() }))?;
-        if status < 400 { Ok(body) } else { Err(refusal(status, &body)) }
+        let timeout = self
+            .deadline
+            .saturating_duration_since(clock::now())
+            .min(self.answer_timeout);
+        let body = body
+            .map(|body| body.to_string().into_bytes())
+            .unwrap_or_default();
+        let answer = clock::timeout(
+            timeout,
+            ask(&self.dispatcher, self.user.clone(), method, path, body),
+        )
+        .await;
+        let (status, body) = answer.unwrap_or_else(|| {
+            Err(Error::Timeout {
+                reason: "the node has not answered in time".to_owned(),
+            })
+        })?;
+        if status < 400 {
+            Ok(body)
+        } else {
+            Err(refusal(status, &body))
+        }
     }
 }
 
 /// Serves a request of `user`, who has signed in already. Returns the status and the body.
 #[tandem_common::boxed]
-async fn ask(dispatcher: &Dispatcher, user: Option<Arc<User>>, method: &str, target: &str, body: Vec<u8>) -> Result<(u16, Vec<u8>)> {
+async fn ask(
+    dispatcher: &Dispatcher,
+    user: Option<Arc<User>>,
+    method: &str,
+    target: &str,
+    body: Vec<u8>,
+) -> Result<(u16, Vec<u8>)> {
     let params = Params::parse(target.split_once('?').map_or("", |(_, query)| query))?;
     let mut view = View::default();
     view.read(&params)?;
@@ -69,7 +104,9 @@ async fn ask(dispatcher: &Dispatcher, user: Option<Arc<User>>, method: &str, tar
         .body(())
         .map_err(|error| Error::illegal_argument(error.to_string()))?;
     let (head, ()) = request.into_parts();
-    let outcome = dispatcher.route(head, Body::from(body), None, user, None).await;
+    let outcome = dispatcher
+        .route(head, Body::from(body), None, user, None)
+        .await;
     let response = respond::response(outcome, &view).await;
     let status = response.status().as_u16();
     let Ok(collected) = response.into_body().collect().await;

@@ -1,11 +1,14 @@
 //! The REST API.
 //!
 //! - *What it is*: the list of routes, the axum router built from it, and the listener.
-//! - *Types to know*: [`Dispatcher`] (wraps the router: limits, body, parameters, panics, response), [`App`], [`Route`], `Call` (the extractor
-//!   of every handler), `Response`, and `Json<T>` for a response whose schema is derived from its type.
-//! - **Invariants**: a handler parses, calls one action and renders. Every route declares its action and its parameters. Nothing here
-//!   retries or knows where a shard is. No body is buffered beyond its limit.
-//! - *How it fails*: with an error in OpenSearch's format (`errors`); a panic is a 500 for that request alone.
+//! - *Types to know*: [`Dispatcher`] (wraps the router: limits, body, parameters, panics,
+//!   response), [`App`], [`Route`], `Call` (the extractor of every handler), `Response`, and
+//!   `Json<T>` for a response whose schema is derived from its type.
+//! - **Invariants**: a handler parses, calls one action and renders. Every route declares its
+//!   action and its parameters. Nothing here retries or knows where a shard is. No body is buffered
+//!   beyond its limit.
+//! - *How it fails*: with an error in OpenSearch's format (`errors`); a panic is a 500 for that
+//!   request alone.
 //! - *How it is tested*: parsing and rendering by unit tests, the router in process.
 #![warn(missing_docs)]
 
@@ -87,7 +90,16 @@ pub fn families() -> Vec<(&'static str, Vec<Route>)> {
         ),
         ("Vectors", search::knn::routes()),
         ("Scripts and search templates", scripts::routes()),
-        ("Indices", [indices::routes(), indices::aliases::routes(), indices::settings::routes(), indices::templates::routes()].concat()),
+        (
+            "Indices",
+            [
+                indices::routes(),
+                indices::aliases::routes(),
+                indices::settings::routes(),
+                indices::templates::routes(),
+            ]
+            .concat(),
+        ),
         (
             "Cluster",
             [
@@ -121,15 +133,37 @@ pub fn families() -> Vec<(&'static str, Vec<Route>)> {
         ("Notifications", notifications::routes()),
         ("Snapshots", snapshots::routes()),
         ("Online reindex", alter::routes()),
-        ("Archive", [archive::routes(), archive_check::routes(), archive_cleanup::routes()].concat()),
+        (
+            "Archive",
+            [
+                archive::routes(),
+                archive_check::routes(),
+                archive_cleanup::routes(),
+            ]
+            .concat(),
+        ),
         ("Restore to a time", archive_restore::routes()),
-        ("Security", [security::routes(), certificates::routes()].concat()),
+        (
+            "Security",
+            [security::routes(), certificates::routes()].concat(),
+        ),
         ("Replication", replication::routes()),
         ("Cat", cat::routes()),
-        ("Console", [console::routes(), console::saved_objects::routes(), openapi::routes()].concat()),
+        (
+            "Console",
+            [
+                console::routes(),
+                console::saved_objects::routes(),
+                openapi::routes(),
+            ]
+            .concat(),
+        ),
     ]
 }
 
 fn routes() -> Vec<Route> {
-    families().into_iter().flat_map(|(_, routes)| routes).collect()
+    families()
+        .into_iter()
+        .flat_map(|(_, routes)| routes)
+        .collect()
 }

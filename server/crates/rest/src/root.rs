@@ -9,7 +9,8 @@ use tandem_action::monitor::nodes;
 use tandem_cluster::DiskHealth;
 use tandem_common::{Action, Result, build};
 
-/// The OpenSearch version that Tandem is compatible with. Clients use it to decide which requests they may send.
+/// The OpenSearch version that Tandem is compatible with. Clients use it to decide which requests
+/// they may send.
 pub const VERSION: &str = "3.1.0";
 /// The Lucene version that OpenSearch of that version reports.
 pub(crate) const LUCENE_VERSION: &str = "10.2.1";
@@ -26,7 +27,13 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![
         Route::new(READ, "/", main, &[], root),
         Route::new(READ, "/_health/live", main, &[], live),
-        Route::new(READ, "/_health/ready", Action("cluster:monitor/health"), &[], ready),
+        Route::new(
+            READ,
+            "/_health/ready",
+            Action("cluster:monitor/health"),
+            &[],
+            ready,
+        ),
     ]
 }
 
@@ -57,8 +64,8 @@ async fn live(_app: App, _call: Call) -> Result<Response> {
     Response::ok(&json!({"status": "ok"}))
 }
 
-/// A node is ready once it has joined the cluster and knows the cluster manager. Before that it cannot serve requests. It is
-/// not ready again from when it is told to stop.
+/// A node is ready once it has joined the cluster and knows the cluster manager. Before that it
+/// cannot serve requests. It is not ready again from when it is told to stop.
 async fn ready(app: App, _call: Call) -> Result<Response> {
     let cluster = &app.services.cluster;
     let (status, word) = if app.services.drain.probe() {

@@ -1,7 +1,7 @@
 //! The steps and bytes that the current run may still spend.
 //!
-//! The budget is thread-local because `Eq` and `Hash` of map keys have to charge it too: a value with shared parts can take exponential
-//! time to compare. A run never leaves its thread.
+//! The budget is thread-local because `Eq` and `Hash` of map keys have to charge it too: a value
+//! with shared parts can take exponential time to compare. A run never leaves its thread.
 
 use super::fault::{Flow, throw};
 use std::cell::Cell;
@@ -25,7 +25,9 @@ pub(crate) struct Budget {
 impl Budget {
     #[inline]
     pub(crate) fn open() -> Budget {
-        Budget { outer: (STEPS.replace(0), BYTES.replace(Allowance::UNUSED)) }
+        Budget {
+            outer: (STEPS.replace(0), BYTES.replace(Allowance::UNUSED)),
+        }
     }
 
     #[inline]
@@ -47,7 +49,10 @@ pub(crate) fn steps(count: usize) -> Flow<()> {
     tandem_common::budget::spend(count);
     STEPS.set(STEPS.get().saturating_add(count));
     if STEPS.get() > STEPS_MAX {
-        throw!(Limit, "The script has exceeded its limit of [{STEPS_MAX}] steps.");
+        throw!(
+            Limit,
+            "The script has exceeded its limit of [{STEPS_MAX}] steps."
+        );
     }
     Ok(())
 }
@@ -57,14 +62,21 @@ pub(crate) fn bytes(count: usize) -> Flow<()> {
     tandem_common::budget::spend(count / 64);
     BYTES.set(BYTES.get().plus(count));
     if BYTES.get().is_exceeded() {
-        throw!(Limit, "The script has exceeded its limit of [{BYTES_MAX}] bytes of memory.");
+        throw!(
+            Limit,
+            "The script has exceeded its limit of [{BYTES_MAX}] bytes of memory."
+        );
     }
     Ok(())
 }
 
 /// Gives back the charge for the elements of a collection that is dropped.
 pub(crate) fn release(count: usize) {
-    BYTES.set(BYTES.get().minus(count.saturating_mul(size_of::<super::Value>())));
+    BYTES.set(
+        BYTES
+            .get()
+            .minus(count.saturating_mul(size_of::<super::Value>())),
+    );
 }
 
 /// Charges for the elements of a collection.

@@ -23,8 +23,16 @@ pub fn cache_stats() -> (u64, u64) {
 }
 
 /// Compiles a source, unless it is cached.
-pub(crate) fn program(source: &str, language: Language, context: &'static ScriptContext) -> Flow<Arc<Program>> {
-    let key = ProgramKey { language, context: context.name, source: source.to_owned() };
+pub(crate) fn program(
+    source: &str,
+    language: Language,
+    context: &'static ScriptContext,
+) -> Flow<Arc<Program>> {
+    let key = ProgramKey {
+        language,
+        context: context.name,
+        source: source.to_owned(),
+    };
     PROGRAMS.get(key, Program::estimated_bytes, || {
         let program = compiler::compile(source, language, context)?;
         COMPILATIONS.fetch_add(1, Ordering::Relaxed);

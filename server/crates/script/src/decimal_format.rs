@@ -38,7 +38,10 @@ impl DecimalFormat {
     pub fn new(pattern: &str) -> Result<Self> {
         let (positive, negative) = split_unquoted(pattern);
         let (prefix, number, suffix, factor) = affixes(&positive);
-        let mut format = (number.len() <= DIGITS_MAX).then(|| Self::of_digits(&number)).flatten().ok_or_else(|| malformed(pattern))?;
+        let mut format = (number.len() <= DIGITS_MAX)
+            .then(|| Self::of_digits(&number))
+            .flatten()
+            .ok_or_else(|| malformed(pattern))?;
         format.factor = factor;
         format.positive = (prefix, suffix);
         format.negative = negative.map(|negative| {
@@ -54,7 +57,9 @@ impl DecimalFormat {
             None => (number, None),
         };
         let exponent = match exponent {
-            Some(digits) if !digits.is_empty() && digits.bytes().all(|byte| byte == b'0') => Some(digits.len()),
+            Some(digits) if !digits.is_empty() && digits.bytes().all(|byte| byte == b'0') => {
+                Some(digits.len())
+            }
             Some(_) => return None,
             None => None,
         };
@@ -68,7 +73,9 @@ impl DecimalFormat {
         }
         let digits: String = whole.replace(',', "");
         // Optional digits must be further from the decimal point than required ones.
-        if digits.trim_start_matches('#').contains('#') || fraction.trim_start_matches('0').contains('0') {
+        if digits.trim_start_matches('#').contains('#')
+            || fraction.trim_start_matches('0').contains('0')
+        {
             return None;
         }
         let mut required = digits.matches('0').count();
@@ -96,8 +103,13 @@ impl DecimalFormat {
     /// The text is not a number in this format.
     pub fn read(&self, text: &str) -> Result<f64> {
         let inner = text.strip_prefix(self.positive.0.as_str()).unwrap_or(text);
-        let inner = inner.strip_suffix(self.positive.1.as_str()).unwrap_or(inner).replace(',', "");
-        let number: f64 = inner.parse().map_err(|_| Error::NumberFormat { input: text.to_owned() })?;
+        let inner = inner
+            .strip_suffix(self.positive.1.as_str())
+            .unwrap_or(inner)
+            .replace(',', "");
+        let number: f64 = inner.parse().map_err(|_| Error::NumberFormat {
+            input: text.to_owned(),
+        })?;
         Ok(number / self.factor)
     }
 
@@ -122,30 +134,38 @@ impl DecimalFormat {
 
     /// The number at the start of a text, without its affixes and in the separators of Rust.
     pub(crate) fn leading_number(&self, text: &str) -> Option<String> {
-        let negative = self.negative.clone().unwrap_or_else(|| (format!("-{}", self.positive.0), self.positive.1.clone()));
-        [("", &self.positive), ("-", &negative)].into_iter().find_map(|(sign, (prefix, suffix))| {
-            let mut digits = String::new();
-            let mut rest = text.strip_prefix(prefix.as_str())?;
-            while let Some(letter) = rest.chars().next() {
-                let after = &rest[letter.len_utf8()..];
-                let is_whole = !digits.contains(['.', 'E']);
-                let goes_on = after.trim_start_matches('-').starts_with(|next: char| next.is_ascii_digit());
-                match letter {
-                    '0'..='9' => digits.push(letter),
-                    _ if letter == self.separators.0 && is_whole => digits.push('.'),
-                    _ if letter == self.separators.1 && is_whole && self.group.is_some() => {}
-                    'E' if goes_on && !digits.contains('E') => digits.push(letter),
-                    '-' if digits.ends_with('E') => digits.push(letter),
-                    _ => break,
+        let negative = self
+            .negative
+            .clone()
+            .unwrap_or_else(|| (format!("-{}", self.positive.0), self.positive.1.clone()));
+        [("", &self.positive), ("-", &negative)]
+            .into_iter()
+            .find_map(|(sign, (prefix, suffix))| {
+                let mut digits = String::new();
+                let mut rest = text.strip_prefix(prefix.as_str())?;
+                while let Some(letter) = rest.chars().next() {
+                    let after = &rest[letter.len_utf8()..];
+                    let is_whole = !digits.contains(['.', 'E']);
+                    let goes_on = after
+                        .trim_start_matches('-')
+                        .starts_with(|next: char| next.is_ascii_digit());
+                    match letter {
+                        '0'..='9' => digits.push(letter),
+                        _ if letter == self.separators.0 && is_whole => digits.push('.'),
+                        _ if letter == self.separators.1 && is_whole && self.group.is_some() => {}
+                        'E' if goes_on && !digits.contains('E') => digits.push(letter),
+                        '-' if digits.ends_with('E') => digits.push(letter),
+                        _ => break,
+                    }
+                    rest = after;
+                    if digits.len() > NUMBER_BYTES_MAX {
+                        return None;
+                    }
                 }
-                rest = after;
-                if digits.len() > NUMBER_BYTES_MAX {
-                    return None;
-                }
-            }
-            (rest.starts_with(suffix.as_str()) && digits.contains(|letter: char| letter.is_ascii_digit()))
+                (rest.starts_with(suffix.as_str())
+                    && digits.contains(|letter: char| letter.is_ascii_digit()))
                 .then(|| format!("{sign}{digits}"))
-        })
+            })
     }
 
     /// Puts the prefix and the suffix for the sign of `value` around its digits.
@@ -176,22 +196,47 @@ impl DecimalFormat {
             None => whole,
         };
         // A number always has a digit.
-        let whole = if whole.is_empty() && fraction.is_empty() { "0".to_owned() } else { whole };
-        if fraction.is_empty() && !self.shows_point { whole } else { format!("{whole}{}{fraction}", self.separators.0) }
+        let whole = if whole.is_empty() && fraction.is_empty() {
+            "0".to_owned()
+        } else {
+            whole
+        };
+        if fraction.is_empty() && !self.shows_point {
+            whole
+        } else {
+            format!("{whole}{}{fraction}", self.separators.0)
+        }
     }
 
     fn scientific(&self, size: f64, exponent_digits: usize) -> String {
         let (least, most) = self.integers;
-        let power = if size == 0.0 { 0 } else { size.log10().floor() as i32 };
-        // With more optional than required integer digits, the exponent is a multiple of the maximum number of integer digits.
+        let power = if size == 0.0 {
+            0
+        } else {
+            size.log10().floor() as i32
+        };
+        // With more optional than required integer digits, the exponent is a multiple of the
+        // maximum number of integer digits.
         let step = i32::try_from(most.max(1)).unwrap_or(1);
         let whole = i32::try_from(least.max(1)).unwrap_or(1);
-        let exponent = if most > least && most > 1 { power.div_euclid(step) * step } else { power - (whole - 1) };
+        let exponent = if most > least && most > 1 {
+            power.div_euclid(step) * step
+        } else {
+            power - (whole - 1)
+        };
         let exponent = if size == 0.0 { 0 } else { exponent };
         let mantissa = size / 10_f64.powi(exponent);
-        let plain = DecimalFormat { exponent: None, group: None, ..self.clone() };
+        let plain = DecimalFormat {
+            exponent: None,
+            group: None,
+            ..self.clone()
+        };
         let sign = if exponent < 0 { "-" } else { "" };
-        format!("{}E{sign}{:0exponent_digits$}", plain.plain(mantissa), exponent.unsigned_abs())
+        format!(
+            "{}E{sign}{:0exponent_digits$}",
+            plain.plain(mantissa),
+            exponent.unsigned_abs()
+        )
     }
 }
 
@@ -212,14 +257,17 @@ fn split_unquoted(pattern: &str) -> (String, Option<String>) {
     for (at, letter) in pattern.char_indices() {
         match letter {
             '\'' => quoted = !quoted,
-            ';' if !quoted => return (pattern[..at].to_owned(), Some(pattern[at + 1..].to_owned())),
+            ';' if !quoted => {
+                return (pattern[..at].to_owned(), Some(pattern[at + 1..].to_owned()));
+            }
             _ => {}
         }
     }
     (pattern.to_owned(), None)
 }
 
-/// Splits a pattern into prefix, digits and suffix, and returns the multiplier that a percent or per mille sign implies.
+/// Splits a pattern into prefix, digits and suffix, and returns the multiplier that a percent or
+/// per mille sign implies.
 fn affixes(pattern: &str) -> (String, String, String, f64) {
     let mut parts = [String::new(), String::new(), String::new()];
     let mut at = 0;
@@ -227,7 +275,8 @@ fn affixes(pattern: &str) -> (String, String, String, f64) {
     let mut quoted = false;
     let mut letters = pattern.chars().peekable();
     while let Some(letter) = letters.next() {
-        let is_digit = !quoted && (matches!(letter, '0' | '#' | '.' | ',') || (letter == 'E' && at == 1));
+        let is_digit =
+            !quoted && (matches!(letter, '0' | '#' | '.' | ',') || (letter == 'E' && at == 1));
         match letter {
             '\'' if letters.peek() == Some(&'\'') => {
                 letters.next();
@@ -262,7 +311,13 @@ mod tests {
 
     #[test]
     fn a_pattern_of_too_many_digits_is_malformed() {
-        assert_eq!(DecimalFormat::new(&"0".repeat(DIGITS_MAX)).unwrap().print(1.0).len(), DIGITS_MAX);
+        assert_eq!(
+            DecimalFormat::new(&"0".repeat(DIGITS_MAX))
+                .unwrap()
+                .print(1.0)
+                .len(),
+            DIGITS_MAX
+        );
         assert!(DecimalFormat::new(&"0".repeat(DIGITS_MAX + 1)).is_err());
     }
 
@@ -285,7 +340,11 @@ mod tests {
             ("'#'0", 7.0, "#7"),
             ("0", -3.0, "-3"),
         ] {
-            assert_eq!(DecimalFormat::new(pattern).unwrap().print(value), text, "{pattern} {value}");
+            assert_eq!(
+                DecimalFormat::new(pattern).unwrap().print(value),
+                text,
+                "{pattern} {value}"
+            );
         }
         for pattern in ["0.0.0", "0,", "0#", "abc"] {
             assert!(DecimalFormat::new(pattern).is_err(), "{pattern}");

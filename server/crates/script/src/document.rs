@@ -10,7 +10,9 @@ pub trait Document {
     /// # Errors
     /// The field is not mapped or has no doc values.
     fn field(&mut self, name: &str) -> Result<usize> {
-        Err(Error::illegal_argument(format!("No field found for [{name}] in mapping")))
+        Err(Error::illegal_argument(format!(
+            "No field found for [{name}] in mapping"
+        )))
     }
 
     /// Whether the field is mapped.
@@ -35,7 +37,11 @@ pub trait Document {
 
     /// The latitude and longitude of the first value of a slot, if that is a geo point.
     fn point(&mut self, field: usize) -> Option<(f64, f64)> {
-        if let Value::Point(latitude, longitude) = self.value(field, 0)? { Some((latitude, longitude)) } else { None }
+        if let Value::Point(latitude, longitude) = self.value(field, 0)? {
+            Some((latitude, longitude))
+        } else {
+            None
+        }
     }
 
     /// The vector in the slot of a `knn_vector` field.
@@ -90,7 +96,9 @@ pub trait Document {
     /// # Errors
     /// The field cannot be read.
     fn term_statistic(&mut self, function: &str, _field: &str, _term: &str) -> Result<Value> {
-        Err(Error::illegal_argument(format!("[{function}] needs a document")))
+        Err(Error::illegal_argument(format!(
+            "[{function}] needs a document"
+        )))
     }
 
     /// `emit(value)` or `emit(lat, lon)`.

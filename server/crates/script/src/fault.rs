@@ -41,7 +41,12 @@ impl Fault {
     #[cold]
     #[inline(never)]
     pub(crate) fn new(class: Exception, reason: std::fmt::Arguments<'_>) -> Box<Fault> {
-        Box::new(Fault { class, reason: reason.to_string(), at: None, explained: None })
+        Box::new(Fault {
+            class,
+            reason: reason.to_string(),
+            at: None,
+            explained: None,
+        })
     }
 
     /// Sets the source offset, unless an inner expression has set it.
@@ -58,8 +63,17 @@ impl Fault {
         let length = source.chars().count();
         let start = at.saturating_sub(EXCERPT_CHARACTERS);
         let end = length.min(at + EXCERPT_CHARACTERS);
-        let cuts = (if start > 0 { "... " } else { "" }, if end < length { " ..." } else { "" });
-        self.report("compile error", script, id.unwrap_or(source).to_owned(), [at, start, end], cuts)
+        let cuts = (
+            if start > 0 { "... " } else { "" },
+            if end < length { " ..." } else { "" },
+        );
+        self.report(
+            "compile error",
+            script,
+            id.unwrap_or(source).to_owned(),
+            [at, start, end],
+            cuts,
+        )
     }
 
     /// `statements` holds the offsets at which statements start.
@@ -67,40 +81,73 @@ impl Fault {
         let source = script.code();
         let id = script.id.as_deref();
         let at = self.at.unwrap_or(0);
-        let start = statements.iter().copied().filter(|start| *start <= at).max().unwrap_or(0);
-        let end = statements.iter().copied().filter(|start| *start > at).min().unwrap_or_else(|| source.chars().count());
+        let start = statements
+            .iter()
+            .copied()
+            .filter(|start| *start <= at)
+            .max()
+            .unwrap_or(0);
+        let end = statements
+            .iter()
+            .copied()
+            .filter(|start| *start > at)
+            .min()
+            .unwrap_or_else(|| source.chars().count());
         let full_name = id.unwrap_or(source);
-        let mut name: String = full_name.chars().take_while(|letter| *letter != '\n').take(NAME_CHARACTERS).collect();
+        let mut name: String = full_name
+            .chars()
+            .take_while(|letter| *letter != '\n')
+            .take(NAME_CHARACTERS)
+            .collect();
         if name.len() < full_name.len() {
             name.push_str(" ...");
         }
         self.report("runtime error", script, name, [at, start, end], ("", ""))
     }
 
-    fn report(self, reason: &str, script: &Script, name: String, position: [usize; 3], (before, after): (&str, &str)) -> Error {
+    fn report(
+        self,
+        reason: &str,
+        script: &Script,
+        name: String,
+        position: [usize; 3],
+        (before, after): (&str, &str),
+    ) -> Error {
         let [at, start, end] = position;
         let excerpt: String = script.code().chars().take(end).skip(start).collect();
         Error::ScriptFailed(Box::new(ScriptFailure {
             reason: reason.to_owned(),
             script: name,
             lang: script.lang().to_owned(),
-            stack: vec![format!("{before}{excerpt}{after}"), format!("{}^---- HERE", " ".repeat(before.len() + at - start))],
+            stack: vec![
+                format!("{before}{excerpt}{after}"),
+                format!("{}^---- HERE", " ".repeat(before.len() + at - start)),
+            ],
             position,
             explained: self.explained,
-            cause: Error::Thrown { class: self.class, reason: self.reason },
+            cause: Error::Thrown {
+                class: self.class,
+                reason: self.reason,
+            },
         }))
     }
 }
 
 impl From<Error> for Box<Fault> {
     fn from(error: Error) -> Self {
-        let class = Exception::ALL.iter().copied().find(|class| class.type_name() == error.type_name());
+        let class = Exception::ALL
+            .iter()
+            .copied()
+            .find(|class| class.type_name() == error.type_name());
         Fault::new(class.unwrap_or(Exception::Runtime), format_args!("{error}"))
     }
 }
 
 impl From<Box<Fault>> for Error {
     fn from(fault: Box<Fault>) -> Self {
-        Error::Thrown { class: fault.class, reason: fault.reason }
+        Error::Thrown {
+            class: fault.class,
+            reason: fault.reason,
+        }
     }
 }

@@ -1,7 +1,7 @@
 //! Regular expressions in Java's dialect.
 //!
-//! Most expressions run in linear time. Those with lookaround or backreferences use backtracking with a step limit, beyond which a text
-//! counts as not matching.
+//! Most expressions run in linear time. Those with lookaround or backreferences use backtracking
+//! with a step limit, beyond which a text counts as not matching.
 
 use super::backtracking::{self, AUTOMATON_BYTES_MAX};
 use regex::RegexBuilder;
@@ -11,15 +11,18 @@ use tandem_common::{Error, Result, budget};
 /// The limit on backtracking steps at one offset of a text.
 const BACKTRACK_STEPS_MAX: usize = 100_000;
 
-/// Java's `$` outside multiline mode: the end of the text, or the place before its last line terminator.
-const END_BEFORE_TERMINATOR: &str = r"(?:\z|(?=(?:\r\n|[\r\x{85}\x{2028}\x{2029}])\z)|(?<!\r)(?=\n\z))";
+/// Java's `$` outside multiline mode: the end of the text, or the place before its last line
+/// terminator.
+const END_BEFORE_TERMINATOR: &str =
+    r"(?:\z|(?=(?:\r\n|[\r\x{85}\x{2028}\x{2029}])\z)|(?<!\r)(?=\n\z))";
 const LINE_TERMINATORS: [char; 5] = ['\n', '\r', '\u{85}', '\u{2028}', '\u{2029}'];
 
 /// A compiled expression.
 #[derive(Clone, Debug)]
 pub struct JavaRegex {
     usual: Program,
-    /// For a text that ends in a line terminator, if the expression has a `$`. Only then does that need a lookahead.
+    /// For a text that ends in a line terminator, if the expression has a `$`. Only then does that
+    /// need a lookahead.
     terminated: Option<Program>,
 }
 
@@ -35,10 +38,18 @@ pub(crate) enum Program {
 impl Program {
     /// `full` is the translation of `pattern`.
     fn new(pattern: &str, full: &str) -> Result<Program> {
-        RegexBuilder::new(full).size_limit(AUTOMATON_BYTES_MAX).build().map(Program::Linear).or_else(|linear| {
-            let built = backtracking::builder(full)?.backtrack_limit(BACKTRACK_STEPS_MAX).build();
-            built.map(|regex| Program::Backtracking(Box::new(regex))).map_err(|_| syntax_error(pattern, &linear))
-        })
+        RegexBuilder::new(full)
+            .size_limit(AUTOMATON_BYTES_MAX)
+            .build()
+            .map(Program::Linear)
+            .or_else(|linear| {
+                let built = backtracking::builder(full)?
+                    .backtrack_limit(BACKTRACK_STEPS_MAX)
+                    .build();
+                built
+                    .map(|regex| Program::Backtracking(Box::new(regex)))
+                    .map_err(|_| syntax_error(pattern, &linear))
+            })
     }
 }
 
@@ -53,7 +64,10 @@ impl Groups {
     }
 
     /// The number of groups, including the whole match.
-    #[allow(clippy::len_without_is_empty, reason = "the whole match is always a group")]
+    #[allow(
+        clippy::len_without_is_empty,
+        reason = "the whole match is always a group"
+    )]
     pub fn len(&self) -> usize {
         self.0.len()
     }
@@ -68,19 +82,45 @@ impl JavaRegex {
         check_regex_size(pattern)?;
         let flags = Flags::parse(flags)?;
         let mut switches = String::new();
-        let all =
-            [(flags.ignore_case, 'i'), (flags.multi_line, 'm'), (flags.dot_all, 's'), (flags.comments, 'x'), (!flags.unix_lines, 'R')];
-        switches.extend(all.into_iter().filter_map(|(on, letter)| on.then_some(letter)));
+        let all = [
+            (flags.ignore_case, 'i'),
+            (flags.multi_line, 'm'),
+            (flags.dot_all, 's'),
+            (flags.comments, 'x'),
+            (!flags.unix_lines, 'R'),
+        ];
+        switches.extend(
+            all.into_iter()
+                .filter_map(|(on, letter)| on.then_some(letter)),
+        );
         let full = |end: &str| {
-            let body = if flags.literal { regex::escape(pattern) } else { translate(pattern, flags.unicode_classes, end) };
-            if switches.is_empty() { body } else { format!("(?{switches}){body}") }
+            let body = if flags.literal {
+                regex::escape(pattern)
+            } else {
+                translate(pattern, flags.unicode_classes, end)
+            };
+            if switches.is_empty() {
+                body
+            } else {
+                format!("(?{switches}){body}")
+            }
         };
         let is_multiline = flags.multi_line
-            || pattern.split("(?").skip(1).any(|group| group.chars().take_while(char::is_ascii_alphabetic).any(|flag| flag == 'm'));
+            || pattern.split("(?").skip(1).any(|group| {
+                group
+                    .chars()
+                    .take_while(char::is_ascii_alphabetic)
+                    .any(|flag| flag == 'm')
+            });
         let usual = full("$");
         let terminated = full(END_BEFORE_TERMINATOR);
-        let terminated = (!is_multiline && terminated != usual).then(|| Program::new(pattern, &terminated).ok()).flatten();
-        Ok(JavaRegex { usual: Program::new(pattern, &usual)?, terminated })
+        let terminated = (!is_multiline && terminated != usual)
+            .then(|| Program::new(pattern, &terminated).ok())
+            .flatten();
+        Ok(JavaRegex {
+            usual: Program::new(pattern, &usual)?,
+            terminated,
+        })
     }
 
     /// Returns the program that searches `text`.
@@ -96,7 +136,8 @@ impl JavaRegex {
     /// # Errors
     /// See [`JavaRegex::new`].
     pub fn whole(pattern: &str) -> Result<JavaRegex> {
-        // It is compiled alone first, because an unbalanced parenthesis could pair with the wrapping group.
+        // It is compiled alone first, because an unbalanced parenthesis could pair with the
+        // wrapping group.
         JavaRegex::new(pattern, "").and_then(|_| JavaRegex::new(&format!(r"\A(?:{pattern})\z"), ""))
     }
 
@@ -112,8 +153,14 @@ impl JavaRegex {
             return None;
         }
         match self.program(text) {
-            Program::Linear(regex) => regex.find_at(text, at).map(|found| (found.start(), found.end())),
-            Program::Backtracking(regex) => regex.find_from_pos(text, at).ok().flatten().map(|found| (found.start(), found.end())),
+            Program::Linear(regex) => regex
+                .find_at(text, at)
+                .map(|found| (found.start(), found.end())),
+            Program::Backtracking(regex) => regex
+                .find_from_pos(text, at)
+                .ok()
+                .flatten()
+                .map(|found| (found.start(), found.end())),
         }
     }
 
@@ -122,18 +169,33 @@ impl JavaRegex {
         self.try_groups_at(text, at).flatten()
     }
 
-    /// Like [`JavaRegex::groups_at`], but the outer `Option` is `None` if backtracking exceeds its limit.
+    /// Like [`JavaRegex::groups_at`], but the outer `Option` is `None` if backtracking exceeds its
+    /// limit.
     pub fn try_groups_at(&self, text: &str, at: usize) -> Option<Option<Groups>> {
         budget::spend(16);
         Some(match self.program(text) {
             _ if at > text.len() => None,
             Program::Linear(regex) => {
                 let found = regex.captures_at(text, at);
-                found.map(|found| Groups(found.iter().map(|group| group.map(|group| (group.start(), group.end()))).collect()))
+                found.map(|found| {
+                    Groups(
+                        found
+                            .iter()
+                            .map(|group| group.map(|group| (group.start(), group.end())))
+                            .collect(),
+                    )
+                })
             }
             Program::Backtracking(regex) => {
                 let found = regex.captures_from_pos(text, at).ok()?;
-                found.map(|found| Groups(found.iter().map(|group| group.map(|group| (group.start(), group.end()))).collect()))
+                found.map(|found| {
+                    Groups(
+                        found
+                            .iter()
+                            .map(|group| group.map(|group| (group.start(), group.end())))
+                            .collect(),
+                    )
+                })
             }
         })
     }
@@ -150,21 +212,32 @@ impl JavaRegex {
     pub fn named(&self, name: &str) -> Option<usize> {
         match &self.usual {
             Program::Linear(regex) => regex.capture_names().position(|known| known == Some(name)),
-            Program::Backtracking(regex) => regex.capture_names().position(|known| known == Some(name)),
+            Program::Backtracking(regex) => {
+                regex.capture_names().position(|known| known == Some(name))
+            }
         }
     }
 
-    /// Returns where the next search starts after a match: one character further if the match was empty.
+    /// Returns where the next search starts after a match: one character further if the match was
+    /// empty.
     pub fn after(text: &str, (start, end): (usize, usize)) -> usize {
         if end > start {
             return end;
         }
-        end + text.get(end..).and_then(|rest| rest.chars().next()).map_or(1, char::len_utf8)
+        end + text
+            .get(end..)
+            .and_then(|rest| rest.chars().next())
+            .map_or(1, char::len_utf8)
     }
 
     /// Expands `$1`, `${name}` and `\$` in a replacement.
     pub fn expand(&self, replacement: &str, text: &str, groups: &Groups, out: &mut String) {
-        let group = |number: usize| groups.get(number).and_then(|(start, end)| text.get(start..end)).unwrap_or_default();
+        let group = |number: usize| {
+            groups
+                .get(number)
+                .and_then(|(start, end)| text.get(start..end))
+                .unwrap_or_default()
+        };
         let mut letters = replacement.chars().peekable();
         while let Some(letter) = letters.next() {
             budget::tick();
@@ -172,7 +245,10 @@ impl JavaRegex {
                 '\\' => out.extend(letters.next()),
                 '$' => {
                     if letters.next_if_eq(&'{').is_some() {
-                        let name: String = letters.by_ref().take_while(|letter| *letter != '}').collect();
+                        let name: String = letters
+                            .by_ref()
+                            .take_while(|letter| *letter != '}')
+                            .collect();
                         out.push_str(self.named(&name).map_or("", group));
                         continue;
                     }
@@ -198,8 +274,16 @@ impl JavaRegex {
 
 fn syntax_error(pattern: &str, error: &regex::Error) -> Error {
     let text = error.to_string();
-    let last = text.lines().last().unwrap_or_default().trim_start_matches("error: ").to_owned();
-    Error::illegal_argument(format!("{last} near index {}\n{pattern}", pattern.encode_utf16().count().saturating_sub(1)))
+    let last = text
+        .lines()
+        .last()
+        .unwrap_or_default()
+        .trim_start_matches("error: ")
+        .to_owned();
+    Error::illegal_argument(format!(
+        "{last} near index {}\n{pattern}",
+        pattern.encode_utf16().count().saturating_sub(1)
+    ))
 }
 
 #[derive(Default)]
@@ -216,7 +300,11 @@ struct Flags {
 impl Flags {
     fn parse(text: &str) -> Result<Flags> {
         let mut flags = Flags::default();
-        for name in text.split('|').map(str::trim).filter(|name| !name.is_empty()) {
+        for name in text
+            .split('|')
+            .map(str::trim)
+            .filter(|name| !name.is_empty())
+        {
             match name.to_ascii_uppercase().as_str() {
                 "CASE_INSENSITIVE" => flags.ignore_case = true,
                 "MULTILINE" => flags.multi_line = true,
@@ -226,14 +314,19 @@ impl Flags {
                 "UNICODE_CHAR_CLASS" | "UNICODE_CHARACTER_CLASS" => flags.unicode_classes = true,
                 "UNIX_LINES" => flags.unix_lines = true,
                 "UNICODE_CASE" | "CANON_EQ" => {}
-                _ => return Err(Error::illegal_argument(format!("Unknown regex flag [{name}]"))),
+                _ => {
+                    return Err(Error::illegal_argument(format!(
+                        "Unknown regex flag [{name}]"
+                    )));
+                }
             }
         }
         Ok(flags)
     }
 }
 
-/// Translates Java's syntax. Its predefined classes are ASCII-only, and some have other names. `end` is what `$` becomes.
+/// Translates Java's syntax. Its predefined classes are ASCII-only, and some have other names.
+/// `end` is what `$` becomes.
 fn translate(pattern: &str, mut unicode_classes: bool, end: &str) -> String {
     let mut out = String::with_capacity(pattern.len() + 16);
     let mut letters = pattern.chars().peekable();
@@ -278,12 +371,18 @@ fn translate(pattern: &str, mut unicode_classes: bool, end: &str) -> String {
                     }
                     out.push_str(&regex::escape(&quoted));
                 }
-                Some(class @ ('w' | 'W' | 'd' | 'D' | 's' | 'S' | 'h' | 'H' | 'b' | 'B' | 'Z' | 'R' | 'e')) => {
+                Some(
+                    class @ ('w' | 'W' | 'd' | 'D' | 's' | 'S' | 'h' | 'H' | 'b' | 'B' | 'Z' | 'R'
+                    | 'e'),
+                ) => {
                     out.push_str(&short_class(class, depth > 0, unicode_classes));
                 }
                 Some(class @ ('p' | 'P')) => {
                     let name: String = if letters.next_if_eq(&'{').is_some() {
-                        letters.by_ref().take_while(|letter| *letter != '}').collect()
+                        letters
+                            .by_ref()
+                            .take_while(|letter| *letter != '}')
+                            .collect()
                     } else {
                         letters.next().map(String::from).unwrap_or_default()
                     };
@@ -310,11 +409,13 @@ fn translate(pattern: &str, mut unicode_classes: bool, end: &str) -> String {
     out
 }
 
-/// Reads what follows the parenthesis of `(?i)` or `(?i-U:`, if it is that. Returns the flags and the character after them.
+/// Reads what follows the parenthesis of `(?i)` or `(?i-U:`, if it is that. Returns the flags and
+/// the character after them.
 fn inline_flags(letters: &mut std::iter::Peekable<std::str::Chars<'_>>) -> Option<(String, char)> {
     let mut ahead = letters.clone();
     ahead.next_if_eq(&'?')?;
-    let flags: String = std::iter::from_fn(|| ahead.next_if(|flag| "idmsuxU-".contains(*flag))).collect();
+    let flags: String =
+        std::iter::from_fn(|| ahead.next_if(|flag| "idmsuxU-".contains(*flag))).collect();
     let closing = ahead.next_if(|closing| matches!(closing, ')' | ':') && !flags.is_empty())?;
     *letters = ahead;
     Some((flags, closing))
@@ -328,7 +429,10 @@ fn short_class(class: char, in_class: bool, unicode: bool) -> String {
         'w' | 'W' => ("a-zA-Z0-9_", class == 'W'),
         'd' | 'D' => ("0-9", class == 'D'),
         's' | 'S' => (" \\t\\n\\x0B\\f\\r", class == 'S'),
-        'h' | 'H' => (" \\t\\x{A0}\\x{1680}\\x{180E}\\x{2000}-\\x{200A}\\x{202F}\\x{205F}\\x{3000}", class == 'H'),
+        'h' | 'H' => (
+            " \\t\\x{A0}\\x{1680}\\x{180E}\\x{2000}-\\x{200A}\\x{202F}\\x{205F}\\x{3000}",
+            class == 'H',
+        ),
         'b' => return "(?-u:\\b)".to_owned(),
         'B' => return "\\B".to_owned(),
         'Z' => return "\\z".to_owned(),
@@ -363,7 +467,10 @@ fn property(negated: bool, name: &str) -> String {
         "javaLetter" => "\\p{L}",
         "javaDigit" => "\\p{Nd}",
         _ => {
-            let plain = name.strip_prefix("Is").or_else(|| name.strip_prefix("In")).unwrap_or(name);
+            let plain = name
+                .strip_prefix("Is")
+                .or_else(|| name.strip_prefix("In"))
+                .unwrap_or(name);
             return format!("\\{}{{{plain}}}", if negated { 'P' } else { 'p' });
         }
     };

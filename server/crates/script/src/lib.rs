@@ -1,12 +1,15 @@
 //! Scripts: Painless and Lucene expressions, which share an interpreter, and Mustache templates.
 //!
-//! - *What it is*: a one-pass compiler from source to a tree with resolved variables and methods, and an interpreter of that tree. It knows
-//!   no index: a caller supplies doc values through [`Document`].
+//! - *What it is*: a one-pass compiler from source to a tree with resolved variables and methods,
+//!   and an interpreter of that tree. It knows no index: a caller supplies doc values through
+//!   [`Document`].
 //! - *Types to know*: [`Script`], [`ScriptContext`], [`Compiled`], [`Runner`], [`Value`].
-//! - **Invariants**: every run has a budget of steps, memory and stack. No value contains itself or nests without bound, so reference
-//!   counting frees everything. No lock on a container is held while script code runs.
+//! - **Invariants**: every run has a budget of steps, memory and stack. No value contains itself or
+//!   nests without bound, so reference counting frees everything. No lock on a container is held
+//!   while script code runs.
 //! - *How it fails*: with a `script_exception` that points into the source.
-//! - *How it is tested*: a table of scripts with the results and errors of OpenSearch's `_scripts/painless/_execute`.
+//! - *How it is tested*: a table of scripts with the results and errors of OpenSearch's
+//!   `_scripts/painless/_execute`.
 #![warn(missing_docs)]
 
 pub mod backtracking;

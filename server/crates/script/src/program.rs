@@ -1,4 +1,5 @@
-//! A compiled script: a tree in which variables are resolved to slots and methods to their implementations.
+//! A compiled script: a tree in which variables are resolved to slots and methods to their
+//! implementations.
 
 use super::library::{Method, Overloads};
 use super::machine::formula::Compute;
@@ -49,7 +50,8 @@ pub(crate) struct Function {
     pub(crate) cost: usize,
 }
 
-/// `Type::method` or `variable::method`. The target depends on the number of arguments, which is the index into both lists.
+/// `Type::method` or `variable::method`. The target depends on the number of arguments, which is
+/// the index into both lists.
 pub(crate) struct Reference {
     pub(crate) statics: Vec<Option<Method>>,
     pub(crate) members: Vec<Overloads>,
@@ -77,9 +79,16 @@ pub(crate) struct Loop {
 }
 
 pub(crate) enum LoopKind {
-    While { condition: Option<Expression>, step: Option<Expression> },
+    While {
+        condition: Option<Expression>,
+        step: Option<Expression>,
+    },
     DoWhile(Expression),
-    Each { slot: usize, declared: Type, collection: Expression },
+    Each {
+        slot: usize,
+        declared: Type,
+        collection: Expression,
+    },
 }
 
 pub(crate) struct Catch {
@@ -95,7 +104,8 @@ pub(crate) struct Expression {
     pub(crate) start: usize,
     /// The offset that a runtime error reports.
     pub(crate) at: usize,
-    /// The fast path, for an expression that has no side effects and is likely to be purely numeric.
+    /// The fast path, for an expression that has no side effects and is likely to be purely
+    /// numeric.
     pub(crate) compute: Option<Compute>,
     pub(crate) id: usize,
 }

@@ -16,10 +16,16 @@ impl Renaming {
     /// # Errors
     /// The pattern or the replacement is not valid.
     pub fn new(rule: Option<&(String, String)>) -> Result<Self> {
-        let Some((pattern, replacement)) = rule else { return Ok(Self(None)) };
-        let regex = backtracking::builder(pattern)?
-            .build()
-            .map_err(|error| Error::named("pattern_syntax_exception", 400, format!("{error}\n{pattern}")))?;
+        let Some((pattern, replacement)) = rule else {
+            return Ok(Self(None));
+        };
+        let regex = backtracking::builder(pattern)?.build().map_err(|error| {
+            Error::named(
+                "pattern_syntax_exception",
+                400,
+                format!("{error}\n{pattern}"),
+            )
+        })?;
         let replacement = translated(replacement, &regex)?;
         Ok(Self(Some((regex, replacement))))
     }
@@ -29,38 +35,63 @@ impl Renaming {
     /// # Errors
     /// The pattern backtracks too much.
     pub fn apply(&self, name: &str) -> Result<String> {
-        let Some((regex, replacement)) = &self.0 else { return Ok(name.to_owned()) };
+        let Some((regex, replacement)) = &self.0 else {
+            return Ok(name.to_owned());
+        };
         let renamed = regex.try_replacen(name, 0, replacement.as_str());
-        Ok(renamed.map_err(|error| Error::illegal_argument(format!("cannot rename [{name}]: {error}")))?.into_owned())
+        Ok(renamed
+            .map_err(|error| Error::illegal_argument(format!("cannot rename [{name}]: {error}")))?
+            .into_owned())
     }
 }
 
-/// Translates a replacement from Java's syntax, in which `$1a` means group 1 followed by `a`, and a backslash is the escape character.
+/// Translates a replacement from Java's syntax, in which `$1a` means group 1 followed by `a`, and a
+/// backslash is the escape character.
 fn translated(replacement: &str, regex: &Regex) -> Result<String> {
-    let illegal = |detail: &str| Error::illegal_argument(format!("{detail} in the replacement [{replacement}]"));
+    let illegal = |detail: &str| {
+        Error::illegal_argument(format!("{detail} in the replacement [{replacement}]"))
+    };
     if replacement.len() > REPLACEMENT_BYTES_MAX {
-        return Err(Error::illegal_argument(format!("a replacement may have at most [{REPLACEMENT_BYTES_MAX}] bytes")));
+        return Err(Error::illegal_argument(format!(
+            "a replacement may have at most [{REPLACEMENT_BYTES_MAX}] bytes"
+        )));
     }
     let mut text = String::new();
     let mut letters = replacement.chars().peekable();
     while let Some(letter) = letters.next() {
         match letter {
-            '\\' => match letters.next().ok_or_else(|| illegal("character to be escaped is missing"))? {
+            '\\' => match letters
+                .next()
+                .ok_or_else(|| illegal("character to be escaped is missing"))?
+            {
                 '$' => text.push_str("$$"),
                 escaped => text.push(escaped),
             },
             '$' if letters.next_if_eq(&'{').is_some() => {
-                let name: String = letters.by_ref().take_while(|letter| *letter != '}').collect();
-                if !regex.capture_names().any(|known| known == Some(name.as_str())) {
+                let name: String = letters
+                    .by_ref()
+                    .take_while(|letter| *letter != '}')
+                    .collect();
+                if !regex
+                    .capture_names()
+                    .any(|known| known == Some(name.as_str()))
+                {
                     return Err(illegal(&format!("No group with name {{{name}}}")));
                 }
                 text.push_str(&format!("${{{name}}}"));
             }
             '$' => {
-                let digit = |letter: Option<&char>| letter.and_then(|letter| letter.to_digit(10)).map(|digit| digit as usize);
-                let mut group = digit(letters.next().as_ref()).ok_or_else(|| illegal("Illegal group reference"))?;
+                let digit = |letter: Option<&char>| {
+                    letter
+                        .and_then(|letter| letter.to_digit(10))
+                        .map(|digit| digit as usize)
+                };
+                let mut group = digit(letters.next().as_ref())
+                    .ok_or_else(|| illegal("Illegal group reference"))?;
                 // Further digits belong to the number as long as there is such a group.
-                while let Some(longer) = digit(letters.peek()).map(|next| group * 10 + next).filter(|longer| *longer < regex.captures_len())
+                while let Some(longer) = digit(letters.peek())
+                    .map(|next| group * 10 + next)
+                    .filter(|longer| *longer < regex.captures_len())
                 {
                     group = longer;
                     letters.next();
@@ -86,13 +117,29 @@ mod tests {
 
     #[test]
     fn a_replacement_has_the_syntax_of_java() {
-        for (pattern, replacement, expected) in
-            [("(.+)", "$1_old", "ab_old"), ("(a)(b)", "$21$1", "b1a"), ("(?<x>a)", "${x}\\$", "a$b"), ("[ab]", "x", "xx"), ("c", "x", "ab")]
-        {
-            assert_eq!(renaming(pattern, replacement).unwrap().apply("ab").unwrap(), expected);
+        for (pattern, replacement, expected) in [
+            ("(.+)", "$1_old", "ab_old"),
+            ("(a)(b)", "$21$1", "b1a"),
+            ("(?<x>a)", "${x}\\$", "a$b"),
+            ("[ab]", "x", "xx"),
+            ("c", "x", "ab"),
+        ] {
+            assert_eq!(
+                renaming(pattern, replacement).unwrap().apply("ab").unwrap(),
+                expected
+            );
         }
-        for (pattern, replacement) in [("(", ""), ("a", "$1"), ("a", "$"), ("a", "\\"), ("a", "${x}")] {
-            assert!(renaming(pattern, replacement).is_err(), "{pattern} {replacement}");
+        for (pattern, replacement) in [
+            ("(", ""),
+            ("a", "$1"),
+            ("a", "$"),
+            ("a", "\\"),
+            ("a", "${x}"),
+        ] {
+            assert!(
+                renaming(pattern, replacement).is_err(),
+                "{pattern} {replacement}"
+            );
         }
     }
 }

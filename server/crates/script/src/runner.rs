@@ -20,7 +20,10 @@ pub struct Compiled {
 
 impl Compiled {
     pub(crate) fn new(program: Arc<Program>, script: Script) -> Compiled {
-        Compiled { program, script: Arc::new(script) }
+        Compiled {
+            program,
+            script: Arc::new(script),
+        }
     }
 
     /// Whether the script reads `_score`.
@@ -30,7 +33,12 @@ impl Compiled {
 
     /// Makes a runner with its own copy of the parameters.
     pub fn runner(&self) -> Runner {
-        Runner { compiled: self.clone(), state: State::new(&self.program, &self.script.params), allocated_bytes: 0, unmeasured_bytes: 0 }
+        Runner {
+            compiled: self.clone(),
+            state: State::new(&self.program, &self.script.params),
+            allocated_bytes: 0,
+            unmeasured_bytes: 0,
+        }
     }
 
     #[cold]
@@ -56,7 +64,8 @@ pub struct Runner {
 }
 
 impl Runner {
-    /// Sets a variable, by its position in [`super::ScriptContext::variables`], for all following runs.
+    /// Sets a variable, by its position in [`super::ScriptContext::variables`], for all following
+    /// runs.
     pub fn set(&mut self, variable: usize, value: Value) {
         if let Some(slot) = self.state.variables.get_mut(variable) {
             *slot = value;
@@ -66,7 +75,8 @@ impl Runner {
     /// Sets an entry of `params`.
     pub fn set_param(&mut self, name: &str, value: Value) {
         let _budget = Budget::open();
-        // This fails only for a value that is nested too deeply for JSON. The parameter then reads as missing.
+        // This fails only for a value that is nested too deeply for JSON. The parameter then reads
+        // as missing.
         let _ = self.state.params.put(name.into(), value);
     }
 
@@ -88,7 +98,8 @@ impl Runner {
         if let Some(number) = self.machine(document).try_run() {
             return Ok(number.value());
         }
-        self.execute(document).map_err(|fault| self.compiled.failure(*fault))
+        self.execute(document)
+            .map_err(|fault| self.compiled.failure(*fault))
     }
 
     /// Runs a script that returns a number.
@@ -99,13 +110,17 @@ impl Runner {
         if let Some(number) = self.machine(document).try_run().and_then(Number::as_f64) {
             return Ok(number);
         }
-        self.execute(document).and_then(|value| value.double()).map_err(|fault| self.compiled.failure(*fault))
+        self.execute(document)
+            .and_then(|value| value.double())
+            .map_err(|fault| self.compiled.failure(*fault))
     }
 
-    /// Computes the results of `count` documents at once, as far as that is faster. A document without a result here needs
-    /// [`Self::run_number`], which also reports its error.
+    /// Computes the results of `count` documents at once, as far as that is faster. A document
+    /// without a result here needs [`Self::run_number`], which also reports its error.
     pub fn run_batch(&mut self, document: &mut dyn Document, count: usize) -> Numbers {
-        self.machine(document).try_run_batch(count).unwrap_or_else(|| vec![None; count])
+        self.machine(document)
+            .try_run_batch(count)
+            .unwrap_or_else(|| vec![None; count])
     }
 
     /// Runs a script that returns a boolean.
@@ -116,7 +131,9 @@ impl Runner {
         if let Some(Value::Bool(flag)) = self.machine(document).try_run().map(Number::value) {
             return Ok(flag);
         }
-        self.execute(document).and_then(|value| value.boolean()).map_err(|fault| self.compiled.failure(*fault))
+        self.execute(document)
+            .and_then(|value| value.boolean())
+            .map_err(|fault| self.compiled.failure(*fault))
     }
 
     /// Runs a script that returns a boolean and may not change its variables.

@@ -9,7 +9,11 @@ const OBJECT: &str = "java.lang.Object";
 impl ScriptContext {
     /// The type of the script's result.
     pub fn return_type(&self) -> String {
-        if matches!(self.returns, Type::Def) { OBJECT.to_owned() } else { self.returns.to_string() }
+        if matches!(self.returns, Type::Def) {
+            OBJECT.to_owned()
+        } else {
+            self.returns.to_string()
+        }
     }
 
     /// The name and type of each variable.
@@ -21,7 +25,11 @@ impl ScriptContext {
             "values" => "double[]",
             _ => MAP,
         };
-        let mut variables: Vec<_> = self.variables.iter().map(|name| (*name, type_of(*name))).collect();
+        let mut variables: Vec<_> = self
+            .variables
+            .iter()
+            .map(|name| (*name, type_of(*name)))
+            .collect();
         variables.push(("params", MAP));
         if self.access >= Access::Fields {
             variables.push(("doc", MAP));

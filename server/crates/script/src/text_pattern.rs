@@ -37,9 +37,17 @@ impl TextPattern {
         let deadline = clock::now() + TIME_MAX;
         let references = replacement.matches('$').count();
         while let Some((groups, (start, end))) = self.next(text, at, deadline)? {
-            let longest = (0..groups.len()).filter_map(|group| groups.get(group)).map(|(from, to)| to - from).max().unwrap_or(0);
-            if out.len() + replacement.len() + references.saturating_mul(longest) > REPLACED_BYTES_MAX {
-                return Err(Error::illegal_argument(format!("the replaced text exceeds the limit of [{REPLACED_BYTES_MAX}] bytes")));
+            let longest = (0..groups.len())
+                .filter_map(|group| groups.get(group))
+                .map(|(from, to)| to - from)
+                .max()
+                .unwrap_or(0);
+            if out.len() + replacement.len() + references.saturating_mul(longest)
+                > REPLACED_BYTES_MAX
+            {
+                return Err(Error::illegal_argument(format!(
+                    "the replaced text exceeds the limit of [{REPLACED_BYTES_MAX}] bytes"
+                )));
             }
             out.push_str(text.get(copied..start).unwrap_or_default());
             self.0.expand(replacement, text, &groups, &mut out);
@@ -49,12 +57,16 @@ impl TextPattern {
         Ok(out)
     }
 
-    /// Java's `split`: a positive `limit` caps the number of parts, and 0 drops trailing empty parts.
+    /// Java's `split`: a positive `limit` caps the number of parts, and 0 drops trailing empty
+    /// parts.
     ///
     /// # Errors
     /// The expression takes too long, or there are too many parts.
     pub fn split<'t>(&self, text: &'t str, limit: i32) -> Result<Vec<&'t str>> {
-        let wanted = usize::try_from(limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX);
+        let wanted = usize::try_from(limit)
+            .ok()
+            .filter(|limit| *limit > 0)
+            .unwrap_or(usize::MAX);
         let mut parts = Vec::new();
         let mut begin = 0;
         let mut at = 0;
@@ -63,7 +75,9 @@ impl TextPattern {
             && let Some((_, (start, end))) = self.next(text, at, deadline)?
         {
             if parts.len() >= PARTS_MAX {
-                return Err(Error::illegal_argument(format!("the text splits into more than [{PARTS_MAX}] parts")));
+                return Err(Error::illegal_argument(format!(
+                    "the text splits into more than [{PARTS_MAX}] parts"
+                )));
             }
             // An empty match at the start makes no empty first part.
             if end > 0 {
@@ -78,13 +92,22 @@ impl TextPattern {
         Ok(parts)
     }
 
-    fn next(&self, text: &str, at: usize, deadline: Instant) -> Result<Option<(Groups, (usize, usize))>> {
+    fn next(
+        &self,
+        text: &str,
+        at: usize,
+        deadline: Instant,
+    ) -> Result<Option<(Groups, (usize, usize))>> {
         let found = match self.0.program(text) {
             _ if clock::now() > deadline => None,
-            Program::Backtracking(regex) if at <= text.len() => watched_search(regex, text, at).ok().map(|spans| spans.map(Groups)),
+            Program::Backtracking(regex) if at <= text.len() => watched_search(regex, text, at)
+                .ok()
+                .map(|spans| spans.map(Groups)),
             _ => self.0.try_groups_at(text, at),
         };
-        let found = found.ok_or_else(|| Error::illegal_argument("the regular expression takes too long on this text"))?;
+        let found = found.ok_or_else(|| {
+            Error::illegal_argument("the regular expression takes too long on this text")
+        })?;
         Ok(found.and_then(|groups| groups.get(0).map(|whole| (groups, whole))))
     }
 }
@@ -102,13 +125,27 @@ mod tests {
             ("", "äb", 0, vec!["ä", "b"]),
             ("=", "a=b=c", 2, vec!["a", "b=c"]),
         ] {
-            assert_eq!(TextPattern::new(pattern).unwrap().split(text, limit).unwrap(), parts, "{text}");
+            assert_eq!(
+                TextPattern::new(pattern)
+                    .unwrap()
+                    .split(text, limit)
+                    .unwrap(),
+                parts,
+                "{text}"
+            );
         }
     }
 
     #[test]
     fn a_replacement_cannot_grow_without_bound() {
-        let refused = TextPattern::new(".+").unwrap().replace_all(&"x".repeat(20_000), &"$0".repeat(20_000));
-        assert!(refused.unwrap_err().to_string().contains("exceeds the limit"));
+        let refused = TextPattern::new(".+")
+            .unwrap()
+            .replace_all(&"x".repeat(20_000), &"$0".repeat(20_000));
+        assert!(
+            refused
+                .unwrap_err()
+                .to_string()
+                .contains("exceeds the limit")
+        );
     }
 }

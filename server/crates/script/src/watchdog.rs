@@ -1,7 +1,8 @@
 //! A time limit for backtracking regular expressions.
 //!
-//! A limit on steps is not enough, because one step, such as a lookahead, may scan the whole text. The library cannot be interrupted, but
-//! it accesses the text at each step. So a wrapper around the text checks the clock, and unwinds out of the search on timeout.
+//! A limit on steps is not enough, because one step, such as a lookahead, may scan the whole text.
+//! The library cannot be interrupted, but it accesses the text at each step. So a wrapper around
+//! the text checks the clock, and unwinds out of the search on timeout.
 
 use fancy_regex::{Input, Regex};
 use std::cell::Cell;
@@ -27,9 +28,19 @@ pub struct Interrupted;
 /// # Errors
 /// The search takes too long.
 pub fn watched_search(regex: &Regex, text: &str, at: usize) -> Result<Option<Spans>, Interrupted> {
-    let watched = Watched { text, work: Cell::new(0), deadline: Cell::new(None) };
-    match catch_unwind(AssertUnwindSafe(|| regex.captures_from_pos(&watched, at).map_err(|_| Interrupted))) {
-        Ok(found) => Ok(found?.map(|groups| (0..groups.len()).map(|group| groups.get(group)).collect())),
+    let watched = Watched {
+        text,
+        work: Cell::new(0),
+        deadline: Cell::new(None),
+    };
+    match catch_unwind(AssertUnwindSafe(|| {
+        regex
+            .captures_from_pos(&watched, at)
+            .map_err(|_| Interrupted)
+    })) {
+        Ok(found) => {
+            Ok(found?.map(|groups| (0..groups.len()).map(|group| groups.get(group)).collect()))
+        }
         Err(payload) if payload.is::<Interrupted>() => Err(Interrupted),
         Err(payload) => resume_unwind(payload),
     }
@@ -38,7 +49,8 @@ pub fn watched_search(regex: &Regex, text: &str, at: usize) -> Result<Option<Spa
 struct Watched<'a> {
     text: &'a str,
     work: Cell<usize>,
-    /// Set at the first check, so that an ordinary search never reads the clock and cannot fail on a stalled machine.
+    /// Set at the first check, so that an ordinary search never reads the clock and cannot fail on
+    /// a stalled machine.
     deadline: Cell<Option<Instant>>,
 }
 
@@ -105,6 +117,9 @@ mod tests {
     fn a_quadratic_search_is_interrupted_and_leaves_the_expression_usable() {
         let regex = Regex::new(r"(?=.*z)(\w)").unwrap();
         assert!(watched_search(&regex, &"a".repeat(900_000), 0).is_err());
-        assert_eq!(watched_search(&regex, "-az", 0).unwrap(), Some(vec![Some((1, 2)), Some((1, 2))]));
+        assert_eq!(
+            watched_search(&regex, "-az", 0).unwrap(),
+            Some(vec![Some((1, 2)), Some((1, 2))])
+        );
     }
 }

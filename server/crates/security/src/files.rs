@@ -48,13 +48,23 @@ pub fn read_folder(folder: &Path) -> Result<Contents> {
 /// The file cannot be read, is not YAML, is of another type, or names a variable that is not set.
 pub fn read_file(path: &Path, kind: Option<&str>) -> Result<Contents> {
     let named = |reason: String| Error::illegal_argument(format!("[{}]: {reason}", path.display()));
-    let (declared, entries) = parse(&fs::read(path)?, &|name| std::env::var(name).ok()).map_err(named)?;
-    let by_name = FILES.iter().find(|(_, name)| path.ends_with(name)).map(|(kind, _)| *kind);
-    let kind = kind.or(declared.as_deref()).or(by_name).ok_or_else(|| named("its type is not known; name it".into()))?;
+    let (declared, entries) =
+        parse(&fs::read(path)?, &|name| std::env::var(name).ok()).map_err(named)?;
+    let by_name = FILES
+        .iter()
+        .find(|(_, name)| path.ends_with(name))
+        .map(|(kind, _)| *kind);
+    let kind = kind
+        .or(declared.as_deref())
+        .or(by_name)
+        .ok_or_else(|| named("its type is not known; name it".into()))?;
     if let Some(declared) = declared.as_deref().filter(|declared| *declared != kind) {
         return Err(named(format!("its type is [{declared}], not [{kind}]")));
     }
-    Ok(Contents::from_iter([(kind.to_owned(), Value::Object(entries))]))
+    Ok(Contents::from_iter([(
+        kind.to_owned(),
+        Value::Object(entries),
+    )]))
 }
 
 /// Returns the text of the file of one type.
@@ -62,17 +72,27 @@ pub fn read_file(path: &Path, kind: Option<&str>) -> Result<Contents> {
 /// # Errors
 /// The entries cannot be written as YAML.
 pub fn to_yaml(kind: &str, entries: &Value) -> Result<String> {
-    let mut file = Map::from_iter([("_meta".to_owned(), json!({"type": kind, "config_version": 2}))]);
+    let mut file = Map::from_iter([(
+        "_meta".to_owned(),
+        json!({"type": kind, "config_version": 2}),
+    )]);
     file.extend(entries.as_object().cloned().unwrap_or_default());
     serde_norway::to_string(&file).map_err(|error| Error::internal(error.to_string()))
 }
 
 /// Returns the declared type and the entries.
-fn parse(bytes: &[u8], environment: Environment<'_>) -> Result<(Option<String>, Map<String, Value>), String> {
+fn parse(
+    bytes: &[u8],
+    environment: Environment<'_>,
+) -> Result<(Option<String>, Map<String, Value>), String> {
     let text = decode(bytes).ok_or("it is neither UTF-8 nor UTF-16")?;
-    let mut yaml: serde_norway::Value = serde_norway::from_str(text.trim_start_matches('\u{feff}')).map_err(|error| error.to_string())?;
+    let mut yaml: serde_norway::Value = serde_norway::from_str(text.trim_start_matches('\u{feff}'))
+        .map_err(|error| error.to_string())?;
     yaml.apply_merge().map_err(|error| error.to_string())?;
-    let mut entries = match substitute(serde_json::to_value(yaml).map_err(|error| error.to_string())?, environment)? {
+    let mut entries = match substitute(
+        serde_json::to_value(yaml).map_err(|error| error.to_string())?,
+        environment,
+    )? {
         Value::Object(entries) => entries,
         Value::Null => Map::new(),
         _ => return Err("it must map names to entries".into()),
@@ -98,7 +118,8 @@ fn decode(bytes: &[u8]) -> Option<String> {
     String::from_utf16(&pairs.iter().copied().map(unit).collect::<Vec<_>>()).ok()
 }
 
-/// Replaces variables in keys and strings. Runs after parsing, so that a value with quotes or `#` stays one value.
+/// Replaces variables in keys and strings. Runs after parsing, so that a value with quotes or `#`
+/// stays one value.
 fn substitute(value: Value, environment: Environment<'_>) -> Result<Value, String> {
     Ok(match value {
         Value::String(text) => {
@@ -108,11 +129,19 @@ fn substitute(value: Value, environment: Environment<'_>) -> Result<Value, Strin
                 _ => Value::String(replaced),
             }
         }
-        Value::Array(items) => Value::Array(items.into_iter().map(|item| substitute(item, environment)).collect::<Result<_, _>>()?),
+        Value::Array(items) => Value::Array(
+            items
+                .into_iter()
+                .map(|item| substitute(item, environment))
+                .collect::<Result<_, _>>()?,
+        ),
         Value::Object(fields) => {
             let mut replaced = Map::new();
             for (key, inner) in fields {
-                replaced.insert(replace_variables(&key, environment)?, substitute(inner, environment)?);
+                replaced.insert(
+                    replace_variables(&key, environment)?,
+                    substitute(inner, environment)?,
+                );
             }
             Value::Object(replaced)
         }
@@ -120,19 +149,28 @@ fn substitute(value: Value, environment: Environment<'_>) -> Result<Value, Strin
     })
 }
 
-/// Replaces `${env.X}`, `${env.X:-default}`, `${envbc.X}` (a hash of it) and `${envbase64.X}` (decoded). `${user.name}` and the like stay.
+/// Replaces `${env.X}`, `${env.X:-default}`, `${envbc.X}` (a hash of it) and `${envbase64.X}`
+/// (decoded). `${user.name}` and the like stay.
 fn replace_variables(text: &str, environment: Environment<'_>) -> Result<String, String> {
     let mut parts = text.split("${");
     let mut replaced = parts.next().unwrap_or_default().to_owned();
     for part in parts {
-        let variable = part.split_once('}').and_then(|(inside, rest)| Some((inside.split_once('.')?, rest)));
+        let variable = part
+            .split_once('}')
+            .and_then(|(inside, rest)| Some((inside.split_once('.')?, rest)));
         let Some(((form @ ("env" | "envbc" | "envbase64"), name), rest)) = variable else {
             replaced.extend(["${", part]);
             continue;
         };
-        let (name, default) = name.split_once(":-").map_or((name, None), |(name, default)| (name, Some(default.to_owned())));
-        let value =
-            environment(name).filter(|value| !value.is_empty()).or(default).ok_or_else(|| format!("the variable {name} is not set"))?;
+        let (name, default) = name
+            .split_once(":-")
+            .map_or((name, None), |(name, default)| {
+                (name, Some(default.to_owned()))
+            });
+        let value = environment(name)
+            .filter(|value| !value.is_empty())
+            .or(default)
+            .ok_or_else(|| format!("the variable {name} is not set"))?;
         replaced += &match form {
             "envbc" => passwords::hash(&value).map_err(|error| error.to_string())?,
             "envbase64" => STANDARD
@@ -159,21 +197,51 @@ mod tests {
     fn a_file_is_read_in_any_encoding() {
         let text = "---\r\n# ${env.MISSING}\r\n_meta:\r\n  type: \"roles\"\r\n  config_version: 2\r\nü: &one\r\n  a: ${env.SET}\r\n7:\r\n  <<: *one\r\n  \
                     b: \"${env.MISSING:-x}-${user.name}\"\r\n";
-        let expected = json!({"ü": {"a": "a: \"b\" #c"}, "7": {"a": "a: \"b\" #c", "b": "x-${user.name}"}});
+        let expected =
+            json!({"ü": {"a": "a: \"b\" #c"}, "7": {"a": "a: \"b\" #c", "b": "x-${user.name}"}});
         for text in [text.to_owned(), format!("\u{feff}{text}")] {
-            let wide = |unit: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(unit).collect::<Vec<u8>>();
-            for bytes in [text.as_bytes().to_vec(), wide(u16::to_le_bytes), wide(u16::to_be_bytes)] {
+            let wide =
+                |unit: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(unit).collect::<Vec<u8>>();
+            for bytes in [
+                text.as_bytes().to_vec(),
+                wide(u16::to_le_bytes),
+                wide(u16::to_be_bytes),
+            ] {
                 let (kind, entries) = parse(&bytes, &environment).unwrap();
-                assert_eq!((kind.as_deref(), &Value::Object(entries)), (Some("roles"), &expected));
+                assert_eq!(
+                    (kind.as_deref(), &Value::Object(entries)),
+                    (Some("roles"), &expected)
+                );
             }
         }
-        assert_eq!(Value::Object(parse(to_yaml("roles", &expected).unwrap().as_bytes(), &environment).unwrap().1), expected);
-        assert!(parse(b"# only a comment\n", &environment).unwrap().1.is_empty());
+        assert_eq!(
+            Value::Object(
+                parse(
+                    to_yaml("roles", &expected).unwrap().as_bytes(),
+                    &environment
+                )
+                .unwrap()
+                .1
+            ),
+            expected
+        );
+        assert!(
+            parse(b"# only a comment\n", &environment)
+                .unwrap()
+                .1
+                .is_empty()
+        );
     }
 
     #[test]
     fn content_that_would_be_lost_is_an_error() {
-        for text in ["a: 1\na: 2", "a: ${env.MISSING}", "- a", "_meta: {config_version: 1}", "a: [1"] {
+        for text in [
+            "a: 1\na: 2",
+            "a: ${env.MISSING}",
+            "- a",
+            "_meta: {config_version: 1}",
+            "a: [1",
+        ] {
             assert!(parse(text.as_bytes(), &environment).is_err(), "{text}");
         }
     }

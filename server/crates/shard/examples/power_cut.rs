@@ -1,12 +1,14 @@
-//! The shard that `scripts/check/power-cuts.sh` tests. It verifies the writes that earlier runs acknowledged, then writes and prints
-//! acknowledgements to stdout until the power is cut.
+//! The shard that `scripts/check/power-cuts.sh` tests. It verifies the writes that earlier runs
+//! acknowledged, then writes and prints acknowledgements to stdout until the power is cut.
 //!
-//! `power_cut FOLDER` reads one line `WRITER NUMBER HIGHEST` per writer from stdin. `NUMBER` is the last acknowledged operation. `HIGHEST`
-//! is the highest one ever printed, possibly too late to count as acknowledged. The program prints `checked …`, then `WRITER NUMBER` after
-//! each batch. On an error it prints `ended …`.
+//! `power_cut FOLDER` reads one line `WRITER NUMBER HIGHEST` per writer from stdin. `NUMBER` is the
+//! last acknowledged operation. `HIGHEST` is the highest one ever printed, possibly too late to
+//! count as acknowledged. The program prints `checked …`, then `WRITER NUMBER` after each batch. On
+//! an error it prints `ended …`.
 //!
-//! Operation `number` targets the document `WRITER-(number % 40)`. Every seventh operation is a delete; the others index the number.
-//! `NUMBER` and `HIGHEST` therefore determine the valid states of each document.
+//! Operation `number` targets the document `WRITER-(number % 40)`. Every seventh operation is a
+//! delete; the others index the number. `NUMBER` and `HIGHEST` therefore determine the valid states
+//! of each document.
 
 use std::collections::HashMap;
 use std::io::{BufRead as _, Write as _};
@@ -15,7 +17,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_analysis::AnalyzerRegistry;
 use tandem_common::env::{clock, fs};
-use tandem_common::{Error, HistoryId, IndexUuid, PrimaryTerm, Result, SeqNo, Settings, ShardId, Tasks};
+use tandem_common::{
+    Error, HistoryId, IndexUuid, PrimaryTerm, Result, SeqNo, Settings, ShardId, Tasks,
+};
 use tandem_mapping::{Mapping, MappingRules};
 use tandem_shard::{Condition, IndexShard, OpenShard, WriteKind, WriteOperation};
 
@@ -54,9 +58,20 @@ fn id(writer: u64, number: i64) -> String {
 }
 
 fn operation(writer: u64, number: i64) -> WriteOperation {
-    let kind =
-        if number % DELETION_EVERY == 0 { WriteKind::Delete } else { WriteKind::Index { source: format!("{{\"n\":{number}}}").into() } };
-    WriteOperation { id: id(writer, number), routing: None, kind, condition: Condition::None, operation_id: 0 }
+    let kind = if number % DELETION_EVERY == 0 {
+        WriteKind::Delete
+    } else {
+        WriteKind::Index {
+            source: format!("{{\"n\":{number}}}").into(),
+        }
+    };
+    WriteOperation {
+        id: id(writer, number),
+        routing: None,
+        kind,
+        condition: Condition::None,
+        operation_id: 0,
+    }
 }
 
 fn open_shard(folder: &str) -> Result<OpenShard> {
@@ -65,9 +80,15 @@ fn open_shard(folder: &str) -> Result<OpenShard> {
     settings.set("index.gc_deletes", "0s");
     let body = serde_json::json!({"properties": {"n": {"type": "long"}}});
     Ok(OpenShard {
-        shard: ShardId { index: "cut".into(), index_uuid: IndexUuid("uuid".into()), shard: 0 },
+        shard: ShardId {
+            index: "cut".into(),
+            index_uuid: IndexUuid("uuid".into()),
+            shard: 0,
+        },
         path: PathBuf::from(folder).join("shard"),
-        mapping: Arc::new(Mapping::default().merge(&body, &MappingRules::from_settings(&settings))?),
+        mapping: Arc::new(
+            Mapping::default().merge(&body, &MappingRules::from_settings(&settings))?,
+        ),
         analysis: Arc::new(AnalyzerRegistry::default()),
         settings: Arc::new(settings),
         buffer: tandem_shard::IndexBuffer::default(),
@@ -88,7 +109,10 @@ async fn check(shard: &IndexShard, reached: &HashMap<u64, Progress>) -> Result<(
         let operations = shard.operations(next, 1 << 20).await?;
         for operation in &operations {
             if operation.seq_no != next {
-                return Err(illegal_state(format!("the log has [{}] where [{next}] should be", operation.seq_no)));
+                return Err(illegal_state(format!(
+                    "the log has [{}] where [{next}] should be",
+                    operation.seq_no
+                )));
             }
             next = next.next();
         }
@@ -97,17 +121,32 @@ async fn check(shard: &IndexShard, reached: &HashMap<u64, Progress>) -> Result<(
         }
     }
     shard.refresh().await?;
-    for (writer, Progress { acknowledged: last, highest }) in reached {
+    for (
+        writer,
+        Progress {
+            acknowledged: last,
+            highest,
+        },
+    ) in reached
+    {
         for slot in 0..IDS {
             // The last acknowledged operation on this document.
             let newest = last - (last - slot).rem_euclid(IDS);
             // A later operation that was in flight is valid too.
-            let possible: Vec<i64> = (newest..=highest + BATCH_MAX).step_by(IDS as usize).filter(|number| *number > 0).collect();
+            let possible: Vec<i64> = (newest..=highest + BATCH_MAX)
+                .step_by(IDS as usize)
+                .filter(|number| *number > 0)
+                .collect();
             for realtime in [true, false] {
-                let found = shard.get(&id(*writer, slot), realtime, clock::now() + PATIENCE).await?.map(|found| found.source);
+                let found = shard
+                    .get(&id(*writer, slot), realtime, clock::now() + PATIENCE)
+                    .await?
+                    .map(|found| found.source);
                 let is = |number: &i64| match &operation(*writer, *number).kind {
                     WriteKind::Index { source } => found.as_ref() == Some(source),
-                    WriteKind::Delete | WriteKind::Create { .. } | WriteKind::IndexNew { .. } => found.is_none(),
+                    WriteKind::Delete | WriteKind::Create { .. } | WriteKind::IndexNew { .. } => {
+                        found.is_none()
+                    }
                 };
                 let nothing_yet = newest <= 0 && found.is_none();
                 if !nothing_yet && !possible.iter().any(is) {
@@ -127,15 +166,26 @@ async fn check(shard: &IndexShard, reached: &HashMap<u64, Progress>) -> Result<(
 
 /// Lists the translog operations on a document, for an error message.
 async fn last_logged(shard: &IndexShard, id: &str) -> Result<Vec<String>> {
-    let operations = shard.operations(shard.history().lowest_retained, usize::MAX).await?;
+    let operations = shard
+        .operations(shard.history().lowest_retained, usize::MAX)
+        .await?;
     let mine = operations.iter().filter(|operation| operation.id == id);
-    Ok(mine.map(|operation| format!("[{}] v{} {:?}", operation.seq_no, operation.version, operation.kind)).collect())
+    Ok(mine
+        .map(|operation| {
+            format!(
+                "[{}] v{} {:?}",
+                operation.seq_no, operation.version, operation.kind
+            )
+        })
+        .collect())
 }
 
 async fn write(shard: Arc<IndexShard>, writer: u64, mut number: i64) -> Result<()> {
     loop {
         let batch = 1 + (number * 7 + writer as i64) % BATCH_MAX;
-        let parsed = (number..number + batch).map(|number| shard.parse(operation(writer, number))).collect::<Result<Vec<_>>>()?;
+        let parsed = (number..number + batch)
+            .map(|number| shard.parse(operation(writer, number)))
+            .collect::<Result<Vec<_>>>()?;
         for result in shard.write(parsed, clock::now() + PATIENCE).await? {
             result?;
         }
@@ -164,11 +214,20 @@ async fn verify_and_write(folder: &str) -> Result<()> {
         let line = line?;
         let numbers: Option<Vec<i64>> = line.split(' ').map(|number| number.parse().ok()).collect();
         let parsed = numbers.as_deref().and_then(|numbers| match numbers {
-            [writer, acknowledged, highest] => Some((u64::try_from(*writer).ok()?, *acknowledged, *highest)),
+            [writer, acknowledged, highest] => {
+                Some((u64::try_from(*writer).ok()?, *acknowledged, *highest))
+            }
             _ => None,
         });
-        let (writer, acknowledged, highest) = parsed.ok_or_else(|| illegal_state(format!("[{line}] is no acknowledgement")))?;
-        reached.insert(writer, Progress { acknowledged, highest });
+        let (writer, acknowledged, highest) =
+            parsed.ok_or_else(|| illegal_state(format!("[{line}] is no acknowledgement")))?;
+        reached.insert(
+            writer,
+            Progress {
+                acknowledged,
+                highest,
+            },
+        );
     }
     let exists = fs::exists(&PathBuf::from(folder).join("shard/translog/translog.ckp"));
     let shard = if exists || !reached.is_empty() {
@@ -178,12 +237,19 @@ async fn verify_and_write(folder: &str) -> Result<()> {
     };
     // A higher primary term than any before, since `max_seq_no` grows with each run.
     let primary_term = PrimaryTerm(u64::try_from(shard.history().max_seq_no.0 + 2).unwrap_or(1));
-    shard.activate_primary(primary_term, &std::collections::BTreeSet::new()).await?;
+    shard
+        .activate_primary(primary_term, &std::collections::BTreeSet::new())
+        .await?;
     check(&shard, &reached).await?;
-    print_line(&format!("checked {} operations", shard.history().max_seq_no.next()))?;
+    print_line(&format!(
+        "checked {} operations",
+        shard.history().max_seq_no.next()
+    ))?;
     let writers = (0..WRITERS).map(|writer| {
         // Repeat the operations that may have been in flight, with the same batch boundaries.
-        let next = reached.get(&writer).map_or(1, |reached| reached.acknowledged + 1);
+        let next = reached
+            .get(&writer)
+            .map_or(1, |reached| reached.acknowledged + 1);
         write(shard.clone(), writer, next)
     });
     let mut writers: Vec<_> = writers.map(Box::pin).collect();
@@ -199,8 +265,14 @@ async fn verify_and_write(folder: &str) -> Result<()> {
 }
 
 fn main() -> std::process::ExitCode {
-    let Some(folder) = std::env::args().nth(1) else { return std::process::ExitCode::from(2) };
-    let runtime = match tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build() {
+    let Some(folder) = std::env::args().nth(1) else {
+        return std::process::ExitCode::from(2);
+    };
+    let runtime = match tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(2)
+        .enable_all()
+        .build()
+    {
         Ok(runtime) => runtime,
         Err(_) => return std::process::ExitCode::from(2),
     };

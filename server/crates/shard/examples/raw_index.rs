@@ -1,8 +1,13 @@
-//! Indexes a corpus with tantivy alone, using the same fields, analyzers, parsing and commits as a shard. This is the baseline for
-//! measuring the cost of the translog, versioning, replication and the server.
+//! Indexes a corpus with tantivy alone, using the same fields, analyzers, parsing and commits as a
+//! shard. This is the baseline for measuring the cost of the translog, versioning, replication and
+//! the server.
 //!
 //!     cargo run --release -p tandem-shard --example raw_index -- CORPUS.ndjson CORPUS.index.json [DOCUMENTS [PER_COMMIT]]
-#![allow(clippy::disallowed_methods, clippy::print_stdout, reason = "a program for people, outside the node")]
+#![allow(
+    clippy::disallowed_methods,
+    clippy::print_stdout,
+    reason = "a program for people, outside the node"
+)]
 
 use bytes::Bytes;
 use std::io::{BufRead as _, BufReader};
@@ -27,7 +32,10 @@ const WRITER_BYTES: usize = 512 << 20;
 const HANDED_OVER: usize = 64;
 
 fn cpu_seconds() -> f64 {
-    tandem_common::env::machine::Machine::default().stats().process_cpu_millis as f64 / 1000.0
+    tandem_common::env::machine::Machine::default()
+        .stats()
+        .process_cpu_millis as f64
+        / 1000.0
 }
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -40,16 +48,31 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let body: serde_json::Value = serde_json::from_slice(&std::fs::read(index_body)?)?;
     let mapping = Arc::new(Mapping::parse(&body["mappings"], &MappingRules::default())?);
     let schema = ShardSchema::derive(Arc::clone(&mapping), None);
-    let lines = BufReader::new(std::fs::File::open(corpus)?).lines().take(limit);
-    let lines: Vec<Bytes> = lines.map(|line| line.map(Bytes::from)).collect::<Result<_, _>>()?;
+    let lines = BufReader::new(std::fs::File::open(corpus)?)
+        .lines()
+        .take(limit);
+    let lines: Vec<Bytes> = lines
+        .map(|line| line.map(Bytes::from))
+        .collect::<Result<_, _>>()?;
 
     let folder = tempfile::tempdir()?;
-    let settings = IndexSettings { docstore_compress_dedicated_thread: false, ..IndexSettings::default() };
-    let index = Index::create(MmapDirectory::open(folder.path())?, schema.tantivy().clone(), settings)?;
+    let settings = IndexSettings {
+        docstore_compress_dedicated_thread: false,
+        ..IndexSettings::default()
+    };
+    let index = Index::create(
+        MmapDirectory::open(folder.path())?,
+        schema.tantivy().clone(),
+        settings,
+    )?;
     let analysis = AnalyzerRegistry::new(&Settings::new())?;
     analysis.register(index.tokenizers());
     analysis.register(index.fast_field_tokenizer());
-    let options = IndexWriterOptions::builder().num_worker_threads(1).num_merge_threads(1).memory_budget_per_thread(WRITER_BYTES).build();
+    let options = IndexWriterOptions::builder()
+        .num_worker_threads(1)
+        .num_merge_threads(1)
+        .memory_budget_per_thread(WRITER_BYTES)
+        .build();
     let mut writer: IndexWriter<IndexDocument> = index.writer_with_options(options)?;
 
     let began = Instant::now();
@@ -59,13 +82,27 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     for (number, line) in (0i64..).zip(&lines) {
         let id = number.to_string();
         let parsed = mapping.parse_document(&id, line, ParseMode::Strict)?;
-        let meta =
-            DocumentMeta { id: &id, routing: None, seq_no: SeqNo(number), op_term: PrimaryTerm(1), version: 1, source: line.clone() };
-        queued.extend(schema.documents(parsed, meta).into_iter().map(UserOperation::Add));
+        let meta = DocumentMeta {
+            id: &id,
+            routing: None,
+            seq_no: SeqNo(number),
+            op_term: PrimaryTerm(1),
+            version: 1,
+            source: line.clone(),
+        };
+        queued.extend(
+            schema
+                .documents(parsed, meta)
+                .into_iter()
+                .map(UserOperation::Add),
+        );
         if queued.len() >= HANDED_OVER {
             writer.run(std::mem::take(&mut queued))?;
         }
-        if per_commit.map_or_else(|| committed.elapsed() >= COMMIT_INTERVAL, |documents| number % documents == documents - 1) {
+        if per_commit.map_or_else(
+            || committed.elapsed() >= COMMIT_INTERVAL,
+            |documents| number % documents == documents - 1,
+        ) {
             writer.run(std::mem::take(&mut queued))?;
             writer.commit()?;
             committed = Instant::now();

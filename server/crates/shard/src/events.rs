@@ -1,4 +1,5 @@
-//! Counts events of all shards of a node, so that a periodic check need not visit each shard to learn that nothing has happened.
+//! Counts events of all shards of a node, so that a periodic check need not visit each shard to
+//! learn that nothing has happened.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -11,7 +12,8 @@ pub struct ShardEvents {
 }
 
 impl ShardEvents {
-    /// How often the global checkpoint of a primary has advanced. An advance is counted before it acknowledges or shows a write.
+    /// How often the global checkpoint of a primary has advanced. An advance is counted before it
+    /// acknowledges or shows a write.
     pub fn checkpoints(&self) -> u64 {
         self.checkpoints.load(Ordering::SeqCst)
     }

@@ -1,17 +1,20 @@
 //! One shard copy on disk: translog, index, sequence numbers and history.
 //!
-//! - *What it is*: [`IndexShard`] and its parts. `write` appends to the `translog`. The disk sync, the index (`refresh`),
-//!   replicas and followers (`replicate`) are cursors on that log. `store` owns the files.
-//! - *Types to know*: [`IndexShard`], [`WriteOperation`], [`LoggedOperation`], [`ShardSearcher`], [`HistoryState`], [`CommitLease`],
-//!   [`CopiedLog`], [`IndexBuffer`], and the module [`delta`].
-//! - **Invariants**: the translog has no gaps. A write is acknowledged when the global checkpoint reaches it, and that checkpoint never
-//!   moves back. Operations above it go to replicas only, never to the index or to a follower. On a delayed follower, a ceiling limits
-//!   the global checkpoint. History is retained from the lowest retention lease on. Nothing here knows other nodes or the cluster state.
-//! - *How it fails*: a failed sync, corruption or a tantivy error fails the shard: later calls return that error. Open searchers keep
-//!   working, but see [`IndexShard::unless_damaged`]. A full disk refuses only writes, until there is space. A record that
-//!   cannot be indexed is set aside.
-//! - *How it is tested*: `tests/` holds crashes, corruption, a model under random operations, a leader with a follower, and three copies
-//!   under faults, all in one process.
+//! - *What it is*: [`IndexShard`] and its parts. `write` appends to the `translog`. The disk sync,
+//!   the index (`refresh`), replicas and followers (`replicate`) are cursors on that log. `store`
+//!   owns the files.
+//! - *Types to know*: [`IndexShard`], [`WriteOperation`], [`LoggedOperation`], [`ShardSearcher`],
+//!   [`HistoryState`], [`CommitLease`], [`CopiedLog`], [`IndexBuffer`], and the module [`delta`].
+//! - **Invariants**: the translog has no gaps. A write is acknowledged when the global checkpoint
+//!   reaches it, and that checkpoint never moves back. Operations above it go to replicas only,
+//!   never to the index or to a follower. On a delayed follower, a ceiling limits the global
+//!   checkpoint. History is retained from the lowest retention lease on. Nothing here knows other
+//!   nodes or the cluster state.
+//! - *How it fails*: a failed sync, corruption or a tantivy error fails the shard: later calls
+//!   return that error. Open searchers keep working, but see [`IndexShard::unless_damaged`]. A full
+//!   disk refuses only writes, until there is space. A record that cannot be indexed is set aside.
+//! - *How it is tested*: `tests/` holds crashes, corruption, a model under random operations, a
+//!   leader with a follower, and three copies under faults, all in one process.
 #![warn(missing_docs)]
 
 mod branch;
@@ -39,7 +42,10 @@ mod write;
 pub use branch::BranchPoint;
 pub use engine::ONLY_DELETES;
 pub use events::ShardEvents;
-pub use operation::{Condition, LoggedKind, LoggedOperation, ParsedOperation, WriteKind, WriteOperation, WriteOutcome, WriteResult};
+pub use operation::{
+    Condition, LoggedKind, LoggedOperation, ParsedOperation, WriteKind, WriteOperation,
+    WriteOutcome, WriteResult,
+};
 pub use refresh::backlog::IndexBuffer;
 pub use refresh::freshness::Freshness;
 pub use replicate::ceiling::{CheckpointHold, HOLD_MAX};
@@ -48,7 +54,9 @@ pub use replicate::history::HistoryState;
 pub use replicate::replica::CopyProgress;
 pub use request_cache::{RequestCache, RequestCacheStats};
 pub use seqno::{Fork, Lineage, RetentionLease, TermStart};
-pub use stats::{ContextCounter, ContextStats, HeldStats, SearchTotals, SegmentStats, ShardStats, Total};
+pub use stats::{
+    ContextCounter, ContextStats, HeldStats, SearchTotals, SegmentStats, ShardStats, Total,
+};
 pub use store::commit_stats::CommitStats;
 pub use store::files::{CommitFile, CommitLease, CopiedCommit};
 pub use store::incoming::{IncomingFile, IncomingFiles};
@@ -105,7 +113,8 @@ pub struct IndexShard {
     inner: Arc<Inner>,
 }
 
-/// The role of a copy, which decides whose operations it takes. An active copy changes its role only under a higher primary term.
+/// The role of a copy, which decides whose operations it takes. An active copy changes its role
+/// only under a higher primary term.
 ///
 /// ```text
 ///              ┌────────────► Primary ◄──── follower promotion ─┐
@@ -122,7 +131,8 @@ enum Role {
     Inactive,
     /// The primary: writes are sequenced here, under this term.
     Primary(PrimaryTerm),
-    /// The primary of a follower index: operations arrive already sequenced from another cluster. The term is used only for fencing.
+    /// The primary of a follower index: operations arrive already sequenced from another cluster.
+    /// The term is used only for fencing.
     Follower(PrimaryTerm),
     /// A replica: operations come from the primary of this term, in sequence order.
     Replica(PrimaryTerm),
@@ -134,7 +144,9 @@ impl Role {
     /// Returns the primary term of an active role.
     fn primary_term(self) -> Option<PrimaryTerm> {
         match self {
-            Role::Primary(primary_term) | Role::Follower(primary_term) | Role::Replica(primary_term) => Some(primary_term),
+            Role::Primary(primary_term)
+            | Role::Follower(primary_term)
+            | Role::Replica(primary_term) => Some(primary_term),
             Role::Inactive | Role::Closed => None,
         }
     }
@@ -162,7 +174,8 @@ struct Inner {
     sequencer: Mutex<Sequencer>,
     tracker: Mutex<ReplicationTracker>,
     leases: Mutex<RetentionLeases>,
-    /// Held while retention leases are updated and persisted, so that an older state never overwrites a newer one.
+    /// Held while retention leases are updated and persisted, so that an older state never
+    /// overwrites a newer one.
     lease_turn: Arc<tokio::sync::Mutex<()>>,
     engine: Arc<tokio::sync::Mutex<Engine>>,
     /// Held during a flush and during role changes.
@@ -187,8 +200,8 @@ struct Work {
     index_running: AtomicBool,
     log_wake: Notify,
     log_running: AtomicBool,
-    /// Wakes the tasks that stream to other copies: an operation was appended, the global checkpoint advanced, a copy acknowledged, the
-    /// mapping or role changed, or the shard stopped.
+    /// Wakes the tasks that stream to other copies: an operation was appended, the global
+    /// checkpoint advanced, a copy acknowledged, the mapping or role changed, or the shard stopped.
     news: Notify,
     sync_wanted: AtomicBool,
     suspension: Mutex<Option<write::async_durability::Suspension>>,
@@ -197,7 +210,8 @@ struct Work {
     /// The last operation that was acknowledged without a wait for its sync.
     last_acknowledged_early: Mutex<SeqNo>,
     stopped: AtomicBool,
-    /// Set from a disk-full error of the translog (or the index) until its next successful write. Operations are rejected meanwhile.
+    /// Set from a disk-full error of the translog (or the index) until its next successful write.
+    /// Operations are rejected meanwhile.
     log_full: AtomicBool,
     index_full: AtomicBool,
     /// Set once a record could not be indexed; see `refresh::set_aside`.
@@ -251,7 +265,13 @@ impl Work {
             flushing: AtomicBool::new(false),
             flush_pause: retry_pause::RetryPause::new(),
             building_id_filters: AtomicBool::new(false),
-            times: Mutex::new(Times { written: now, searched: None, refreshed: now, refresh_cost: Duration::ZERO, synced: now }),
+            times: Mutex::new(Times {
+                written: now,
+                searched: None,
+                refreshed: now,
+                refresh_cost: Duration::ZERO,
+                synced: now,
+            }),
             arrivals: Mutex::default(),
             permits: Arc::default(),
             kept_history: Mutex::default(),
@@ -270,7 +290,8 @@ impl IndexShard {
         &self.inner.shard
     }
 
-    /// Updates the mapping, unless `mapping` is older. New fields are added to the schema before the next operations are applied.
+    /// Updates the mapping, unless `mapping` is older. New fields are added to the schema before
+    /// the next operations are applied.
     pub fn set_mapping(&self, mapping: Arc<Mapping>) {
         if mapping.version >= self.inner.mapping.load().version {
             self.inner.mapping.store(mapping);
@@ -328,13 +349,20 @@ impl IndexShard {
         let index_bytes = searcher.bytes_in(&store::open::index_folder(&inner.path));
         ShardStats {
             docs: searcher.searcher.num_docs(),
-            deleted_docs: readers.iter().map(|reader| u64::from(reader.num_deleted_docs())).sum(),
+            deleted_docs: readers
+                .iter()
+                .map(|reader| u64::from(reader.num_deleted_docs()))
+                .sum(),
             // A later call tries again after an error.
             set_aside_docs: searcher.set_aside().map_or(0, |found| found.len() as u64),
             store_bytes: index_bytes + history_bytes,
             segments: readers.len() as u64,
             translog_operations: u64::try_from(max_seq_no.0 - durable.0).unwrap_or(0),
-            translog_bytes: if max_seq_no > durable { inner.log.bytes_above(durable) } else { 0 },
+            translog_bytes: if max_seq_no > durable {
+                inner.log.bytes_above(durable)
+            } else {
+                0
+            },
             history_operations,
             history_bytes,
             max_seq_no: max_seq_no.0,
@@ -360,7 +388,10 @@ impl IndexShard {
             rejected_documents: inner.counters.rejected_documents.load(Ordering::Relaxed),
             noop_updates: inner.counters.noop_updates.load(Ordering::Relaxed),
             // A force merge counts while it waits, too.
-            merges_running: inner.merges.running().max(inner.work.merging.load(Ordering::Relaxed) as u64),
+            merges_running: inner
+                .merges
+                .running()
+                .max(inner.work.merging.load(Ordering::Relaxed) as u64),
             query: inner.counters.query.total(),
             fetch: inner.counters.fetch.total(),
             search_groups: inner.counters.search_groups(),
@@ -375,7 +406,10 @@ impl IndexShard {
 
     /// Counts a no-op update.
     pub fn count_noop_update(&self) {
-        self.inner.counters.noop_updates.fetch_add(1, Ordering::Relaxed);
+        self.inner
+            .counters
+            .noop_updates
+            .fetch_add(1, Ordering::Relaxed);
     }
 
     /// Records a query phase in the statistics of the shard and of `groups`.
@@ -407,7 +441,8 @@ impl IndexShard {
         self.segments_of(self.searcher()).await
     }
 
-    /// As [`Self::segments`], for any searcher of this shard. A segment that was merged away since has a size of 0.
+    /// As [`Self::segments`], for any searcher of this shard. A segment that was merged away since
+    /// has a size of 0.
     #[tandem_common::boxed]
     pub async fn segments_of(&self, searcher: ShardSearcher) -> Result<Vec<SegmentStats>> {
         self.inner
@@ -431,7 +466,11 @@ impl IndexShard {
                     .collect();
                 let current = inner.searcher.load();
                 let in_use = readers.iter().chain(current.searcher.segment_readers());
-                numbers.keep(|name| in_use.clone().any(|reader| reader.segment_id().uuid_string() == name));
+                numbers.keep(|name| {
+                    in_use
+                        .clone()
+                        .any(|reader| reader.segment_id().uuid_string() == name)
+                });
                 found.sort_by_key(|segment| segment.generation);
                 Ok(found)
             })
@@ -468,11 +507,17 @@ impl Inner {
         if let Some(error) = &self.progress.borrow().failed {
             return Err(error.clone());
         }
-        if self.sequencer.lock().role == Role::Closed { Err(self.closed()) } else { Ok(()) }
+        if self.sequencer.lock().role == Role::Closed {
+            Err(self.closed())
+        } else {
+            Ok(())
+        }
     }
 
     fn closed(&self) -> Error {
-        Error::ShardNotReady { reason: format!("{} is closed", self.shard) }
+        Error::ShardNotReady {
+            reason: format!("{} is closed", self.shard),
+        }
     }
 
     /// Fails the shard: all later calls return this error. Open searchers keep working.
@@ -485,7 +530,8 @@ impl Inner {
         self.stop();
     }
 
-    /// Fails the shard, unless the error is a full disk, which is transient, or the shard was closed meanwhile.
+    /// Fails the shard, unless the error is a full disk, which is transient, or the shard was
+    /// closed meanwhile.
     fn judge(&self, error: &Error) {
         if !matches!(error, Error::DiskFull { .. } | Error::ShardNotReady { .. }) {
             self.fail(error.clone());
@@ -506,14 +552,26 @@ impl Inner {
 
     /// Refuses operations while the disk is full.
     fn check_space(&self) -> Result<()> {
-        let full = self.work.log_full.load(Ordering::Acquire) || self.work.index_full.load(Ordering::Acquire);
-        if full { Err(Error::disk_full_block(&self.shard.index)) } else { Ok(()) }
+        let full = self.work.log_full.load(Ordering::Acquire)
+            || self.work.index_full.load(Ordering::Acquire);
+        if full {
+            Err(Error::disk_full_block(&self.shard.index))
+        } else {
+            Ok(())
+        }
     }
 
-    /// Waits until `reached` holds. Returns an error if the shard fails or closes first, or at the deadline.
-    async fn wait(&self, deadline: Instant, what: &str, reached: impl Fn(&Progress) -> bool) -> Result<()> {
+    /// Waits until `reached` holds. Returns an error if the shard fails or closes first, or at the
+    /// deadline.
+    async fn wait(
+        &self,
+        deadline: Instant,
+        what: &str,
+        reached: impl Fn(&Progress) -> bool,
+    ) -> Result<()> {
         let mut progress = self.progress.subscribe();
-        let waiting = progress.wait_for(|progress| progress.failed.is_some() || progress.closed || reached(progress));
+        let waiting = progress
+            .wait_for(|progress| progress.failed.is_some() || progress.closed || reached(progress));
         let left = deadline.saturating_duration_since(clock::now());
         match clock::timeout(left, waiting).await {
             Some(Ok(progress)) => match &progress.failed {
@@ -522,15 +580,18 @@ impl Inner {
                 _ => Ok(()),
             },
             Some(Err(_)) => Err(self.closed()),
-            None => Err(Error::Timeout { reason: format!("{} timed out while waiting for {what}", self.shard) }),
+            None => Err(Error::Timeout {
+                reason: format!("{} timed out while waiting for {what}", self.shard),
+            }),
         }
     }
 
-    /// Waits until `reached` holds for the translog operation with this sequence number and op term.
+    /// Waits until `reached` holds for the translog operation with this sequence number and op
+    /// term.
     ///
     /// # Errors
-    /// [`Error::ShardNotReady`] if a translog truncation has rolled the operation back. Another operation may have its sequence number by
-    /// then.
+    /// [`Error::ShardNotReady`] if a translog truncation has rolled the operation back. Another
+    /// operation may have its sequence number by then.
     async fn wait_for_operation(
         &self,
         deadline: Instant,
@@ -541,28 +602,49 @@ impl Inner {
         loop {
             let cuts = self.log.cuts();
             if self.log.op_term_at(seq_no) != Some(op_term) {
-                return Err(Error::ShardNotReady { reason: format!("{} is not the primary any more: [{seq_no}] was undone", self.shard) });
+                return Err(Error::ShardNotReady {
+                    reason: format!(
+                        "{} is not the primary any more: [{seq_no}] was undone",
+                        self.shard
+                    ),
+                });
             }
-            self.wait(deadline, what, |progress| progress.cuts > cuts || reached(progress)).await?;
+            self.wait(deadline, what, |progress| {
+                progress.cuts > cuts || reached(progress)
+            })
+            .await?;
             if self.log.cuts() == cuts {
                 return Ok(());
             }
         }
     }
 
-    /// As [`Self::wait_for_operation`], but gives up if the disk stays full. A waiting write holds up its client and any switchover.
-    async fn wait_for_write(&self, deadline: Instant, operation: (SeqNo, PrimaryTerm), reached: impl Fn(&Progress) -> bool) -> Result<()> {
+    /// As [`Self::wait_for_operation`], but gives up if the disk stays full. A waiting write holds
+    /// up its client and any switchover.
+    async fn wait_for_write(
+        &self,
+        deadline: Instant,
+        operation: (SeqNo, PrimaryTerm),
+        reached: impl Fn(&Progress) -> bool,
+    ) -> Result<()> {
         /// How long a sequenced write waits for space.
         const SPACE_WAIT: Duration = Duration::from_secs(3);
         loop {
             let until = deadline.min(clock::now() + SPACE_WAIT);
-            match self.wait_for_operation(until, "the write", operation, &reached).await {
+            match self
+                .wait_for_operation(until, "the write", operation, &reached)
+                .await
+            {
                 Err(Error::Timeout { .. }) if until < deadline => {}
                 outcome => return outcome,
             }
             if self.work.log_full.load(Ordering::Acquire) {
-                // The operation stays queued, so this must not be a 429, which says that nothing was written.
-                let reason = format!("{} has no disk space for its translog; the write may or may not last", self.shard);
+                // The operation stays queued, so this must not be a 429, which says that nothing
+                // was written.
+                let reason = format!(
+                    "{} has no disk space for its translog; the write may or may not last",
+                    self.shard
+                );
                 return Err(Error::named("unavailable_shards_exception", 503, reason));
             }
         }

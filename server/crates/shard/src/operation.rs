@@ -17,8 +17,8 @@ pub struct WriteOperation {
     pub kind: WriteKind,
     /// The concurrency control condition.
     pub condition: Condition,
-    /// Identifies the operation for idempotent retries; 0 for none. Ids should increase over time and be consecutive within a request: see
-    /// [`tandem_common::ids::operation_id`].
+    /// Identifies the operation for idempotent retries; 0 for none. Ids should increase over time
+    /// and be consecutive within a request: see [`tandem_common::ids::operation_id`].
     pub operation_id: u64,
 }
 
@@ -35,8 +35,8 @@ pub enum WriteKind {
         /// The document as it was sent.
         source: Bytes,
     },
-    /// Writes a document with an auto-generated id. Skips the version lookup, unless the operation could be a retry whose operation id is
-    /// no longer tracked.
+    /// Writes a document with an auto-generated id. Skips the version lookup, unless the operation
+    /// could be a retry whose operation id is no longer tracked.
     IndexNew {
         /// The document as it was sent.
         source: Bytes,
@@ -61,15 +61,18 @@ pub enum Condition {
     External(i64),
     /// The given version must be at least the current version, and replaces it.
     ExternalOrEqual(i64),
-    /// The document is copied from another index with this version, which replaces any other. No other node can ask for it.
+    /// The document is copied from another index with this version, which replaces any other. No
+    /// other node can ask for it.
     #[serde(skip)]
     Copied(i64),
     /// A deleted document comes back with the version that it had. No other node can ask for it.
     #[serde(skip)]
     Restored {
-        /// No operation on the document may be above this one. A delete counts while its tombstone lasts.
+        /// No operation on the document may be above this one. A delete counts while its tombstone
+        /// lasts.
         untouched_since: SeqNo,
-        /// It replaces that of the tombstone, so that the next external version of a client is accepted.
+        /// It replaces that of the tombstone, so that the next external version of a client is
+        /// accepted.
         version: i64,
     },
 }
@@ -87,20 +90,26 @@ impl ParsedOperation {
     /// Returns about the size that the write has in the translog.
     pub(crate) fn bytes(&self) -> usize {
         let source = match &self.operation.kind {
-            WriteKind::Index { source } | WriteKind::Create { source } | WriteKind::IndexNew { source } => source.len(),
+            WriteKind::Index { source }
+            | WriteKind::Create { source }
+            | WriteKind::IndexNew { source } => source.len(),
             WriteKind::Delete => 0,
         };
         source + OPERATION_OVERHEAD_BYTES
     }
 
-    /// Makes the batch end after this write, unless it is newly sequenced with `expected_version`. It is for a write from whose result
-    /// later ones were computed.
+    /// Makes the batch end after this write, unless it is newly sequenced with `expected_version`.
+    /// It is for a write from whose result later ones were computed.
     #[must_use]
     pub fn expecting(self, expected_version: Option<i64>) -> Self {
-        Self { expected_version, ..self }
+        Self {
+            expected_version,
+            ..self
+        }
     }
 
-    /// Returns the dynamic mapping update that the write requires, if any. After the update, the operation must be parsed again.
+    /// Returns the dynamic mapping update that the write requires, if any. After the update, the
+    /// operation must be parsed again.
     pub fn dynamic_update(&self) -> Option<&serde_json::Value> {
         self.document.as_ref()?.dynamic_update.as_ref()
     }
@@ -164,8 +173,9 @@ pub struct LoggedOperation {
     pub id: String,
     /// Its routing, if one was given.
     pub routing: Option<String>,
-    /// Whether the document is known not to have existed, so that no previous version needs deleting from the index. This is valid on every
-    /// copy, because all apply the same operations in the same order.
+    /// Whether the document is known not to have existed, so that no previous version needs
+    /// deleting from the index. This is valid on every copy, because all apply the same operations
+    /// in the same order.
     pub fresh: bool,
     /// The kind of operation.
     pub kind: LoggedKind,
@@ -192,9 +202,12 @@ impl LoggedOperation {
         origin.saturating_add(1).cast_unsigned()
     }
 
-    /// The sequence number of the write on a REST leader, whose follower numbers its operations itself.
+    /// The sequence number of the write on a REST leader, whose follower numbers its operations
+    /// itself.
     pub fn origin(&self) -> Option<i64> {
-        (1..ORIGIN_IDS_MAX).contains(&self.operation_id).then(|| self.operation_id.cast_signed() - 1)
+        (1..ORIGIN_IDS_MAX)
+            .contains(&self.operation_id)
+            .then(|| self.operation_id.cast_signed() - 1)
     }
 
     /// Returns the approximate size in bytes, in memory or on disk.
@@ -203,17 +216,26 @@ impl LoggedOperation {
             LoggedKind::Index { source } => source.len(),
             LoggedKind::Delete => 0,
         };
-        OPERATION_OVERHEAD_BYTES + self.id.len() + self.routing.as_ref().map_or(0, String::len) + source
+        OPERATION_OVERHEAD_BYTES
+            + self.id.len()
+            + self.routing.as_ref().map_or(0, String::len)
+            + source
     }
 }
 
 /// Moves the sources of a batch into one buffer of their own.
 ///
-/// A source arrives as a slice of a request or of a connection's buffer. Until the next refresh it would keep all of that in memory, while
-/// the backlog counts only the slice.
+/// A source arrives as a slice of a request or of a connection's buffer. Until the next refresh it
+/// would keep all of that in memory, while the backlog counts only the slice.
 pub(crate) fn detach_sources<'s>(sources: impl Iterator<Item = &'s mut Bytes>) {
     let sources: Vec<&mut Bytes> = sources.collect();
-    let mut rest = Bytes::from(sources.iter().map(|source| &source[..]).collect::<Vec<&[u8]>>().concat());
+    let mut rest = Bytes::from(
+        sources
+            .iter()
+            .map(|source| &source[..])
+            .collect::<Vec<&[u8]>>()
+            .concat(),
+    );
     for source in sources {
         *source = rest.split_to(source.len());
     }
@@ -221,12 +243,17 @@ pub(crate) fn detach_sources<'s>(sources: impl Iterator<Item = &'s mut Bytes>) {
 
 /// [Detaches](detach_sources) the sources of a batch, and shares its operations.
 pub(crate) fn detach(mut operations: Vec<LoggedOperation>) -> Vec<Arc<LoggedOperation>> {
-    detach_sources(operations.iter_mut().filter_map(|operation| match &mut operation.kind {
-        LoggedKind::Index { source } => Some(source),
-        LoggedKind::Delete => None,
-    }));
+    detach_sources(
+        operations
+            .iter_mut()
+            .filter_map(|operation| match &mut operation.kind {
+                LoggedKind::Index { source } => Some(source),
+                LoggedKind::Delete => None,
+            }),
+    );
     operations.into_iter().map(Arc::new).collect()
 }
 
-/// The size of an operation besides its id, routing and source: the struct, its version map entry and its record header.
+/// The size of an operation besides its id, routing and source: the struct, its version map entry
+/// and its record header.
 pub(crate) const OPERATION_OVERHEAD_BYTES: usize = 160;

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use tokio::sync::{OwnedRwLockReadGuard, OwnedRwLockWriteGuard};
 
 impl IndexShard {
-    /// Counts a write request as in flight until the permit is dropped. The caller checks the blocks after it has the permit.
+    /// Counts a write request as in flight until the permit is dropped. The caller checks the
+    /// blocks after it has the permit.
     #[tandem_common::boxed]
     pub async fn write_permit(&self) -> OwnedRwLockReadGuard<()> {
         Arc::clone(&self.inner.work.permits).read_owned().await

@@ -1,7 +1,7 @@
 //! The shard request cache: the results of searches without hits, keyed by request and searcher.
 //!
-//! A refresh that changes anything opens a new searcher. The entries of the old one are no longer found, and are removed when the first
-//! result of a higher checkpoint is cached.
+//! A refresh that changes anything opens a new searcher. The entries of the old one are no longer
+//! found, and are removed when the first result of a higher checkpoint is cached.
 
 use serde::{Deserialize, Serialize};
 use std::any::Any;
@@ -54,20 +54,48 @@ impl AddAssign for RequestCacheStats {
 
 impl RequestCache {
     /// Returns the cached result of a request on a searcher.
-    pub fn get<T: Any + Clone + Send + Sync>(&self, searcher: &ShardSearcher, request: &[u8]) -> Option<T> {
-        let found = self.kept.find::<_, T>(&RequestKey { searcher: searcher.number, request: request.to_vec() });
-        let counter = if found.is_some() { &self.hits } else { &self.misses };
+    pub fn get<T: Any + Clone + Send + Sync>(
+        &self,
+        searcher: &ShardSearcher,
+        request: &[u8],
+    ) -> Option<T> {
+        let found = self.kept.find::<_, T>(&RequestKey {
+            searcher: searcher.number,
+            request: request.to_vec(),
+        });
+        let counter = if found.is_some() {
+            &self.hits
+        } else {
+            &self.misses
+        };
         counter.fetch_add(1, Ordering::Relaxed);
         found.map(Arc::unwrap_or_clone)
     }
 
     /// Caches a result of the given size.
-    pub fn keep<T: Any + Send + Sync>(&self, searcher: &ShardSearcher, request: Vec<u8>, found: T, bytes: usize) {
-        if self.checkpoint.fetch_max(searcher.checkpoint.0, Ordering::Relaxed) < searcher.checkpoint.0 {
+    pub fn keep<T: Any + Send + Sync>(
+        &self,
+        searcher: &ShardSearcher,
+        request: Vec<u8>,
+        found: T,
+        bytes: usize,
+    ) {
+        if self
+            .checkpoint
+            .fetch_max(searcher.checkpoint.0, Ordering::Relaxed)
+            < searcher.checkpoint.0
+        {
             self.clear();
         }
         if bytes + request.len() <= ENTRY_BYTES_MAX {
-            self.kept.keep(RequestKey { searcher: searcher.number, request }, &Arc::new(found), size_of::<T>() + bytes);
+            self.kept.keep(
+                RequestKey {
+                    searcher: searcher.number,
+                    request,
+                },
+                &Arc::new(found),
+                size_of::<T>() + bytes,
+            );
         }
     }
 
@@ -79,6 +107,11 @@ impl RequestCache {
     pub(crate) fn stats(&self) -> RequestCacheStats {
         let hits = self.hits.load(Ordering::Relaxed);
         let misses = self.misses.load(Ordering::Relaxed);
-        RequestCacheStats { bytes: self.kept.bytes(), evictions: self.kept.evictions(), hits, misses }
+        RequestCacheStats {
+            bytes: self.kept.bytes(),
+            evictions: self.kept.evictions(),
+            hits,
+            misses,
+        }
     }
 }

@@ -3,8 +3,9 @@
 use crate::store::codec::Codec;
 use std::time::Duration;
 use tandem_common::settings::catalogue::{
-    FLUSH_THRESHOLD, GC_DELETES, GENERATION_THRESHOLD, INDEX_KNN, KNN_APPROXIMATE_THRESHOLD, KNN_DERIVED_SOURCE, MAX_MERGED_SEGMENT,
-    REFRESH_INTERVAL, RETENTION_LEASE_PERIOD, RETENTION_MAX_BYTES, SEARCH_IDLE_AFTER, TRANSLOG_DURABILITY, TRANSLOG_SYNC_INTERVAL,
+    FLUSH_THRESHOLD, GC_DELETES, GENERATION_THRESHOLD, INDEX_KNN, KNN_APPROXIMATE_THRESHOLD,
+    KNN_DERIVED_SOURCE, MAX_MERGED_SEGMENT, REFRESH_INTERVAL, RETENTION_LEASE_PERIOD,
+    RETENTION_MAX_BYTES, SEARCH_IDLE_AFTER, TRANSLOG_DURABILITY, TRANSLOG_SYNC_INTERVAL,
 };
 use tandem_common::{Setting, Settings};
 use tandem_mapping::DocumentLimits;
@@ -44,14 +45,23 @@ pub(crate) struct ShardSettings {
 impl ShardSettings {
     /// Treats unparsable values as unset; values are validated when they are set.
     pub(crate) fn new(settings: &Settings) -> Self {
-        let bytes = |setting: Setting<i64>| u64::try_from(setting.get(settings)).unwrap_or(u64::MAX).max(1);
+        let bytes = |setting: Setting<i64>| {
+            u64::try_from(setting.get(settings))
+                .unwrap_or(u64::MAX)
+                .max(1)
+        };
         let refresh_interval = match REFRESH_INTERVAL.explicit(settings) {
             None => RefreshInterval::Adaptive,
             Some(interval) => interval.map_or(RefreshInterval::Never, RefreshInterval::Every),
         };
         Self {
-            asynchronous: TRANSLOG_DURABILITY.text(settings).eq_ignore_ascii_case("async"),
-            sync_interval: TRANSLOG_SYNC_INTERVAL.get(settings).or_else(|| TRANSLOG_SYNC_INTERVAL.default_value()).unwrap_or_default(),
+            asynchronous: TRANSLOG_DURABILITY
+                .text(settings)
+                .eq_ignore_ascii_case("async"),
+            sync_interval: TRANSLOG_SYNC_INTERVAL
+                .get(settings)
+                .or_else(|| TRANSLOG_SYNC_INTERVAL.default_value())
+                .unwrap_or_default(),
             flush_threshold_bytes: bytes(FLUSH_THRESHOLD),
             generation_threshold_bytes: bytes(GENERATION_THRESHOLD),
             refresh_interval,
@@ -67,7 +77,8 @@ impl ShardSettings {
             codec: Codec::of(settings),
             merged_segment_bytes_max: bytes(MAX_MERGED_SEGMENT),
             lease_period: RETENTION_LEASE_PERIOD.get(settings),
-            retention_bytes_max: u64::try_from(RETENTION_MAX_BYTES.get(settings)).unwrap_or(u64::MAX),
+            retention_bytes_max: u64::try_from(RETENTION_MAX_BYTES.get(settings))
+                .unwrap_or(u64::MAX),
         }
     }
 }
@@ -96,7 +107,13 @@ mod tests {
 
     #[test]
     fn a_refresh_interval_of_minus_one_means_never() {
-        assert_eq!(read(&[("index.refresh_interval", "-1")]).refresh_interval, RefreshInterval::Never);
-        assert_eq!(read(&[("index.refresh_interval", "1s")]).refresh_interval, RefreshInterval::Every(Duration::from_secs(1)));
+        assert_eq!(
+            read(&[("index.refresh_interval", "-1")]).refresh_interval,
+            RefreshInterval::Never
+        );
+        assert_eq!(
+            read(&[("index.refresh_interval", "1s")]).refresh_interval,
+            RefreshInterval::Every(Duration::from_secs(1))
+        );
     }
 }

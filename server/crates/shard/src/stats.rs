@@ -33,7 +33,8 @@ pub struct ShardStats {
     /// Documents whose fields could not be indexed.
     #[serde(default)]
     pub set_aside_docs: u64,
-    /// Bytes of the index and the translog on disk. Responses show [`Self::index_bytes`] as the store size.
+    /// Bytes of the index and the translog on disk. Responses show [`Self::index_bytes`] as the
+    /// store size.
     pub store_bytes: u64,
     /// Segments of the current searcher.
     pub segments: u64,
@@ -128,13 +129,16 @@ impl ShardStats {
         self.store_bytes.saturating_sub(self.history_bytes)
     }
 
-    /// Returns the checkpoint up to which everything is durable on every in-sync copy, ignoring any ceiling.
+    /// Returns the checkpoint up to which everything is durable on every in-sync copy, ignoring any
+    /// ceiling.
     pub fn confirmed(&self) -> i64 {
-        self.held.map_or(self.global_checkpoint, |held| held.confirmed_checkpoint)
+        self.held
+            .map_or(self.global_checkpoint, |held| held.confirmed_checkpoint)
     }
 }
 
-/// The work in progress on a shard copy, plus totals for suggesters and for gets that found no document.
+/// The work in progress on a shard copy, plus totals for suggesters and for gets that found no
+/// document.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Activity {
     /// Query phases in progress.
@@ -208,9 +212,17 @@ impl IndexShard {
 
     /// Counts writes as in progress.
     pub fn running_writes(&self, operations: &[WriteOperation]) -> [InProgress; 2] {
-        let deletes = operations.iter().filter(|operation| matches!(operation.kind, WriteKind::Delete)).count();
+        let deletes = operations
+            .iter()
+            .filter(|operation| matches!(operation.kind, WriteKind::Delete))
+            .count();
         let counters = &self.inner.counters;
-        [counters.indexing_running.raise((operations.len() - deletes) as u64), counters.deletes_running.raise(deletes as u64)]
+        [
+            counters
+                .indexing_running
+                .raise((operations.len() - deletes) as u64),
+            counters.deletes_running.raise(deletes as u64),
+        ]
     }
 
     /// Records the suggesters of one search.
@@ -258,8 +270,12 @@ pub(crate) struct RunningMerge {
 
 impl Drop for RunningMerge {
     fn drop(&mut self) {
-        let micros = clock::now().saturating_duration_since(self.since).as_micros();
-        self.counts.micros.fetch_add(u64::try_from(micros).unwrap_or(0), Ordering::Relaxed);
+        let micros = clock::now()
+            .saturating_duration_since(self.since)
+            .as_micros();
+        self.counts
+            .micros
+            .fetch_add(u64::try_from(micros).unwrap_or(0), Ordering::Relaxed);
         self.counts.running.fetch_sub(1, Ordering::Relaxed);
     }
 }
@@ -274,7 +290,10 @@ impl MergeCounts {
         self.running.fetch_add(1, Ordering::Relaxed);
         #[cfg(test)]
         drop(self.pause.blocking_lock());
-        RunningMerge { counts: Arc::clone(self), since: clock::now() }
+        RunningMerge {
+            counts: Arc::clone(self),
+            since: clock::now(),
+        }
     }
 
     pub(crate) fn running(&self) -> u64 {
@@ -291,16 +310,28 @@ impl MergeCounts {
         Some(self.write_rate.load(Ordering::Relaxed)).filter(|rate| *rate > 0)
     }
 
-    /// Waits for the turn of a write of this size, if writes are limited. At `limit` the write goes ahead anyway.
+    /// Waits for the turn of a write of this size, if writes are limited. At `limit` the write goes
+    /// ahead anyway.
     pub(crate) async fn admit_write(&self, bytes: impl FnOnce() -> usize, limit: clock::Instant) {
-        if let Some(bytes) = self.write_rate().map(|_| bytes()).filter(|bytes| *bytes > 0) {
-            clock::timeout(limit.saturating_duration_since(clock::now()), self.writes.admit(bytes as u64)).await;
+        if let Some(bytes) = self
+            .write_rate()
+            .map(|_| bytes())
+            .filter(|bytes| *bytes > 0)
+        {
+            clock::timeout(
+                limit.saturating_duration_since(clock::now()),
+                self.writes.admit(bytes as u64),
+            )
+            .await;
         }
     }
 
     /// The merges that were started, and the time of those that have ended.
     pub(crate) fn total(&self) -> Total {
-        Total { count: self.started.load(Ordering::Relaxed), millis: self.micros.load(Ordering::Relaxed) / 1000 }
+        Total {
+            count: self.started.load(Ordering::Relaxed),
+            millis: self.micros.load(Ordering::Relaxed) / 1000,
+        }
     }
 
     pub(crate) fn docs(&self) -> u64 {
@@ -401,7 +432,10 @@ impl AddAssign<&ShardStats> for ShardStats {
         self.segment_memory += other.segment_memory;
         self.scrolls += other.scrolls;
         self.points_in_time += other.points_in_time;
-        for (sums, others) in [(&mut self.field_data, &other.field_data), (&mut self.completion, &other.completion)] {
+        for (sums, others) in [
+            (&mut self.field_data, &other.field_data),
+            (&mut self.completion, &other.completion),
+        ] {
             for (field, bytes) in others {
                 *sums.entry(field.clone()).or_default() += bytes;
             }
@@ -417,7 +451,8 @@ impl AddAssign<&ShardStats> for ShardStats {
 /// One segment of the current searcher.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SegmentStats {
-    /// The segment number. Segments are numbered as they are first seen, from 0 each time the shard is opened.
+    /// The segment number. Segments are numbered as they are first seen, from 0 each time the shard
+    /// is opened.
     pub generation: u64,
     /// Live documents.
     pub docs: u64,
@@ -438,11 +473,17 @@ pub(crate) struct Counter {
 impl Counter {
     pub(crate) fn add(&self, count: u64, took: Duration) {
         self.count.fetch_add(count, Ordering::Relaxed);
-        self.micros.fetch_add(u64::try_from(took.as_micros()).unwrap_or(u64::MAX), Ordering::Relaxed);
+        self.micros.fetch_add(
+            u64::try_from(took.as_micros()).unwrap_or(u64::MAX),
+            Ordering::Relaxed,
+        );
     }
 
     pub(crate) fn total(&self) -> Total {
-        Total { count: self.count.load(Ordering::Relaxed), millis: self.micros.load(Ordering::Relaxed) / 1000 }
+        Total {
+            count: self.count.load(Ordering::Relaxed),
+            millis: self.micros.load(Ordering::Relaxed) / 1000,
+        }
     }
 }
 
@@ -525,8 +566,11 @@ impl Counters {
         }
         let mut kept = self.search_groups.lock();
         for group in groups.iter().take(GROUPS_MAX) {
-            let has_room =
-                || kept.len() < GROUPS_KEPT_MAX && kept.keys().chain([group]).map(String::len).sum::<usize>() <= GROUP_NAMES_BYTES_MAX;
+            let has_room = || {
+                kept.len() < GROUPS_KEPT_MAX
+                    && kept.keys().chain([group]).map(String::len).sum::<usize>()
+                        <= GROUP_NAMES_BYTES_MAX
+            };
             if kept.contains_key(group) || has_room() {
                 add(kept.entry(group.clone()).or_default());
             }
@@ -555,14 +599,16 @@ pub(crate) struct Progress {
     pub(crate) written: SeqNo,
     /// Everything up to here is durable on this copy.
     pub(crate) local: SeqNo,
-    /// The confirmed checkpoint, or less under a ceiling or a hold. Operations up to here are committed.
+    /// The confirmed checkpoint, or less under a ceiling or a hold. Operations up to here are
+    /// committed.
     pub(crate) global: SeqNo,
     /// Everything up to here is durable on every in-sync copy.
     pub(crate) confirmed: SeqNo,
-    /// Everything up to here is durable on every other in-sync copy. Decreases when a lagging copy is marked in sync.
+    /// Everything up to here is durable on every other in-sync copy. Decreases when a lagging copy
+    /// is marked in sync.
     pub(crate) copied: SeqNo,
-    /// The end of the translog when this copy was promoted. Until the global checkpoint reaches it, the copy cannot tell which of those
-    /// operations were acknowledged.
+    /// The end of the translog when this copy was promoted. Until the global checkpoint reaches it,
+    /// the copy cannot tell which of those operations were acknowledged.
     pub(crate) promoted: SeqNo,
     /// Everything up to here is searchable.
     pub(crate) refreshed: SeqNo,
@@ -575,15 +621,26 @@ pub(crate) struct Progress {
 }
 
 impl Progress {
-    /// Checks the order of the checkpoints, in builds with debug assertions. Call it after each change of one.
+    /// Checks the order of the checkpoints, in builds with debug assertions. Call it after each
+    /// change of one.
     pub(crate) fn assert_ordered(&self) {
-        debug_assert!(self.global <= self.local, "an operation is committed that this copy lacks: {self:?}");
+        debug_assert!(
+            self.global <= self.local,
+            "an operation is committed that this copy lacks: {self:?}"
+        );
         self.assert_ordered_during_sync();
     }
 
-    /// The same for a caller that may run after a sync has told the tracker of the local checkpoint, and before it has published that.
+    /// The same for a caller that may run after a sync has told the tracker of the local
+    /// checkpoint, and before it has published that.
     pub(crate) fn assert_ordered_during_sync(&self) {
-        debug_assert!(self.local <= self.written, "an operation is durable before it is written: {self:?}");
-        debug_assert!(self.global <= self.confirmed, "an operation is committed that an in-sync copy lacks: {self:?}");
+        debug_assert!(
+            self.local <= self.written,
+            "an operation is durable before it is written: {self:?}"
+        );
+        debug_assert!(
+            self.global <= self.confirmed,
+            "an operation is committed that an in-sync copy lacks: {self:?}"
+        );
     }
 }

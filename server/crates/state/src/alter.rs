@@ -1,7 +1,7 @@
 //! The records of online reindexes, and the names of the indices that they fill.
 //!
-//! The new index is *staged* until the switch: its name is that of the old one with a suffix. Replication treats it by its final name,
-//! and no request of a client reaches it.
+//! The new index is *staged* until the switch: its name is that of the old one with a suffix.
+//! Replication treats it by its final name, and no request of a client reaches it.
 
 use crate::push::FeedPosition;
 use crate::retired::RETIRED_PREFIX;
@@ -25,7 +25,8 @@ pub struct Alter {
     pub target: IndexUuid,
     /// What was asked for.
     pub options: AlterOptions,
-    /// Rises with each attempt and each step. Commands and copied batches of an earlier revision are refused.
+    /// Rises with each attempt and each step. Commands and copied batches of an earlier revision
+    /// are refused.
     pub revision: u64,
     /// The current step, or the last one.
     pub step: AlterStep,
@@ -33,7 +34,8 @@ pub struct Alter {
     pub progress: AlterProgress,
     /// What the step waits for.
     pub detail: String,
-    /// Since when the step has waited for one thing or another, in epoch milliseconds. From feature level 13 on.
+    /// Since when the step has waited for one thing or another, in epoch milliseconds. From feature
+    /// level 13 on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waiting_since_millis: Option<i64>,
     /// Whether the writes of the old index wait for the switch.
@@ -67,7 +69,8 @@ pub struct AlterOptions {
     pub max_hold: Duration,
     /// Whether the switch does not wait for the followers that do not take the new index.
     pub leaves_followers: bool,
-    /// Whether it could weaken a document rule, a field rule or a mask, and no administrator has accepted that.
+    /// Whether it could weaken a document rule, a field rule or a mask, and no administrator has
+    /// accepted that.
     pub may_weaken_rules: bool,
 }
 
@@ -136,9 +139,15 @@ pub fn staged_name(index: &str, now_millis: i64) -> String {
     format!("{index}{STAGED_MARK}{now_millis:011x}")
 }
 
-/// Splits a name into the final name and the suffix of a staged index, which is empty for any other.
+/// Splits a name into the final name and the suffix of a staged index, which is empty for any
+/// other.
 pub fn split_staged(name: &str) -> (&str, &str) {
-    name.split_at(name.match_indices('.').map(|(at, _)| at).find(|at| name[*at..].starts_with(STAGED_MARK)).unwrap_or(name.len()))
+    name.split_at(
+        name.match_indices('.')
+            .map(|(at, _)| at)
+            .find(|at| name[*at..].starts_with(STAGED_MARK))
+            .unwrap_or(name.len()),
+    )
 }
 
 /// Returns the name that an index has after its switch.
@@ -166,17 +175,22 @@ impl IndexMetadata {
 impl ClusterState {
     /// Whether an index of this cluster, or one that it follows, is being altered.
     pub fn has_staged_indices(&self) -> bool {
-        self.alters.values().any(|alter| alter.is_running()) || self.replications.keys().any(|name| is_staged(name))
+        self.alters.values().any(|alter| alter.is_running())
+            || self.replications.keys().any(|name| is_staged(name))
     }
 
     /// Whether the writes of an index wait for a switch.
     pub fn is_switching(&self, uuid: &IndexUuid) -> bool {
-        self.alters.values().any(|alter| alter.holds_writes && alter.source == *uuid)
+        self.alters
+            .values()
+            .any(|alter| alter.holds_writes && alter.source == *uuid)
     }
 
     /// Whether a switch has replaced this index.
     pub fn is_altered(&self, uuid: &IndexUuid) -> bool {
-        self.retired.get(uuid).is_some_and(|retired| retired.switch.is_some())
+        self.retired
+            .get(uuid)
+            .is_some_and(|retired| retired.switch.is_some())
     }
 
     /// Refuses a request that was routed to an index before its switch.
@@ -185,36 +199,54 @@ impl ClusterState {
     /// [`ErrorKind::IndexAltered`], on which the coordinating node starts over.
     pub fn refuse_altered(&self, uuid: &IndexUuid) -> Result<()> {
         if self.is_altered(uuid) {
-            return Err(ErrorKind::IndexAltered.because("the index was altered while the request was under way; send it again"));
+            return Err(ErrorKind::IndexAltered
+                .because("the index was altered while the request was under way; send it again"));
         }
         Ok(())
     }
 
-    /// Returns the open index whose roles, blocks and settings apply to a scroll or a point in time on the index `uuid`. Around a switch,
-    /// that is the one that has the name.
+    /// Returns the open index whose roles, blocks and settings apply to a scroll or a point in time
+    /// on the index `uuid`. Around a switch, that is the one that has the name.
     pub fn index_of_reader(&self, uuid: &IndexUuid) -> Option<&Arc<IndexMetadata>> {
         let mut index = self.index_by_uuid(uuid)?;
         if index.is_staged() {
             index = self.indices.get(final_name(&index.name))?;
         }
         // Each switch leads to a newer index.
-        while let Some(switch) = self.retired.get(&index.uuid).and_then(|retired| retired.switch.as_ref()) {
+        while let Some(switch) = self
+            .retired
+            .get(&index.uuid)
+            .and_then(|retired| retired.switch.as_ref())
+        {
             index = self.index_by_uuid(&switch.successor)?;
         }
-        let is_readable = index.state == IndexState::Open && (!self.is_altered(uuid) || self.kept_open.contains(uuid));
+        let is_readable = index.state == IndexState::Open
+            && (!self.is_altered(uuid) || self.kept_open.contains(uuid));
         is_readable.then_some(index)
     }
 
-    /// Whether roles may have changed since a switch has replaced this index. Their rules may then be written for other fields.
+    /// Whether roles may have changed since a switch has replaced this index. Their rules may then
+    /// be written for other fields.
     pub fn has_new_roles_since_switch(&self, uuid: &IndexUuid) -> bool {
-        let switch = self.retired.get(uuid).and_then(|retired| retired.switch.as_ref());
-        switch.zip(self.security.as_ref()).is_some_and(|(switch, security)| switch.security_version != security.version)
+        let switch = self
+            .retired
+            .get(uuid)
+            .and_then(|retired| retired.switch.as_ref());
+        switch
+            .zip(self.security.as_ref())
+            .is_some_and(|(switch, security)| switch.security_version != security.version)
     }
 
     /// Returns a synchronous follower of the old index that lacks writes of the new one.
     pub fn follower_awaited_by(&self, alter: &Alter) -> Option<&str> {
-        let has_target =
-            |key: &str| self.synchronous.part(&alter.target, key).is_some_and(|part| part.state == crate::synchronous::PartState::Complete);
-        self.synchronous.parts_of(&alter.source).find(|(key, _)| !has_target(key)).map(|(key, part)| part.shown(key))
+        let has_target = |key: &str| {
+            self.synchronous
+                .part(&alter.target, key)
+                .is_some_and(|part| part.state == crate::synchronous::PartState::Complete)
+        };
+        self.synchronous
+            .parts_of(&alter.source)
+            .find(|(key, _)| !has_target(key))
+            .map(|(key, part)| part.shown(key))
     }
 }

@@ -10,8 +10,8 @@ use tandem_common::IndexUuid;
 pub struct AlterQueue {
     /// Tells it from other queues of the same name.
     pub id: String,
-    /// The body of the request, as JSON. Each index is planned from it when its turn comes. It stays, so that no
-    /// pipeline runs twice unnoticed.
+    /// The body of the request, as JSON. Each index is planned from it when its turn comes. It
+    /// stays, so that no pipeline runs twice unnoticed.
     pub request: String,
     /// The throttle of each run.
     pub documents_per_second: Option<u32>,
@@ -42,7 +42,8 @@ pub struct AlterQueue {
 pub struct QueuedIndex {
     /// Its name.
     pub name: String,
-    /// Tells it from a later index of that name, on which the caller's permissions were not checked. Unlike the UUID, it outlasts an alter.
+    /// Tells it from a later index of that name, on which the caller's permissions were not
+    /// checked. Unlike the UUID, it outlasts an alter.
     pub creation_date: i64,
 }
 
@@ -68,8 +69,18 @@ impl AlterQueue {
 
     /// Returns the names of all its indices.
     pub fn indices(&self) -> impl Iterator<Item = &str> {
-        let failed = if let Some(QueueStop::Failed { index, .. }) = &self.stop { Some(index) } else { None };
-        let past = self.altered.iter().chain(self.skipped.iter().map(|(name, _)| name)).chain(failed);
-        past.chain(self.current.iter().map(|(name, _)| name)).chain(self.pending.iter().map(|index| &index.name)).map(String::as_str)
+        let failed = if let Some(QueueStop::Failed { index, .. }) = &self.stop {
+            Some(index)
+        } else {
+            None
+        };
+        let past = self
+            .altered
+            .iter()
+            .chain(self.skipped.iter().map(|(name, _)| name))
+            .chain(failed);
+        past.chain(self.current.iter().map(|(name, _)| name))
+            .chain(self.pending.iter().map(|index| &index.name))
+            .map(String::as_str)
     }
 }

@@ -1,5 +1,6 @@
-//! What the cluster state keeps of the archive: its settings, its key and its timeline. How far it has come is only in its repository,
-//! so that an interval costs no change of the state. `docs/internals/archive.md` has the design.
+//! What the cluster state keeps of the archive: its settings, its key and its timeline. How far it
+//! has come is only in its repository, so that an interval costs no change of the state.
+//! `docs/internals/archive.md` has the design.
 
 use crate::{ClusterState, IndexMetadata};
 use serde::{Deserialize, Serialize};
@@ -19,7 +20,8 @@ pub struct Archive {
     pub kept_open: BTreeSet<IndexUuid>,
     /// The outcome of the last check.
     pub last_check: Option<Check>,
-    /// The last shortening of the retention in this cluster. It is not in the settings, which a standby of 0.11 must be able to store.
+    /// The last shortening of the retention in this cluster. It is not in the settings, which a
+    /// standby of 0.11 must be able to store.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub shortening: Option<Shortening>,
 }
@@ -44,7 +46,8 @@ pub struct ArchiveConfig {
     pub interval: Duration,
     /// How far back a restore can go.
     pub retention: Duration,
-    /// Nothing expires before this time, in epoch milliseconds, because the retention was shortened.
+    /// Nothing expires before this time, in epoch milliseconds, because the retention was
+    /// shortened.
     pub kept_until_millis: i64,
     /// The time between two checks; `None` if they run only on request.
     pub check_every: Option<Duration>,
@@ -109,40 +112,58 @@ impl Archive {
         *self == Self::default()
     }
 
-    /// Returns the retention before the shortening that [`ArchiveConfig::kept_until_millis`] stands for, if this cluster knows it.
+    /// Returns the retention before the shortening that [`ArchiveConfig::kept_until_millis`] stands
+    /// for, if this cluster knows it.
     pub fn former_retention(&self) -> Option<Duration> {
         let shortening = self.shortening?;
-        (shortening.effective_millis == self.config.as_ref()?.kept_until_millis).then_some(shortening.former)
+        (shortening.effective_millis == self.config.as_ref()?.kept_until_millis)
+            .then_some(shortening.former)
     }
 
     /// Refuses to unregister the repository of an archive that is started.
     pub(crate) fn check_unregistering(&self, repository: &str) -> Result<()> {
-        if self.config.as_ref().is_some_and(|config| config.is_on && config.repository == repository) {
-            return Err(Error::illegal_argument(format!("repository [{repository}] holds the archive; stop the archive first")));
+        if self
+            .config
+            .as_ref()
+            .is_some_and(|config| config.is_on && config.repository == repository)
+        {
+            return Err(Error::illegal_argument(format!(
+                "repository [{repository}] holds the archive; stop the archive first"
+            )));
         }
         Ok(())
     }
 }
 
 impl ClusterState {
-    /// Returns the settings of the archive if this cluster writes it: it is started, and the cluster is no standby.
+    /// Returns the settings of the archive if this cluster writes it: it is started, and the
+    /// cluster is no standby.
     pub fn written_archive(&self) -> Option<&ArchiveConfig> {
-        self.archive.config.as_ref().filter(|config| config.is_on && self.followed_standby_group().is_none())
+        self.archive
+            .config
+            .as_ref()
+            .filter(|config| config.is_on && self.followed_standby_group().is_none())
     }
 
     /// Whether an index is deleted, and kept until the archive has its last writes.
     pub fn is_kept_for_archive(&self, index: &IndexUuid) -> bool {
-        self.retired.get(index).is_some_and(|retired| retired.awaits_archive)
+        self.retired
+            .get(index)
+            .is_some_and(|retired| retired.awaits_archive)
     }
 
     /// Iterates over the indices that are [kept for the archive](Self::is_kept_for_archive).
     pub fn kept_for_archive(&self) -> impl Iterator<Item = &Arc<IndexMetadata>> {
-        let kept = self.retired.iter().filter(|(_, retired)| retired.awaits_archive);
+        let kept = self
+            .retired
+            .iter()
+            .filter(|(_, retired)| retired.awaits_archive);
         kept.filter_map(|(uuid, _)| self.index_by_uuid(uuid))
     }
 
     pub(crate) fn is_kept_open_for_archive(&self, index: &IndexUuid) -> bool {
-        (self.archive.kept_open.contains(index) || self.is_kept_for_archive(index)) && self.written_archive().is_some()
+        (self.archive.kept_open.contains(index) || self.is_kept_for_archive(index))
+            && self.written_archive().is_some()
     }
 }
 

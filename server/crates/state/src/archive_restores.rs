@@ -1,6 +1,7 @@
 //! The restores from an archive, and what stays off in a cluster that was restored as a whole.
 //!
-//! Such a restore is that of a snapshot whose primaries also replay operations, so the routing table shows its progress.
+//! Such a restore is that of a snapshot whose primaries also replay operations, so the routing
+//! table shows its progress.
 
 use crate::archive::KeyText;
 use serde::{Deserialize, Serialize};
@@ -65,16 +66,19 @@ pub struct ArchiveRestore {
     pub point: ArchivePoint,
     /// When it began, in epoch milliseconds.
     pub start_millis: i64,
-    /// The indices that are not whole yet, each with its number of shards. Below feature level 13, all stay until all are whole.
+    /// The indices that are not whole yet, each with its number of shards. Below feature level 13,
+    /// all stay until all are whole.
     pub indices: BTreeMap<IndexUuid, u32>,
     /// The number of their shards.
     pub shards: u32,
     /// The indices that were closed at the mark. They are closed when the restore ends.
     pub closed: Vec<IndexUuid>,
-    /// The key, if the timeline is encrypted. It is dropped once all indices are whole, and no response shows it.
+    /// The key, if the timeline is encrypted. It is dropped once all indices are whole, and no
+    /// response shows it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<KeyText>,
-    /// All its indices in the order of the plan, each with what it takes. Emptied once all are whole, and empty below feature level 13.
+    /// All its indices in the order of the plan, each with what it takes. Emptied once all are
+    /// whole, and empty below feature level 13.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub work: Vec<(IndexUuid, RestoreWork)>,
     /// Identifies the request, so that a command that is repeated finds its restore.
@@ -118,7 +122,12 @@ pub enum Switch {
 
 impl Switch {
     /// All switches.
-    pub const ALL: [Switch; 4] = [Switch::Repositories, Switch::Policies, Switch::Notifications, Switch::Connections];
+    pub const ALL: [Switch; 4] = [
+        Switch::Repositories,
+        Switch::Policies,
+        Switch::Notifications,
+        Switch::Connections,
+    ];
 
     /// Returns its name in the API.
     pub fn name(self) -> &'static str {
@@ -139,16 +148,21 @@ impl ArchiveRestores {
 }
 
 impl crate::IndexMetadata {
-    /// Whether it is being restored from an archive, or that has failed. It then takes neither searches nor writes.
+    /// Whether it is being restored from an archive, or that has failed. It then takes neither
+    /// searches nor writes.
     pub fn awaits_archive(&self) -> bool {
         matches!(&self.origin, crate::IndexOrigin::Snapshot(source) if source.replay.is_some())
     }
 }
 
 impl crate::ClusterState {
-    /// Whether `index`, which may be from an earlier state, still [awaits the archive](crate::IndexMetadata::awaits_archive).
+    /// Whether `index`, which may be from an earlier state, still [awaits the
+    /// archive](crate::IndexMetadata::awaits_archive).
     pub fn still_awaits_archive(&self, index: &crate::IndexMetadata) -> bool {
-        index.awaits_archive() && self.index_by_uuid(&index.uuid).is_some_and(|now| now.awaits_archive())
+        index.awaits_archive()
+            && self
+                .index_by_uuid(&index.uuid)
+                .is_some_and(|now| now.awaits_archive())
     }
 
     /// Whether a restore of the whole cluster still keeps something off.
@@ -156,11 +170,25 @@ impl crate::ClusterState {
         self.snapshots.archive_restores.off.contains(&switch)
     }
 
-    /// Names an index or a replication group that rules out a restore of the whole cluster. Indices whose names begin with a dot do not,
-    /// since the console makes one by itself.
+    /// Names an index or a replication group that rules out a restore of the whole cluster. Indices
+    /// whose names begin with a dot do not, since the console makes one by itself.
     pub fn first_content(&self) -> Option<String> {
-        let index = self.indices.keys().find(|name| !name.starts_with('.')).map(|name| format!("the index [{name}]"));
-        let stream = || self.data_streams.keys().next().map(|name| format!("the data stream [{name}]"));
-        index.or_else(stream).or_else(|| self.groups.keys().next().map(|name| named_group_as("the replication group", name)))
+        let index = self
+            .indices
+            .keys()
+            .find(|name| !name.starts_with('.'))
+            .map(|name| format!("the index [{name}]"));
+        let stream = || {
+            self.data_streams
+                .keys()
+                .next()
+                .map(|name| format!("the data stream [{name}]"))
+        };
+        index.or_else(stream).or_else(|| {
+            self.groups
+                .keys()
+                .next()
+                .map(|name| named_group_as("the replication group", name))
+        })
     }
 }

@@ -1,7 +1,8 @@
 //! The latest deletes and updates by query, from which the archive learns when each began.
 //!
-//! A task commits its start before its first write to an index. So a restore point whose state lacks the record has none of those writes,
-//! whatever the clocks say, and whichever node is the cluster manager by the next point.
+//! A task commits its start before its first write to an index. So a restore point whose state
+//! lacks the record has none of those writes, whatever the clocks say, and whichever node is the
+//! cluster manager by the next point.
 
 use crate::ClusterState;
 use crate::facts::Facts;
@@ -84,7 +85,8 @@ pub struct ByQueryRecord {
     pub sequence: u64,
     /// Its time, in epoch milliseconds.
     pub at_millis: i64,
-    /// The number of the report of the start; `None` if that went to a former leader, or was dropped.
+    /// The number of the report of the start; `None` if that went to a former leader, or was
+    /// dropped.
     pub start_sequence: Option<u64>,
     /// Whether the archive took a restore point just before the task's first write.
     pub has_restore_point: bool,
@@ -100,7 +102,8 @@ impl ByQueryLog {
 impl ByQueryRecord {
     /// Whether the task may be writing at this time.
     pub fn is_active(&self, millis: i64) -> bool {
-        !matches!(self.report.stage, ByQueryStage::Ended(_)) && millis.saturating_sub(self.at_millis) < ACTIVE_MILLIS
+        !matches!(self.report.stage, ByQueryStage::Ended(_))
+            && millis.saturating_sub(self.at_millis) < ACTIVE_MILLIS
     }
 }
 
@@ -116,7 +119,9 @@ impl RecordByQuery {
             start_sequence: (self.report.stage == ByQueryStage::Starting).then_some(sequence),
             has_restore_point: self.has_restore_point,
         };
-        if let Some(place) = records.iter().position(|known| known.index == self.index && known.report.task.id == self.report.task.id) {
+        if let Some(place) = records.iter().position(|known| {
+            known.index == self.index && known.report.task.id == self.report.task.id
+        }) {
             let known = records.remove(place);
             if matches!(known.report.stage, ByQueryStage::Ended(_)) {
                 return Ok(());
@@ -129,7 +134,8 @@ impl RecordByQuery {
         let mut older = 0;
         records.reverse();
         records.retain(|record| {
-            let is_latest = state.index_by_uuid(&record.index).is_some() && seen.insert(record.index.clone());
+            let is_latest =
+                state.index_by_uuid(&record.index).is_some() && seen.insert(record.index.clone());
             older += usize::from(!is_latest);
             is_latest || older <= OLDER_RECORDS_MAX
         });
@@ -144,19 +150,48 @@ mod tests {
     use super::*;
 
     fn report(state: &mut ClusterState, id: usize, stage: ByQueryStage) {
-        let report = ByQueryReport { task: ByQueryTask { id: id.to_string(), ..ByQueryTask::default() }, stage, deletes: true };
-        RecordByQuery { index: IndexUuid("a".into()), report, has_restore_point: true }.apply(state, &Facts::new(1, 1)).unwrap();
+        let report = ByQueryReport {
+            task: ByQueryTask {
+                id: id.to_string(),
+                ..ByQueryTask::default()
+            },
+            stage,
+            deletes: true,
+        };
+        RecordByQuery {
+            index: IndexUuid("a".into()),
+            report,
+            has_restore_point: true,
+        }
+        .apply(state, &Facts::new(1, 1))
+        .unwrap();
     }
 
     #[test]
     fn a_repeated_report_moves_neither_the_start_nor_the_end_and_old_records_are_dropped() {
         let mut state = ClusterState::default();
-        for stage in [ByQueryStage::Starting, ByQueryStage::Starting, ByQueryStage::Ended(7), ByQueryStage::Starting] {
+        for stage in [
+            ByQueryStage::Starting,
+            ByQueryStage::Starting,
+            ByQueryStage::Ended(7),
+            ByQueryStage::Starting,
+        ] {
             report(&mut state, 0, stage);
         }
         report(&mut state, 1, ByQueryStage::Running);
-        let found: Vec<_> = state.by_query.records.iter().map(|record| (record.start_sequence, record.report.stage)).collect();
-        assert_eq!(found, [(Some(1), ByQueryStage::Ended(7)), (None, ByQueryStage::Running)]);
+        let found: Vec<_> = state
+            .by_query
+            .records
+            .iter()
+            .map(|record| (record.start_sequence, record.report.stage))
+            .collect();
+        assert_eq!(
+            found,
+            [
+                (Some(1), ByQueryStage::Ended(7)),
+                (None, ByQueryStage::Running)
+            ]
+        );
         for id in 2..=OLDER_RECORDS_MAX {
             report(&mut state, id, ByQueryStage::Starting);
         }

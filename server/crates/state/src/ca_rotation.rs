@@ -1,4 +1,5 @@
-//! The replacement of the CA that a cluster has generated. Each step leaves a node compatible with nodes that are one step behind.
+//! The replacement of the CA that a cluster has generated. Each step leaves a node compatible with
+//! nodes that are one step behind.
 
 use serde::{Deserialize, Serialize};
 use tandem_common::Result;
@@ -54,7 +55,11 @@ impl CaRotation {
     /// # Errors
     /// The system's random number generator failed.
     pub fn start(present: &Authority) -> Result<Self> {
-        Ok(Self { step: RotationStep::Start, old: present.own().clone(), new: Authority::generate()?.own().clone() })
+        Ok(Self {
+            step: RotationStep::Start,
+            old: present.own().clone(),
+            new: Authority::generate()?.own().clone(),
+        })
     }
 
     /// Returns the authority that nodes use at this step.
@@ -67,6 +72,9 @@ impl CaRotation {
             RotationStep::Switch => (&self.new, self.old.certificate.as_str()),
             RotationStep::Finish => (&self.new, ""),
         };
-        Authority::of(Issued { certificate: format!("{}\n{also_trusted}", issuer.certificate.trim_end()), key: issuer.key.clone() })
+        Authority::of(Issued {
+            certificate: format!("{}\n{also_trusted}", issuer.certificate.trim_end()),
+            key: issuer.key.clone(),
+        })
     }
 }

@@ -1,4 +1,5 @@
-//! What replication has deleted and can still bring back. A deleted index is stored as a [retired](crate::retired) one that expires.
+//! What replication has deleted and can still bring back. A deleted index is stored as a
+//! [retired](crate::retired) one that expires.
 
 use super::allocation::deciders::{Verdict, may_allocate};
 use super::allocation::routing_nodes::{NodeView, RoutingNodes, Subject};
@@ -28,11 +29,13 @@ pub struct DeletedDefinitions(pub VecDeque<Arc<DeletedDefinition>>);
 pub struct DeletedDefinition {
     /// A random id.
     pub id: String,
-    /// The change that brings it back. Without a text, it repeats a deletion that a failover has undone.
+    /// The change that brings it back. Without a text, it repeats a deletion that a failover has
+    /// undone.
     pub definition: Change,
     /// Whether the leader's definition of that name took its place.
     pub is_replaced: bool,
-    /// Whether this cluster gave it up to follow after a failover. It may be a lost write, so it does not expire.
+    /// Whether this cluster gave it up to follow after a failover. It may be a lost write, so it
+    /// does not expire.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_lost: bool,
     /// When, in epoch milliseconds.
@@ -40,7 +43,8 @@ pub struct DeletedDefinition {
 }
 
 impl DeletedDefinition {
-    /// Whether it only notes that an alias, a setting or an index was removed. That is evidence for a rejoin, and is not listed.
+    /// Whether it only notes that an alias, a setting or an index was removed. That is evidence for
+    /// a rejoin, and is not listed.
     pub fn is_note(&self) -> bool {
         !self.is_replaced && Part::of(&self.definition).is_some()
     }
@@ -60,7 +64,9 @@ impl DeletedDefinitions {
     /// Adds definitions, and drops the oldest beyond the limit.
     pub(crate) fn extend(&mut self, deleted: Vec<DeletedDefinition>) {
         self.0.extend(deleted.into_iter().map(Arc::new));
-        let size = |Change { name, text, .. }: &Change| ENTRY_BYTES + name.len() + text.as_ref().map_or(0, |text| text.len());
+        let size = |Change { name, text, .. }: &Change| {
+            ENTRY_BYTES + name.len() + text.as_ref().map_or(0, |text| text.len())
+        };
         let mut bytes: usize = self.0.iter().map(|one| size(&one.definition)).sum();
         while bytes > BYTES_MAX
             && let Some(oldest) = self.0.pop_front()
@@ -81,12 +87,14 @@ impl ClusterState {
         self.retired.iter().filter(|(_, retired)| !retired.expires)
     }
 
-    /// Returns when something that was deleted at this time is purged, in epoch milliseconds; `None` if it is kept.
+    /// Returns when something that was deleted at this time is purged, in epoch milliseconds;
+    /// `None` if it is kept.
     pub fn expiry_of(&self, at_millis: i64) -> Option<i64> {
         Some(at_millis.saturating_add(i64::try_from(KEEP_DELETED.get(self)?.as_millis()).ok()?))
     }
 
-    /// The same for a deleted index. One that the archive still lacks stays for as long as the archive would have kept it.
+    /// The same for a deleted index. One that the archive still lacks stays for as long as the
+    /// archive would have kept it.
     pub fn expiry_of_index(&self, retired: &Retired) -> Option<i64> {
         let expiry = self.expiry_of(retired.at_millis)?;
         match self.written_archive() {
@@ -98,21 +106,38 @@ impl ClusterState {
         }
     }
 
-    /// Returns the deleted indices that may be purged without a person, oldest first, each with the time of its deletion. What may be
-    /// the source of an unfinished copy is not among them.
+    /// Returns the deleted indices that may be purged without a person, oldest first, each with the
+    /// time of its deletion. What may be the source of an unfinished copy is not among them.
     pub fn purgeable_indices(&self) -> Vec<(i64, &IndexUuid)> {
         let is_source = |uuid: &IndexUuid| self.groups.values().any(|group| group.has_source(uuid));
         let is_free = |uuid: &IndexUuid| !is_source(uuid) && !self.snapshots.is_snapshotting(uuid);
-        let held: BTreeSet<&IndexUuid> = self.replications.keys().flat_map(|name| self.deleted_sources_of(name)).collect();
-        let free = self.deleted_indices().filter(|(uuid, _)| is_free(uuid) && !held.contains(uuid));
-        Vec::from_iter(free.map(|(uuid, retired)| (retired.at_millis, uuid)).collect::<BTreeSet<_>>())
+        let held: BTreeSet<&IndexUuid> = self
+            .replications
+            .keys()
+            .flat_map(|name| self.deleted_sources_of(name))
+            .collect();
+        let free = self
+            .deleted_indices()
+            .filter(|(uuid, _)| is_free(uuid) && !held.contains(uuid));
+        Vec::from_iter(
+            free.map(|(uuid, retired)| (retired.at_millis, uuid))
+                .collect::<BTreeSet<_>>(),
+        )
     }
 
-    /// Iterates over the deleted indices that a follower may replace, if its first copy is unfinished or has failed: it has their name,
-    /// was resized from them, or is awaited by them. One that was restored or resized also replaces those whose aliases it has.
-    pub fn deleted_sources_of<'a>(&'a self, follower: &'a str) -> impl Iterator<Item = &'a IndexUuid> {
+    /// Iterates over the deleted indices that a follower may replace, if its first copy is
+    /// unfinished or has failed: it has their name, was resized from them, or is awaited by them.
+    /// One that was restored or resized also replaces those whose aliases it has.
+    pub fn deleted_sources_of<'a>(
+        &'a self,
+        follower: &'a str,
+    ) -> impl Iterator<Item = &'a IndexUuid> {
         let entry = self.replications.get(follower);
-        let copy = entry.and_then(|entry| self.indices.get(follower).filter(|index| entry.follows(index)));
+        let copy = entry.and_then(|entry| {
+            self.indices
+                .get(follower)
+                .filter(|index| entry.follows(index))
+        });
         let is_complete = copy.is_some_and(|copy| copy.all_shards_have_started());
         let entry = if is_complete { None } else { entry };
         entry.into_iter().flat_map(move |entry| {
@@ -129,14 +154,19 @@ impl ClusterState {
         })
     }
 
-    /// Returns the nodes that need room on their disks: those at the high watermark, those that only the low one keeps from taking a copy,
-    /// and those that would take a copy without the deleted indices that may be purged.
+    /// Returns the nodes that need room on their disks: those at the high watermark, those that
+    /// only the low one keeps from taking a copy, and those that would take a copy without the
+    /// deleted indices that may be purged.
     pub fn nodes_in_need_of_room(&self) -> BTreeSet<&NodeId> {
         if self.feature_level < feature_level::DISK_USAGE {
             return self.nodes_in_need_of_room_by_watermarks();
         }
-        let mut nodes: BTreeSet<&NodeId> =
-            self.disks.iter().filter(|(_, disk)| disk.level >= DiskLevel::High).map(|(node, _)| node).collect();
+        let mut nodes: BTreeSet<&NodeId> = self
+            .disks
+            .iter()
+            .filter(|(_, disk)| disk.level >= DiskLevel::High)
+            .map(|(node, _)| node)
+            .collect();
         let waiting = self.copies_without_node();
         if waiting.is_empty() {
             return nodes;
@@ -145,40 +175,84 @@ impl ClusterState {
         let purgeable = self.purgeable_indices();
         let routing_nodes = LazyCell::new(|| RoutingNodes::of(self).without_branches(self));
         for node in self.nodes.keys() {
-            let is_on_node = |copies: &[ShardRouting]| copies.iter().any(|copy| copy.node.as_ref() == Some(node));
-            let deleted = purgeable.iter().flat_map(|(_, uuid)| self.shards(uuid)).filter(|copies| is_on_node(copies));
-            let deleted_bytes = deleted.map(|copies| sizes::shard_bytes(copies)).fold(0, u64::saturating_add);
-            let room = self.disk_usage.get(node).and_then(|disk| self.room_for_copies(disk)).unwrap_or(u64::MAX);
+            let is_on_node = |copies: &[ShardRouting]| {
+                copies.iter().any(|copy| copy.node.as_ref() == Some(node))
+            };
+            let deleted = purgeable
+                .iter()
+                .flat_map(|(_, uuid)| self.shards(uuid))
+                .filter(|copies| is_on_node(copies));
+            let deleted_bytes = deleted
+                .map(|copies| sizes::shard_bytes(copies))
+                .fold(0, u64::saturating_add);
+            let room = self
+                .disk_usage
+                .get(node)
+                .and_then(|disk| self.room_for_copies(disk))
+                .unwrap_or(u64::MAX);
             let lacks_room = |one: &&WaitingCopy<'_>| {
                 let missing = sizes::bytes_needed(one.copies, one.copy, node).saturating_sub(room);
-                !is_on_node(one.copies) && (self.disks.contains_key(node) || (1..=deleted_bytes).contains(&missing))
+                !is_on_node(one.copies)
+                    && (self.disks.contains_key(node) || (1..=deleted_bytes).contains(&missing))
             };
-            if waiting.iter().filter(lacks_room).any(|one| one.is_allowed_given_room(self, &routing_nodes, node)) {
+            if waiting
+                .iter()
+                .filter(lacks_room)
+                .any(|one| one.is_allowed_given_room(self, &routing_nodes, node))
+            {
                 nodes.insert(node);
             }
         }
         nodes
     }
 
-    /// The rule below feature level 13, which asks no decider. It ends drills while commands are applied, so it cannot change.
+    /// The rule below feature level 13, which asks no decider. It ends drills while commands are
+    /// applied, so it cannot change.
     fn nodes_in_need_of_room_by_watermarks(&self) -> BTreeSet<&NodeId> {
         let could_take_copy = |node: &NodeId| {
-            let mut shards = self.routing.iter().filter(|(uuid, _)| !self.retired.contains_key(*uuid)).flat_map(|(_, index)| &index.shards);
-            shards.any(|copies| copies.iter().any(|copy| !copy.is_assigned()) && copies.iter().all(|copy| copy.node.as_ref() != Some(node)))
+            let mut shards = self
+                .routing
+                .iter()
+                .filter(|(uuid, _)| !self.retired.contains_key(*uuid))
+                .flat_map(|(_, index)| &index.shards);
+            shards.any(|copies| {
+                copies.iter().any(|copy| !copy.is_assigned())
+                    && copies.iter().all(|copy| copy.node.as_ref() != Some(node))
+            })
         };
-        self.disks.iter().filter(|(node, disk)| disk.level >= DiskLevel::High || could_take_copy(node)).map(|(node, _)| node).collect()
+        self.disks
+            .iter()
+            .filter(|(node, disk)| disk.level >= DiskLevel::High || could_take_copy(node))
+            .map(|(node, _)| node)
+            .collect()
     }
 
-    /// Returns the copies that no node takes. One that waits for its turn, its node or its primary is not short of room.
+    /// Returns the copies that no node takes. One that waits for its turn, its node or its primary
+    /// is not short of room.
     fn copies_without_node(&self) -> Vec<WaitingCopy<'_>> {
         let is_refused = |copy: &&ShardRouting| {
-            let is_delayed = copy.unassigned.as_ref().is_some_and(|why| why.delayed_until.is_some());
-            !copy.is_assigned() && !copy.is_throttled() && !is_delayed && (!copy.primary || copy.rank.is_some())
+            let is_delayed = copy
+                .unassigned
+                .as_ref()
+                .is_some_and(|why| why.delayed_until.is_some());
+            !copy.is_assigned()
+                && !copy.is_throttled()
+                && !is_delayed
+                && (!copy.primary || copy.rank.is_some())
         };
         let mut waiting = Vec::new();
-        for index in self.indices.values().filter(|index| !self.retired.contains_key(&index.uuid) && self.allocates(index)) {
+        for index in self
+            .indices
+            .values()
+            .filter(|index| !self.retired.contains_key(&index.uuid) && self.allocates(index))
+        {
             for (shard, copies) in (0u32..).zip(self.shards(&index.uuid)) {
-                waiting.extend(copies.iter().filter(is_refused).map(|copy| WaitingCopy { index, shard, copies, copy }));
+                waiting.extend(copies.iter().filter(is_refused).map(|copy| WaitingCopy {
+                    index,
+                    shard,
+                    copies,
+                    copy,
+                }));
             }
         }
         waiting
@@ -195,11 +269,38 @@ struct WaitingCopy<'a> {
 
 impl WaitingCopy<'_> {
     /// Whether the deciders would let it go to a node if that had an empty disk.
-    fn is_allowed_given_room(&self, state: &ClusterState, routing_nodes: &RoutingNodes, node: &NodeId) -> bool {
-        let Self { index, shard, copies, copy } = *self;
-        let Some(view) = routing_nodes.nodes.get(node) else { return false };
+    fn is_allowed_given_room(
+        &self,
+        state: &ClusterState,
+        routing_nodes: &RoutingNodes,
+        node: &NodeId,
+    ) -> bool {
+        let Self {
+            index,
+            shard,
+            copies,
+            copy,
+        } = *self;
+        let Some(view) = routing_nodes.nodes.get(node) else {
+            return false;
+        };
         let of_index = RoutingNodes::of_index(state.shards(&index.uuid));
-        let subject = Subject { index, shard, copies, copy, of_index: &of_index, by_hand: false };
-        may_allocate(routing_nodes, &subject, &NodeView { disk: None, space: None, ..view.clone() }) != Verdict::No
+        let subject = Subject {
+            index,
+            shard,
+            copies,
+            copy,
+            of_index: &of_index,
+            by_hand: false,
+        };
+        may_allocate(
+            routing_nodes,
+            &subject,
+            &NodeView {
+                disk: None,
+                space: None,
+                ..view.clone()
+            },
+        ) != Verdict::No
     }
 }

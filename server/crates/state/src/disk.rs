@@ -1,4 +1,5 @@
-//! The disks of nodes in coarse terms, so that the cluster state changes only at a watermark, with a fault or by a large step.
+//! The disks of nodes in coarse terms, so that the cluster state changes only at a watermark, with
+//! a fault or by a large step.
 
 use crate::ClusterState;
 use serde::{Deserialize, Serialize};
@@ -34,9 +35,11 @@ pub struct DiskUsage {
     pub available: u64,
     /// What the shards of the node took then.
     pub data: u64,
-    /// What copies still had to receive then, and the sizes of those that were allocated to the node since.
+    /// What copies still had to receive then, and the sizes of those that were allocated to the
+    /// node since.
     pub arriving: u64,
-    /// The mildest watermark that the disk has once been below. From that one on, the default margins grow with `data`.
+    /// The mildest watermark that the disk has once been below. From that one on, the default
+    /// margins grow with `data`.
     pub enforced_from: Option<DiskLevel>,
 }
 
@@ -44,7 +47,11 @@ impl DiskUsage {
     /// Returns the disk as it would be with so many more bytes of shards.
     #[must_use]
     pub fn after_adding(self, bytes: u64) -> Self {
-        Self { available: self.available.saturating_sub(bytes), data: self.data.saturating_add(bytes), ..self }
+        Self {
+            available: self.available.saturating_sub(bytes),
+            data: self.data.saturating_add(bytes),
+            ..self
+        }
     }
 }
 
@@ -118,13 +125,22 @@ impl fmt::Display for DiskFault {
 }
 
 impl ClusterState {
-    /// Completes a new measurement of a node's disk with what is recorded of its data. Nothing counts as arriving.
+    /// Completes a new measurement of a node's disk with what is recorded of its data. Nothing
+    /// counts as arriving.
     pub fn disk_usage_with(&self, node: &NodeId, total: u64, available: u64) -> DiskUsage {
-        DiskUsage { total, available, arriving: 0, ..self.disk_usage.get(node).copied().unwrap_or_default() }
+        DiskUsage {
+            total,
+            available,
+            arriving: 0,
+            ..self.disk_usage.get(node).copied().unwrap_or_default()
+        }
     }
 
     /// Returns the fault for which the disk of a node takes no documents.
     pub fn blocking_disk_fault(&self, node: &NodeId) -> Option<DiskFault> {
-        self.faulty_disks.get(node).map(|disk| disk.fault).filter(|fault| fault.stops_writes())
+        self.faulty_disks
+            .get(node)
+            .map(|disk| disk.fault)
+            .filter(|fault| fault.stops_writes())
     }
 }

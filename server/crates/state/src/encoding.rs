@@ -1,7 +1,8 @@
 //! The JSON of the cluster state and of its commands, behind plain functions.
 //!
-//! serde's code for these two types is a large part of the program, and every crate that names their traits compiles it again, for each
-//! reader and writer. So other crates call [`Encoded`], and mark a field with `#[serde(with = "tandem_state::encoding")]`.
+//! serde's code for these two types is a large part of the program, and every crate that names
+//! their traits compiles it again, for each reader and writer. So other crates call [`Encoded`],
+//! and mark a field with `#[serde(with = "tandem_state::encoding")]`.
 
 use crate::ClusterState;
 use crate::command::Command;
@@ -34,8 +35,11 @@ impl Encoded for Command {
 
     #[inline(never)]
     fn decode(json: &[u8]) -> Result<Self> {
-        serde_json::from_slice(json)
-            .map_err(|error| Error::illegal_argument(format!("a change of the cluster state cannot be read: {error}")))
+        serde_json::from_slice(json).map_err(|error| {
+            Error::illegal_argument(format!(
+                "a change of the cluster state cannot be read: {error}"
+            ))
+        })
     }
 }
 
@@ -48,9 +52,12 @@ impl Encoded for ClusterState {
     #[inline(never)]
     fn decode(json: &[u8]) -> Result<Self> {
         let mut reader = serde_json::Deserializer::from_slice(json);
-        // A mapping can nest deeper than the commands that made it: dots in field names become objects.
+        // A mapping can nest deeper than the commands that made it: dots in field names become
+        // objects.
         reader.disable_recursion_limit();
-        Self::deserialize(&mut reader).map_err(|error| Error::Corrupt { reason: error.to_string() })
+        Self::deserialize(&mut reader).map_err(|error| Error::Corrupt {
+            reason: error.to_string(),
+        })
     }
 }
 
@@ -60,7 +67,9 @@ impl Encoded for ClusterState {
 /// Those of [`Encoded::encode`] and of the serializer.
 pub fn serialize<S: Serializer>(value: &impl Encoded, serializer: S) -> Result<S::Ok, S::Error> {
     let json = value.encode().map_err(ser::Error::custom)?;
-    serde_json::from_slice::<&RawValue>(&json).map_err(ser::Error::custom)?.serialize(serializer)
+    serde_json::from_slice::<&RawValue>(&json)
+        .map_err(ser::Error::custom)?
+        .serialize(serializer)
 }
 
 /// Reads a field from JSON in memory.
@@ -77,11 +86,20 @@ mod tests {
     use crate::command::Reroute;
 
     #[derive(Debug, PartialEq, serde::Serialize, Deserialize)]
-    struct Both(#[serde(with = "super")] Command, #[serde(with = "super")] ClusterState);
+    struct Both(
+        #[serde(with = "super")] Command,
+        #[serde(with = "super")] ClusterState,
+    );
 
     #[test]
     fn a_field_has_the_json_of_the_derived_code() {
-        let both = Both(Command::Reroute(Reroute::default()), ClusterState { cluster_name: "é\"".into(), ..ClusterState::default() });
+        let both = Both(
+            Command::Reroute(Reroute::default()),
+            ClusterState {
+                cluster_name: "é\"".into(),
+                ..ClusterState::default()
+            },
+        );
         let derived = to_bytes(&(&both.0, &both.1)).unwrap();
         assert_eq!(to_bytes(&both).unwrap(), derived);
         assert_eq!(serde_json::from_slice::<Both>(&derived).unwrap(), both);

@@ -1,4 +1,5 @@
-//! The time and randomness that a command may use. The proposer of a batch fixes them, so they are the same on every node.
+//! The time and randomness that a command may use. The proposer of a batch fixes them, so they are
+//! the same on every node.
 
 use tandem_common::{AllocationId, HistoryId};
 
@@ -18,7 +19,9 @@ impl Facts {
 
     /// Returns a new allocation id.
     pub fn allocation_id(&mut self) -> AllocationId {
-        AllocationId::from_random_bytes((u128::from(self.next()) << 64 | u128::from(self.next())).to_le_bytes())
+        AllocationId::from_random_bytes(
+            (u128::from(self.next()) << 64 | u128::from(self.next())).to_le_bytes(),
+        )
     }
 
     /// Returns an id for a new or forked history.
@@ -49,7 +52,9 @@ mod tests {
     fn ids_are_deterministic_and_distinct_within_a_batch() {
         let names = |seed| {
             let mut facts = Facts::new(seed, 0);
-            (0..100).map(|_| facts.allocation_id()).collect::<std::collections::BTreeSet<_>>()
+            (0..100)
+                .map(|_| facts.allocation_id())
+                .collect::<std::collections::BTreeSet<_>>()
         };
         assert_eq!(names(1), names(1));
         assert_eq!(names(1).len(), 100);

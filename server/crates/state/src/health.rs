@@ -64,8 +64,12 @@ pub struct NodesOfValue {
     pub copies: CopyCounts,
 }
 
-/// Returns node and copy counts per attribute value, for `attribute` or else for each awareness attribute in order.
-pub fn of_attributes(state: &ClusterState, attribute: Option<&str>) -> Vec<(String, BTreeMap<String, NodesOfValue>)> {
+/// Returns node and copy counts per attribute value, for `attribute` or else for each awareness
+/// attribute in order.
+pub fn of_attributes(
+    state: &ClusterState,
+    attribute: Option<&str>,
+) -> Vec<(String, BTreeMap<String, NodesOfValue>)> {
     let attributes = match attribute {
         Some(attribute) => vec![attribute.to_owned()],
         None => AWARENESS.get(state),
@@ -80,7 +84,11 @@ pub fn of_attributes(state: &ClusterState, attribute: Option<&str>) -> Vec<(Stri
         for copies in state.routing.values().flat_map(|routing| &routing.shards) {
             for copy in copies {
                 let node = copy.node.as_ref().and_then(|id| state.nodes.get(id));
-                let Some(found) = node.and_then(|node| values.get_mut(node.attributes.get(&attribute)?)) else { continue };
+                let Some(found) =
+                    node.and_then(|node| values.get_mut(node.attributes.get(&attribute)?))
+                else {
+                    continue;
+                };
                 found.copies.active += u32::from(copy.is_started());
                 found.copies.initializing += u32::from(copy.state == CopyState::Initializing);
                 found.copies.relocating += u32::from(copy.target_in(copies).is_some());
@@ -91,17 +99,20 @@ pub fn of_attributes(state: &ClusterState, attribute: Option<&str>) -> Vec<(Stri
     attributes.into_iter().map(of).collect()
 }
 
-/// Returns how many copies of each shard the health of an index asks for, if that is fewer than its settings do.
+/// Returns how many copies of each shard the health of an index asks for, if that is fewer than its
+/// settings do.
 ///
-/// A standby takes the number of replicas from its leader, which may have more nodes. It keeps that number, so that it gets the replicas
-/// when nodes join, but it is not unhealthy for being small.
+/// A standby takes the number of replicas from its leader, which may have more nodes. It keeps that
+/// number, so that it gets the replicas when nodes join, but it is not unhealthy for being small.
 pub fn copies_max(state: &ClusterState, index: &IndexMetadata) -> Option<usize> {
-    let is_on_standby = state.group_of_follower(&index.name).is_some_and(|group| group.options.standby);
+    let is_on_standby = state
+        .group_of_follower(&index.name)
+        .is_some_and(|group| group.options.standby);
     is_on_standby.then(|| state.nodes.values().filter(|node| node.is_data()).count())
 }
 
-/// The health and counts of one shard. Beyond [`copies_max`], replicas that have never had a node are left out. One that has lost its
-/// node still counts, because the cluster has then shrunk.
+/// The health and counts of one shard. Beyond [`copies_max`], replicas that have never had a node
+/// are left out. One that has lost its node still counts, because the cluster has then shrunk.
 pub fn of_shard(copies: &[ShardRouting], copies_max: Option<usize>) -> (Health, CopyCounts) {
     let mut counts = CopyCounts::default();
     // A relocation target does not count as an extra copy.
@@ -116,15 +127,28 @@ pub fn of_shard(copies: &[ShardRouting], copies_max: Option<usize>) -> (Health, 
             CopyState::Initializing => counts.initializing += 1,
             CopyState::Unassigned => {
                 counts.unassigned += 1;
-                let delayed = copy.unassigned.as_ref().is_some_and(|why| why.delayed_until.is_some());
+                let delayed = copy
+                    .unassigned
+                    .as_ref()
+                    .is_some_and(|why| why.delayed_until.is_some());
                 counts.delayed += u32::from(delayed && !copy.primary);
             }
         }
     }
 
-    let never_placed = counted().filter(|copy| !copy.primary && copy.unassigned.as_ref().is_some_and(|why| why.last_node.is_none()));
-    let never_placed = never_placed.filter(|copy| copy.state == CopyState::Unassigned).count();
-    let surplus = copies_max.map_or(0, |most| counted().count().saturating_sub(most)).min(never_placed);
+    let never_placed = counted().filter(|copy| {
+        !copy.primary
+            && copy
+                .unassigned
+                .as_ref()
+                .is_some_and(|why| why.last_node.is_none())
+    });
+    let never_placed = never_placed
+        .filter(|copy| copy.state == CopyState::Unassigned)
+        .count();
+    let surplus = copies_max
+        .map_or(0, |most| counted().count().saturating_sub(most))
+        .min(never_placed);
     counts.unassigned -= u32::try_from(surplus).unwrap_or(0);
 
     let health = if counts.active_primary == 0 {

@@ -1,7 +1,8 @@
 //! Incarnations tell a cluster from its copies, which have the same UUID.
 //!
-//! A cluster begins a new incarnation whenever it starts from its disks alone. A restart therefore continues the last incarnation from its
-//! end, whereas a copy branches off at an earlier point. See `docs/internals/leads.md`.
+//! A cluster begins a new incarnation whenever it starts from its disks alone. A restart therefore
+//! continues the last incarnation from its end, whereas a copy branches off at an earlier point.
+//! See `docs/internals/leads.md`.
 
 use crate::ClusterState;
 use serde::{Deserialize, Serialize};
@@ -53,7 +54,8 @@ pub struct Presence {
     pub incarnations: Arc<Incarnations>,
     /// The version of its cluster state.
     pub version: u64,
-    /// How often it has stored, as a voter, what it has heard of other clusters. That raises its version too.
+    /// How often it has stored, as a voter, what it has heard of other clusters. That raises its
+    /// version too.
     #[serde(default)]
     pub notes: u64,
     /// The REST address of its cluster manager, by which a person tells it from a copy.
@@ -76,8 +78,13 @@ impl Incarnations {
         let id = id.max(1);
         let current = self.current();
         if id != current.id {
-            self.latest.push(Incarnation { id, number: current.number + 1, since_version });
-            self.latest.drain(..self.latest.len().saturating_sub(INCARNATIONS_MAX));
+            self.latest.push(Incarnation {
+                id,
+                number: current.number + 1,
+                since_version,
+            });
+            self.latest
+                .drain(..self.latest.len().saturating_sub(INCARNATIONS_MAX));
         }
     }
 }
@@ -86,22 +93,36 @@ impl Presence {
     /// The point that the cluster is at.
     pub fn mark(&self) -> Mark {
         let Incarnation { id, number, .. } = self.incarnations.current();
-        Mark { id, number, version: self.version }
+        Mark {
+            id,
+            number,
+            version: self.version,
+        }
     }
 
-    /// Returns the incarnations after that of `mark`, or `None` if the cluster is not known to have passed that point.
+    /// Returns the incarnations after that of `mark`, or `None` if the cluster is not known to have
+    /// passed that point.
     pub fn since(&self, mark: Mark) -> Option<&[Incarnation]> {
         let latest = &self.incarnations.latest;
         let later = &latest[latest.iter().position(|one| one.id == mark.id)? + 1..];
-        later.first().is_none_or(|next| next.since_version >= mark.version).then_some(later)
+        later
+            .first()
+            .is_none_or(|next| next.since_version >= mark.version)
+            .then_some(later)
     }
 
     /// Whether the cluster is known to have branched off before `mark`.
     pub fn has_missed(&self, mark: Mark) -> bool {
-        self.since(mark).is_none() && self.incarnations.latest.first().is_some_and(|first| first.number <= mark.number)
+        self.since(mark).is_none()
+            && self
+                .incarnations
+                .latest
+                .first()
+                .is_some_and(|first| first.number <= mark.number)
     }
 
-    /// Whether the cluster has passed `mark` and stayed on its own disks since. A copy may lack writes that no version tells of.
+    /// Whether the cluster has passed `mark` and stayed on its own disks since. A copy may lack
+    /// writes that no version tells of.
     pub fn continues(&self, mark: Mark) -> bool {
         self.since(mark).is_some() && self.incarnations.copied <= mark.number
     }
@@ -113,16 +134,30 @@ impl Presence {
 
     /// Whether it is fit to be stored, as another cluster has sent it.
     pub fn is_valid(&self) -> bool {
-        (1..=INCARNATIONS_MAX).contains(&self.incarnations.latest.len()) && self.address.len() <= ADDRESS_BYTES_MAX
+        (1..=INCARNATIONS_MAX).contains(&self.incarnations.latest.len())
+            && self.address.len() <= ADDRESS_BYTES_MAX
     }
 }
 
 impl ClusterState {
-    /// Returns what this cluster tells the voters through the node at `address`; `None` below feature level 11.
+    /// Returns what this cluster tells the voters through the node at `address`; `None` below
+    /// feature level 11.
     pub fn presence(&self, address: &str) -> Option<Presence> {
-        let incarnations = Some(Arc::clone(&self.incarnations)).filter(|incarnations| !incarnations.is_empty())?;
-        let notes = self.leads.votes.values().flat_map(|vote| vote.acquaintance.contenders.values()).map(|known| known.serial).sum();
-        Some(Presence { incarnations, version: self.version, notes, address: address.to_owned() })
+        let incarnations =
+            Some(Arc::clone(&self.incarnations)).filter(|incarnations| !incarnations.is_empty())?;
+        let notes = self
+            .leads
+            .votes
+            .values()
+            .flat_map(|vote| vote.acquaintance.contenders.values())
+            .map(|known| known.serial)
+            .sum();
+        Some(Presence {
+            incarnations,
+            version: self.version,
+            notes,
+            address: address.to_owned(),
+        })
     }
 }
 
@@ -133,13 +168,19 @@ mod tests {
     fn restarted(before: &Presence, id: u64) -> Presence {
         let mut after = before.clone();
         Arc::make_mut(&mut after.incarnations).begin(id, before.version);
-        Presence { version: before.version + 1, ..after }
+        Presence {
+            version: before.version + 1,
+            ..after
+        }
     }
 
     #[test]
     fn a_restart_continues_the_last_mark_and_an_older_copy_does_not() {
         let copy = restarted(&Presence::default(), 7);
-        let later = Presence { version: 9, ..copy.clone() };
+        let later = Presence {
+            version: 9,
+            ..copy.clone()
+        };
         assert!(restarted(&restarted(&later, 8), 9).continues(later.mark()));
         assert!(restarted(&copy, 8).has_missed(later.mark()));
         assert!(restarted(&later, 9).has_missed(restarted(&later, 8).mark()));

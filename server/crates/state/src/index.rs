@@ -5,8 +5,13 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use tandem_common::settings::catalogue::{INDEX_HIDDEN, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS, PROVIDED_NAME};
-use tandem_common::{AllocationId, Error, HistoryId, IndexUuid, NodeId, PrimaryTerm, Result, SeqNo, Settings, ShardId, feature_level};
+use tandem_common::settings::catalogue::{
+    INDEX_HIDDEN, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS, PROVIDED_NAME,
+};
+use tandem_common::{
+    AllocationId, Error, HistoryId, IndexUuid, NodeId, PrimaryTerm, Result, SeqNo, Settings,
+    ShardId, feature_level,
+};
 use tandem_mapping::Mapping;
 
 /// The metadata of one index.
@@ -20,8 +25,8 @@ pub struct IndexMetadata {
     pub creation_date: i64,
     /// Open or closed.
     pub state: IndexState,
-    /// Every explicit setting, flat `index.…` keys; always with number_of_shards, number_of_replicas, uuid, creation_date,
-    /// provided_name and version.created.
+    /// Every explicit setting, flat `index.…` keys; always with number_of_shards,
+    /// number_of_replicas, uuid, creation_date, provided_name and version.created.
     pub settings: Arc<Settings>,
     /// Incremented on each settings change.
     pub settings_version: u64,
@@ -39,17 +44,20 @@ pub struct IndexMetadata {
     /// The rollovers of this index, by alias or data stream.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub rollover_info: BTreeMap<String, super::streams::RolloverInfo>,
-    /// The keys of the allocation filters that were overridden when the index was promoted, and of other overridden settings that have no
-    /// shared value. Its followers keep their own for these.
+    /// The keys of the allocation filters that were overridden when the index was promoted, and of
+    /// other overridden settings that have no shared value. Its followers keep their own for these.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub own_filters: Vec<String>,
-    /// The values that other clusters get for the settings that a group has [overridden](crate::overrides) here. Null stands for none.
+    /// The values that other clusters get for the settings that a group has
+    /// [overridden](crate::overrides) here. Null stands for none.
     #[serde(default, skip_serializing_if = "Settings::is_empty")]
     pub shared_settings: Settings,
-    /// Only in what a leader sends to a group: its own values of those settings, which its standby shows and never applies.
+    /// Only in what a leader sends to a group: its own values of those settings, which its standby
+    /// shows and never applies.
     #[serde(default, skip_serializing_if = "Settings::is_empty")]
     pub overridden_values: Settings,
-    /// Whether the patterns of groups and rules match the index although it is hidden, because it was replicated before.
+    /// Whether the patterns of groups and rules match the index although it is hidden, because it
+    /// was replicated before.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stays_replicated: bool,
 }
@@ -79,21 +87,24 @@ pub enum IndexOrigin {
     },
     /// The primaries are restored from a snapshot. Becomes [`Self::Empty`] once all have started.
     Snapshot(Box<SnapshotSource>),
-    /// The primaries recover from a local index, for a shrink, split or clone. Becomes [`Self::Empty`] once all have started.
+    /// The primaries recover from a local index, for a shrink, split or clone. Becomes
+    /// [`Self::Empty`] once all have started.
     Resize {
         /// The source index.
         index: String,
         /// Its UUID.
         uuid: IndexUuid,
     },
-    /// The primaries are linked to those of a follower, for a drill. Becomes [`Self::Empty`] once all have started.
+    /// The primaries are linked to those of a follower, for a drill. Becomes [`Self::Empty`] once
+    /// all have started.
     Branch {
         /// The id of the drill.
         #[serde(rename = "rehearsal")]
         drill: String,
         /// The UUID of the follower.
         uuid: IndexUuid,
-        /// For each shard, the node that has pinned its commit, and the last operation that it gets.
+        /// For each shard, the node that has pinned its commit, and the last operation that it
+        /// gets.
         shards: Vec<(NodeId, SeqNo)>,
     },
 }
@@ -111,8 +122,8 @@ pub struct AliasMetadata {
     pub is_write_index: Option<bool>,
     /// Whether wildcards skip the alias.
     pub is_hidden: Option<bool>,
-    /// Whether `is_write_index` is off only because the index follows, or because the alias has another write index in this cluster. The
-    /// promotion of its group turns it on.
+    /// Whether `is_write_index` is off only because the index follows, or because the alias has
+    /// another write index in this cluster. The promotion of its group turns it on.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub writes_when_promoted: bool,
 }
@@ -129,12 +140,14 @@ pub struct ShardMetadata {
 }
 
 impl IndexMetadata {
-    /// Replaces the mapping with one from elsewhere. The index keeps its rules for field lengths and tokens.
+    /// Replaces the mapping with one from elsewhere. The index keeps its rules for field lengths
+    /// and tokens.
     pub(crate) fn replace_mapping(&mut self, mapping: &Mapping) {
         self.mapping = mapping.with_rules_of(&self.mapping).into_shared();
     }
 
-    /// Refuses a follower cluster of feature level `level` if its nodes could not open an index with this mapping.
+    /// Refuses a follower cluster of feature level `level` if its nodes could not open an index
+    /// with this mapping.
     ///
     /// # Errors
     /// The mapping needs a higher level. Followers of every release pause on this error.
@@ -155,9 +168,12 @@ impl IndexMetadata {
         *self.mapping == *mapping || *self.mapping == mapping.with_rules_of(&self.mapping)
     }
 
-    /// Returns the date math from which it got its name, such as `<logs-{now/d}-000001>`. A rollover evaluates that again.
+    /// Returns the date math from which it got its name, such as `<logs-{now/d}-000001>`. A
+    /// rollover evaluates that again.
     pub fn date_math_name(&self) -> Option<&str> {
-        PROVIDED_NAME.explicit_text(&self.settings).filter(|name| name.starts_with('<') && name.ends_with('>'))
+        PROVIDED_NAME
+            .explicit_text(&self.settings)
+            .filter(|name| name.starts_with('<') && name.ends_with('>'))
     }
 
     /// Returns the number of shards.
@@ -172,13 +188,18 @@ impl IndexMetadata {
 
     /// Returns the configured total of primaries and replicas.
     pub fn copies_configured(&self) -> usize {
-        self.shards.len().saturating_mul(1 + self.number_of_replicas() as usize)
+        self.shards
+            .len()
+            .saturating_mul(1 + self.number_of_replicas() as usize)
     }
 
-    /// Returns OpenSearch's `number_of_routing_shards`: the number of hash slots, which are divided equally among the shards.
+    /// Returns OpenSearch's `number_of_routing_shards`: the number of hash slots, which are divided
+    /// equally among the shards.
     pub fn number_of_routing_shards(&self) -> u32 {
         let shards = self.number_of_shards().max(1);
-        NUMBER_OF_ROUTING_SHARDS.explicit(&self.settings).unwrap_or_else(|| default_routing_shards(shards))
+        NUMBER_OF_ROUTING_SHARDS
+            .explicit(&self.settings)
+            .unwrap_or_else(|| default_routing_shards(shards))
     }
 
     /// Whether wildcards skip the index.
@@ -186,29 +207,44 @@ impl IndexMetadata {
         INDEX_HIDDEN.get(&self.settings)
     }
 
-    /// Whether every shard has been started at least once. For a follower, this means that its bootstrap has finished.
+    /// Whether every shard has been started at least once. For a follower, this means that its
+    /// bootstrap has finished.
     pub fn all_shards_have_started(&self) -> bool {
         self.shards.iter().all(|shard| !shard.in_sync.is_empty())
     }
 
-    /// Whether the index was restored from a snapshot, and has neither forked again nor begun to follow since.
+    /// Whether the index was restored from a snapshot, and has neither forked again nor begun to
+    /// follow since.
     pub fn is_restored(&self) -> bool {
         !matches!(self.origin, IndexOrigin::Leader { .. })
-            && self.shards.iter().any(|shard| shard.history.as_str().starts_with(RESTORED_HISTORY_PREFIX))
+            && self
+                .shards
+                .iter()
+                .any(|shard| shard.history.as_str().starts_with(RESTORED_HISTORY_PREFIX))
     }
 
     /// Returns the id of a shard of this index.
     pub fn shard_id(&self, shard: u32) -> ShardId {
-        ShardId { index: self.name.clone(), index_uuid: self.uuid.clone(), shard }
+        ShardId {
+            index: self.name.clone(),
+            index_uuid: self.uuid.clone(),
+            shard,
+        }
     }
 
     /// The aliases as `GET /{index}` shows them.
     pub fn aliases_json(&self) -> Value {
-        Value::Object(self.aliases.iter().map(|(name, alias)| (name.clone(), alias.to_json())).collect())
+        Value::Object(
+            self.aliases
+                .iter()
+                .map(|(name, alias)| (name.clone(), alias.to_json()))
+                .collect(),
+        )
     }
 }
 
-/// Returns OpenSearch's default: the shard count doubled as often as fits in 1,024, but at least once.
+/// Returns OpenSearch's default: the shard count doubled as often as fits in 1,024, but at least
+/// once.
 fn default_routing_shards(shards: u32) -> u32 {
     let log2_max = 10;
     let log2 = 32 - (shards - 1).leading_zeros();
@@ -252,12 +288,18 @@ impl AliasMetadata {
         if let Some(filter) = &self.filter {
             fields.insert("filter".into(), filter.clone());
         }
-        for (key, value) in [("index_routing", &self.index_routing), ("search_routing", &self.search_routing)] {
+        for (key, value) in [
+            ("index_routing", &self.index_routing),
+            ("search_routing", &self.search_routing),
+        ] {
             if let Some(text) = value {
                 fields.insert(key.into(), text.as_str().into());
             }
         }
-        for (key, value) in [("is_write_index", self.is_write_index), ("is_hidden", self.is_hidden)] {
+        for (key, value) in [
+            ("is_write_index", self.is_write_index),
+            ("is_hidden", self.is_hidden),
+        ] {
             if let Some(flag) = value {
                 fields.insert(key.into(), flag.into());
             }

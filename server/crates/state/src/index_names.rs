@@ -1,4 +1,5 @@
-//! Resolves index expressions (names, aliases, data streams, wildcards and exclusions) to concrete indices.
+//! Resolves index expressions (names, aliases, data streams, wildcards and exclusions) to concrete
+//! indices.
 
 use crate::drills::is_under;
 use crate::{ClusterState, IndexMetadata, IndexState};
@@ -38,7 +39,8 @@ impl NameOptions {
         }
     }
 
-    /// Whether a matched index is included in the result. A closed one may be skipped or be an error.
+    /// Whether a matched index is included in the result. A closed one may be skipped or be an
+    /// error.
     fn admits(self, index: &IndexMetadata) -> Result<bool> {
         if index.state == IndexState::Open || !self.forbid_closed {
             return Ok(true);
@@ -46,24 +48,45 @@ impl NameOptions {
         if self.ignore_unavailable {
             return Ok(false);
         }
-        Err(Error::IndexClosed { index: index.name.clone(), uuid: index.uuid.clone() })
+        Err(Error::IndexClosed {
+            index: index.name.clone(),
+            uuid: index.uuid.clone(),
+        })
     }
 }
 
-/// Returns the concrete indices of an expression, sorted by name. An empty expression, `_all` and `*` match all indices.
+/// Returns the concrete indices of an expression, sorted by name. An empty expression, `_all` and
+/// `*` match all indices.
 ///
 /// # Errors
-/// `index_not_found_exception` for a missing concrete name, or for a wildcard without matches unless `allow_no_indices` is set;
-/// `index_closed_exception`.
-pub fn resolve(state: &ClusterState, names: &[String], options: NameOptions) -> Result<Vec<Arc<IndexMetadata>>> {
-    resolve_with(state, names, options, if options.resolve_aliases { Streams::Count } else { Streams::Unknown })
+/// `index_not_found_exception` for a missing concrete name, or for a wildcard without matches
+/// unless `allow_no_indices` is set; `index_closed_exception`.
+pub fn resolve(
+    state: &ClusterState,
+    names: &[String],
+    options: NameOptions,
+) -> Result<Vec<Arc<IndexMetadata>>> {
+    resolve_with(
+        state,
+        names,
+        options,
+        if options.resolve_aliases {
+            Streams::Count
+        } else {
+            Streams::Unknown
+        },
+    )
 }
 
 /// Like [`resolve`], for requests that do not support data stream names.
 ///
 /// # Errors
 /// As [`resolve`].
-pub fn resolve_without_streams(state: &ClusterState, names: &[String], options: NameOptions) -> Result<Vec<Arc<IndexMetadata>>> {
+pub fn resolve_without_streams(
+    state: &ClusterState,
+    names: &[String],
+    options: NameOptions,
+) -> Result<Vec<Arc<IndexMetadata>>> {
     resolve_with(state, names, options, Streams::Unknown)
 }
 
@@ -74,67 +97,119 @@ enum Streams {
     Unknown,
 }
 
-fn resolve_with(state: &ClusterState, names: &[String], options: NameOptions, streams: Streams) -> Result<Vec<Arc<IndexMetadata>>> {
+fn resolve_with(
+    state: &ClusterState,
+    names: &[String],
+    options: NameOptions,
+    streams: Streams,
+) -> Result<Vec<Arc<IndexMetadata>>> {
     let by_stream = |index: &IndexMetadata, pattern: &str| {
-        streams == Streams::Count && state.data_stream_of(&index.name).is_some_and(|(stream, _)| matches(pattern, stream))
+        streams == Streams::Count
+            && state
+                .data_stream_of(&index.name)
+                .is_some_and(|(stream, _)| matches(pattern, stream))
     };
     let mut found: BTreeMap<String, Arc<IndexMetadata>> = BTreeMap::new();
     let all = names.is_empty() || names.iter().all(|name| name == "_all");
     let everything = ["*".to_owned()];
     let parts: &[String] = if all { &everything } else { names };
-    // Matching all indices must not resolve aliases, because a visible alias may point to a hidden index.
-    let options = NameOptions { resolve_aliases: options.resolve_aliases && parts != everything, ..options };
+    // Matching all indices must not resolve aliases, because a visible alias may point to a hidden
+    // index.
+    let options = NameOptions {
+        resolve_aliases: options.resolve_aliases && parts != everything,
+        ..options
+    };
     let mut wildcard_seen = false;
     for part in parts {
         if let Some(excluded) = part.strip_prefix('-')
             && wildcard_seen
         {
             found.retain(|name, index| {
-                !(matches(excluded, name) || by_stream(index, excluded) || excluded.contains('*') && is_matched(index, excluded, options))
+                !(matches(excluded, name)
+                    || by_stream(index, excluded)
+                    || excluded.contains('*') && is_matched(index, excluded, options))
             });
             continue;
         }
         if part.contains('*') {
             wildcard_seen = true;
-            let is_meant =
-                |index: &IndexMetadata| is_matched(index, part, options) || options.expands(index.state) && by_stream(index, part);
+            let is_meant = |index: &IndexMetadata| {
+                is_matched(index, part, options)
+                    || options.expands(index.state) && by_stream(index, part)
+            };
             // The wildcards of an application must not find the documents of its drill.
-            let is_in_reach = |index: &IndexMetadata| index.branch_prefix().is_none_or(|prefix| is_under(prefix, part));
+            let is_in_reach = |index: &IndexMetadata| {
+                index
+                    .branch_prefix()
+                    .is_none_or(|prefix| is_under(prefix, part))
+            };
             let mut matched = state
                 .indices
                 .values()
-                .filter(|index| is_meant(index) && !state.is_retired(index) && !index.is_staged() && is_in_reach(index))
+                .filter(|index| {
+                    is_meant(index)
+                        && !state.is_retired(index)
+                        && !index.is_staged()
+                        && is_in_reach(index)
+                })
                 .peekable();
             if matched.peek().is_none() && !options.allow_no_indices {
-                return Err(Error::IndexNotFound { index: part.clone() });
+                return Err(Error::IndexNotFound {
+                    index: part.clone(),
+                });
             }
             found.extend(matched.map(|index| (index.name.clone(), Arc::clone(index))));
             continue;
         }
         match state.data_streams.get(part) {
-            Some(stream) if streams == Streams::Count => {
-                found.extend(state.backing_indices(stream).map(|index| (index.name.clone(), Arc::clone(index))))
-            }
+            Some(stream) if streams == Streams::Count => found.extend(
+                state
+                    .backing_indices(stream)
+                    .map(|index| (index.name.clone(), Arc::clone(index))),
+            ),
             _ => named(state, part, options, &mut found)?,
         }
     }
     // Check for closed indices last, so that an excluded index causes no error.
-    let admit = |index: Arc<IndexMetadata>| options.admits(&index).map(|is_meant| is_meant.then_some(index)).transpose();
-    let admitted = found.into_values().filter_map(admit).collect::<Result<Vec<_>>>()?;
+    let admit = |index: Arc<IndexMetadata>| {
+        options
+            .admits(&index)
+            .map(|is_meant| is_meant.then_some(index))
+            .transpose()
+    };
+    let admitted = found
+        .into_values()
+        .filter_map(admit)
+        .collect::<Result<Vec<_>>>()?;
     if admitted.is_empty() && !options.allow_no_indices {
-        return Err(Error::IndexNotFound { index: if all { "_all".into() } else { names.join(",") } });
+        return Err(Error::IndexNotFound {
+            index: if all { "_all".into() } else { names.join(",") },
+        });
     }
     Ok(admitted)
 }
 
-fn named(state: &ClusterState, name: &str, options: NameOptions, found: &mut BTreeMap<String, Arc<IndexMetadata>>) -> Result<()> {
-    if let Some(index) = state.indices.get(name).filter(|index| !state.is_retired(index) && !index.is_staged()) {
+fn named(
+    state: &ClusterState,
+    name: &str,
+    options: NameOptions,
+    found: &mut BTreeMap<String, Arc<IndexMetadata>>,
+) -> Result<()> {
+    if let Some(index) = state
+        .indices
+        .get(name)
+        .filter(|index| !state.is_retired(index) && !index.is_staged())
+    {
         found.insert(index.name.clone(), Arc::clone(index));
         return Ok(());
     }
     let aliased = state.alias(name);
     if !aliased.is_empty() && options.resolve_aliases {
-        found.extend(aliased.into_iter().map(|index| (index.name.clone(), Arc::clone(index))));
+        found.extend(
+            aliased
+                .into_iter()
+                .map(|index| (index.name.clone(), Arc::clone(index))),
+        );
         return Ok(());
     }
     if !aliased.is_empty() && !options.ignore_unavailable {
@@ -146,36 +221,53 @@ fn named(state: &ClusterState, name: &str, options: NameOptions, found: &mut BTr
         return Ok(());
     }
     if let Some(detail) = invalid_prefix(name) {
-        return Err(Error::InvalidIndexName { name: name.to_owned(), detail });
+        return Err(Error::InvalidIndexName {
+            name: name.to_owned(),
+            detail,
+        });
     }
-    Err(Error::IndexNotFound { index: name.to_owned() })
+    Err(Error::IndexNotFound {
+        index: name.to_owned(),
+    })
 }
 
 fn invalid_prefix(name: &str) -> Option<String> {
-    name.starts_with('_').then(|| "must not start with '_'.".to_owned())
+    name.starts_with('_')
+        .then(|| "must not start with '_'.".to_owned())
 }
 
-/// Whether a wildcard matches an index by its name or by an alias. The hidden flag that counts is that of the matched index or alias.
+/// Whether a wildcard matches an index by its name or by an alias. The hidden flag that counts is
+/// that of the matched index or alias.
 fn is_matched(index: &IndexMetadata, pattern: &str, options: NameOptions) -> bool {
     // A pattern that begins with a dot also matches hidden names.
     let with_hidden = options.expand_hidden || pattern.starts_with('.');
     let by_name = matches(pattern, &index.name) && (with_hidden || !index.is_hidden());
-    let by_alias = || index.aliases.iter().any(|(name, alias)| matches(pattern, name) && (with_hidden || alias.is_hidden != Some(true)));
+    let by_alias = || {
+        index.aliases.iter().any(|(name, alias)| {
+            matches(pattern, name) && (with_hidden || alias.is_hidden != Some(true))
+        })
+    };
     options.expands(index.state) && (by_name || options.resolve_aliases && by_alias())
 }
 
 /// Whether an index, an alias or a data stream has this name.
 pub fn exists(state: &ClusterState, name: &str) -> bool {
-    state.indices.contains_key(name) || state.data_streams.contains_key(name) || !state.alias(name).is_empty()
+    state.indices.contains_key(name)
+        || state.data_streams.contains_key(name)
+        || !state.alias(name).is_empty()
 }
 
 /// Rejects the name of a new index if it is already in use.
 ///
 /// # Errors
-/// `resource_already_exists_exception` if an index has the name, otherwise `invalid_index_name_exception`.
+/// `resource_already_exists_exception` if an index has the name, otherwise
+/// `invalid_index_name_exception`.
 pub fn refuse_taken(state: &ClusterState, name: &str) -> Result<()> {
     if let Some(existing) = state.indices.get(name) {
-        return Err(Error::ResourceAlreadyExists { index: name.to_owned(), uuid: existing.uuid.clone() });
+        return Err(Error::ResourceAlreadyExists {
+            index: name.to_owned(),
+            uuid: existing.uuid.clone(),
+        });
     }
     let detail = if state.data_streams.contains_key(name) {
         "already exists as data stream"
@@ -184,7 +276,10 @@ pub fn refuse_taken(state: &ClusterState, name: &str) -> Result<()> {
     } else {
         return Ok(());
     };
-    Err(Error::InvalidIndexName { name: name.to_owned(), detail: detail.into() })
+    Err(Error::InvalidIndexName {
+        name: name.to_owned(),
+        detail: detail.into(),
+    })
 }
 
 /// The error for a data stream that has the same name as an index or alias.
@@ -195,7 +290,8 @@ pub(crate) fn name_clash(name: &str) -> Error {
     Error::IllegalState { reason }
 }
 
-/// The one index that a write to `name` goes to: the index itself, an alias's only index, or the write index of an alias or data stream.
+/// The one index that a write to `name` goes to: the index itself, an alias's only index, or the
+/// write index of an alias or data stream.
 ///
 /// # Errors
 /// `index_not_found_exception`; an alias of several indices without a write index.
@@ -203,11 +299,20 @@ pub fn write_index<'a>(state: &'a ClusterState, name: &str) -> Result<&'a Arc<In
     if let Some(index) = state.indices.get(name).filter(|index| !index.is_staged()) {
         return Ok(index);
     }
-    if let Some(index) = state.data_streams.get(name).and_then(|stream| stream.write_index()) {
+    if let Some(index) = state
+        .data_streams
+        .get(name)
+        .and_then(|stream| stream.write_index())
+    {
         return state.index(index);
     }
     let aliased = state.alias(name);
-    let writes = |index: &IndexMetadata| index.aliases.get(name).is_some_and(|alias| alias.is_write_index == Some(true));
+    let writes = |index: &IndexMetadata| {
+        index
+            .aliases
+            .get(name)
+            .is_some_and(|alias| alias.is_write_index == Some(true))
+    };
     match aliased.as_slice() {
         [] => Err(Error::IndexNotFound { index: name.to_owned() }),
         [only] if only.aliases.get(name).is_some_and(|alias| alias.is_write_index != Some(false)) => Ok(only),
@@ -220,10 +325,24 @@ pub fn write_index<'a>(state: &'a ClusterState, name: &str) -> Result<&'a Arc<In
     }
 }
 
-/// Returns the only index of an alias that is not a follower. It stays the write index when followers join the alias.
-fn only_own<'a>(state: &ClusterState, aliased: &[&'a Arc<IndexMetadata>], alias: &str) -> Option<&'a Arc<IndexMetadata>> {
-    let mut own = aliased.iter().copied().filter(|index| state.is_leader_index(index));
-    own.next().filter(|index| own.next().is_none() && index.aliases.get(alias).is_some_and(|alias| alias.is_write_index.is_none()))
+/// Returns the only index of an alias that is not a follower. It stays the write index when
+/// followers join the alias.
+fn only_own<'a>(
+    state: &ClusterState,
+    aliased: &[&'a Arc<IndexMetadata>],
+    alias: &str,
+) -> Option<&'a Arc<IndexMetadata>> {
+    let mut own = aliased
+        .iter()
+        .copied()
+        .filter(|index| state.is_leader_index(index));
+    own.next().filter(|index| {
+        own.next().is_none()
+            && index
+                .aliases
+                .get(alias)
+                .is_some_and(|alias| alias.is_write_index.is_none())
+    })
 }
 
 /// Validates an index name, with OpenSearch's error messages.
@@ -236,7 +355,10 @@ pub fn validate(name: &str) -> Result<()> {
         other => other,
     })?;
     if name.chars().any(char::is_uppercase) {
-        return Err(Error::InvalidIndexName { name: name.to_owned(), detail: "must be lowercase".into() });
+        return Err(Error::InvalidIndexName {
+            name: name.to_owned(),
+            detail: "must be lowercase".into(),
+        });
     }
     Ok(())
 }
@@ -257,14 +379,23 @@ pub fn validate_alias(name: &str) -> Result<()> {
     } else if name.starts_with(['_', '-', '+']) {
         "must not start with '_', '-', or '+'"
     } else if name.len() > NAME_BYTES_MAX {
-        let detail = format!("index name is too long, ({} > {NAME_BYTES_MAX})", name.len());
-        return Err(Error::InvalidAliasName { name: name.to_owned(), detail });
+        let detail = format!(
+            "index name is too long, ({} > {NAME_BYTES_MAX})",
+            name.len()
+        );
+        return Err(Error::InvalidAliasName {
+            name: name.to_owned(),
+            detail,
+        });
     } else if name == "." || name == ".." {
         "must not be '.' or '..'"
     } else {
         return Ok(());
     };
-    Err(Error::InvalidAliasName { name: name.to_owned(), detail: detail.to_owned() })
+    Err(Error::InvalidAliasName {
+        name: name.to_owned(),
+        detail: detail.to_owned(),
+    })
 }
 
 #[cfg(test)]
@@ -274,7 +405,21 @@ mod tests {
     #[test]
     fn names_follow_the_rules() {
         assert!(validate("logs-2026.01").is_ok());
-        for bad in ["", "A", "_a", "-a", "+a", ".", "..", "a b", "a/b", "../x", "a:b", "a#b", &"x".repeat(256)] {
+        for bad in [
+            "",
+            "A",
+            "_a",
+            "-a",
+            "+a",
+            ".",
+            "..",
+            "a b",
+            "a/b",
+            "../x",
+            "a:b",
+            "a#b",
+            &"x".repeat(256),
+        ] {
             assert!(validate(bad).is_err(), "{bad}");
         }
     }

@@ -1,9 +1,11 @@
-//! The readiness of a follower cluster when its leader last answered. During an outage nothing else knows what the leader had.
+//! The readiness of a follower cluster when its leader last answered. During an outage nothing else
+//! knows what the leader had.
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// What was found about a leader or a group. The record of every promotion has one, so empty fields are not stored.
+/// What was found about a leader or a group. The record of every promotion has one, so empty fields
+/// are not stored.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LastReadiness {
     /// When, in epoch milliseconds.

@@ -2,8 +2,8 @@
 //!
 //! - *What it is*: [`ClusterState`], immutable and shared by `Arc`.
 //! - *Types to know*: [`IndexMetadata`], [`ShardRouting`], [`ReplicationEntry`].
-//! - **Invariants**: only a committed [`crate::command::Command`] changes the state. Its maps are ordered, so every node computes the same result.
-//!   It holds no documents.
+//! - **Invariants**: only a committed [`crate::command::Command`] changes the state. Its maps are
+//!   ordered, so every node computes the same result. It holds no documents.
 //! - *How it fails*: it is plain data and does not fail.
 //! - *How it is tested*: with the commands.
 #![warn(missing_docs)]
@@ -76,10 +76,16 @@ pub use disk::{DiskFault, DiskLevel, DiskPressure, DiskUsage, FaultyDisk};
 pub use index::{AliasMetadata, IndexMetadata, IndexOrigin, IndexState, ShardMetadata};
 pub use persistent_task::PersistentTask;
 pub use replication::{
-    DeltaOutcome, FilledFrom, FollowRule, Kept, LeaderVersions, ReplicationEntry, ReplicationState, RestLeader, ShardDelta, UseRoles,
+    DeltaOutcome, FilledFrom, FollowRule, Kept, LeaderVersions, ReplicationEntry, ReplicationState,
+    RestLeader, ShardDelta, UseRoles,
 };
-pub use routing::{AllocationAttempt, CopyState, IndexRouting, ShardRouting, Unassigned, UnassignedReason};
-pub use templates::{ComponentTemplate, IndexTemplate, Layers, LegacyTemplate, TemplateParts, TemplateSource, Templates};
+pub use routing::{
+    AllocationAttempt, CopyState, IndexRouting, ShardRouting, Unassigned, UnassignedReason,
+};
+pub use templates::{
+    ComponentTemplate, IndexTemplate, Layers, LegacyTemplate, TemplateParts, TemplateSource,
+    Templates,
+};
 
 use serde::{Deserialize, Serialize};
 use shared_map::SharedMap;
@@ -90,11 +96,13 @@ use std::sync::Arc;
 use tandem_common::error::BlockReason;
 use tandem_common::script::StoredScripts;
 use tandem_common::settings::catalogue::{
-    BLOCKS_METADATA, BLOCKS_READ, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, BLOCKS_WRITE, CLUSTER_READ_ONLY,
-    CLUSTER_READ_ONLY_ALLOW_DELETE, MAX_SHARDS_PER_NODE, USER_METADATA,
+    BLOCKS_METADATA, BLOCKS_READ, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, BLOCKS_WRITE,
+    CLUSTER_READ_ONLY, CLUSTER_READ_ONLY_ALLOW_DELETE, MAX_SHARDS_PER_NODE, USER_METADATA,
 };
 use tandem_common::settings::{SettingSource, SettingValue};
-use tandem_common::{Error, IndexUuid, NodeId, Result, SessionId, Settings, feature_level, planted};
+use tandem_common::{
+    Error, IndexUuid, NodeId, Result, SessionId, Settings, feature_level, planted,
+};
 
 /// The state that Raft replicates to every node.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -123,7 +131,8 @@ pub struct ClusterState {
     pub persistent: Settings,
     /// Cluster settings that a full restart clears.
     pub transient: Settings,
-    /// Cluster settings from the cluster manager's node configuration. Persistent and transient settings override them.
+    /// Cluster settings from the cluster manager's node configuration. Persistent and transient
+    /// settings override them.
     #[serde(default)]
     pub configured: Settings,
     /// Cross-cluster replications, by follower index name.
@@ -134,10 +143,12 @@ pub struct ClusterState {
     /// Replication groups, by name.
     #[serde(default)]
     pub groups: BTreeMap<String, Arc<groups::Group>>,
-    /// By group, the overrides that it had on reaching feature level 13 if its leader had changed by then. See [`overrides::suspects`].
+    /// By group, the overrides that it had on reaching feature level 13 if its leader had changed
+    /// by then. See [`overrides::suspects`].
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub suspect_overrides: BTreeMap<String, Settings>,
-    /// The newest state of its leader that each group and rule has taken anything from, by [`FollowRule::position_key`].
+    /// The newest state of its leader that each group and rule has taken anything from, by
+    /// [`FollowRule::position_key`].
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub leader_positions: BTreeMap<String, lineage::StatePosition>,
     /// The synchronous followers of the indices that this cluster leads.
@@ -167,7 +178,8 @@ pub struct ClusterState {
     /// What the other clusters of groups have announced, by the alias of the connection.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub known_remotes: BTreeMap<String, Arc<known_remotes::KnownRemote>>,
-    /// The UUIDs of the clusters whose calls are refused, because they were replaced or removed from a pair.
+    /// The UUIDs of the clusters whose calls are refused, because they were replaced or removed
+    /// from a pair.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub revoked_clusters: BTreeSet<String>,
     /// The latest rotation of the generated CA.
@@ -222,8 +234,8 @@ pub struct ClusterState {
     /// The definitions of ingest pipelines, by id.
     #[serde(default)]
     pub ingest_pipelines: BTreeMap<String, Arc<serde_json::Value>>,
-    /// The pipelines that indices and templates referred to before ingest pipelines were supported. Writes skip each until it is first
-    /// stored.
+    /// The pipelines that indices and templates referred to before ingest pipelines were supported.
+    /// Writes skip each until it is first stored.
     #[serde(default)]
     pub awaited_pipelines: BTreeSet<String>,
     /// The data streams, by name.
@@ -253,7 +265,8 @@ pub struct ClusterState {
     /// The analysis files that this cluster has taken as a standby.
     #[serde(default, skip_serializing_if = "standby::AnalysisFiles::is_empty")]
     pub analysis_files: Arc<standby::AnalysisFiles>,
-    /// Users and roles; `None` until security is turned on. It holds secrets, so no response may render it.
+    /// Users and roles; `None` until security is turned on. It holds secrets, so no response may
+    /// render it.
     #[serde(default)]
     pub security: Option<Arc<security::SecurityDocument>>,
     /// What makes the next allocation cheap. It is neither stored nor compared.
@@ -270,7 +283,8 @@ pub struct VotingExclusion {
     pub node_name: String,
 }
 
-/// The feature level of this build. `docs/reference/deployment/upgrades.md` lists what waits for it.
+/// The feature level of this build. `docs/reference/deployment/upgrades.md` lists what waits for
+/// it.
 pub const FEATURE_LEVEL: u32 = 14;
 
 /// How long a node may serve writes after the cluster manager last confirmed it.
@@ -305,20 +319,37 @@ impl DiscoveryNode {
 
     /// Whether the node may vote and become cluster manager.
     pub fn is_manager_eligible(&self) -> bool {
-        self.roles.iter().any(|role| role == "cluster_manager" || role == "master")
+        self.roles
+            .iter()
+            .any(|role| role == "cluster_manager" || role == "master")
     }
 }
 
 impl fmt::Display for DiscoveryNode {
     /// Formats the node as OpenSearch does in messages.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (host, _) = self.transport_address.rsplit_once(':').unwrap_or((&self.transport_address, ""));
-        let mut letters: Vec<char> = self.roles.iter().filter_map(|role| role_letter(role)).collect();
+        let (host, _) = self
+            .transport_address
+            .rsplit_once(':')
+            .unwrap_or((&self.transport_address, ""));
+        let mut letters: Vec<char> = self
+            .roles
+            .iter()
+            .filter_map(|role| role_letter(role))
+            .collect();
         letters.sort_unstable();
-        write!(f, "{{{}}}{{{}}}{{{:016x}}}{{{host}}}{{{}}}", self.name, self.id, self.session.0, self.transport_address)?;
+        write!(
+            f,
+            "{{{}}}{{{}}}{{{:016x}}}{{{host}}}{{{}}}",
+            self.name, self.id, self.session.0, self.transport_address
+        )?;
         write!(f, "{{{}}}", letters.into_iter().collect::<String>())?;
         if !self.attributes.is_empty() {
-            let attributes: Vec<String> = self.attributes.iter().map(|(key, value)| format!("{key}={value}")).collect();
+            let attributes: Vec<String> = self
+                .attributes
+                .iter()
+                .map(|(key, value)| format!("{key}={value}"))
+                .collect();
             write!(f, "{{{}}}", attributes.join(", "))?;
         }
         Ok(())
@@ -336,10 +367,13 @@ fn role_letter(role: &str) -> Option<char> {
     }
 }
 
-/// Transient settings override persistent ones, which override the configuration of the cluster manager.
+/// Transient settings override persistent ones, which override the configuration of the cluster
+/// manager.
 impl SettingSource for ClusterState {
     fn setting(&self, key: &str) -> Option<&SettingValue> {
-        [&self.transient, &self.persistent, &self.configured].into_iter().find_map(|settings| settings.get(key))
+        [&self.transient, &self.persistent, &self.configured]
+            .into_iter()
+            .find_map(|settings| settings.get(key))
     }
 }
 
@@ -349,36 +383,66 @@ impl ClusterState {
     /// # Errors
     /// `index_not_found_exception`.
     pub fn index(&self, name: &str) -> Result<&Arc<IndexMetadata>> {
-        self.indices.get(name).ok_or_else(|| Error::IndexNotFound { index: name.to_owned() })
+        self.indices.get(name).ok_or_else(|| Error::IndexNotFound {
+            index: name.to_owned(),
+        })
     }
 
     /// Looks up an index by UUID.
     pub fn index_by_uuid(&self, uuid: &IndexUuid) -> Option<&Arc<IndexMetadata>> {
-        self.routing.get(uuid).map_or_else(|| self.scan_for(uuid), |routing| self.index_of_routing(uuid, routing))
+        self.routing.get(uuid).map_or_else(
+            || self.scan_for(uuid),
+            |routing| self.index_of_routing(uuid, routing),
+        )
     }
 
     /// As [`Self::index_by_uuid`], for a caller that has the routing table of the index.
-    pub(crate) fn index_of_routing(&self, uuid: &IndexUuid, routing: &IndexRouting) -> Option<&Arc<IndexMetadata>> {
+    pub(crate) fn index_of_routing(
+        &self,
+        uuid: &IndexUuid,
+        routing: &IndexRouting,
+    ) -> Option<&Arc<IndexMetadata>> {
         // In older snapshots the routing table lacks the index name.
-        self.indices.get(&routing.index).filter(|index| index.uuid == *uuid).or_else(|| self.scan_for(uuid))
+        self.indices
+            .get(&routing.index)
+            .filter(|index| index.uuid == *uuid)
+            .or_else(|| self.scan_for(uuid))
     }
 
     fn scan_for(&self, uuid: &IndexUuid) -> Option<&Arc<IndexMetadata>> {
         self.indices.values().find(|index| index.uuid == *uuid)
     }
 
-    /// Returns the indices whose metadata, routing or replication entry changed since `before`. Compares `Arc` pointers, not contents.
+    /// Returns the indices whose metadata, routing or replication entry changed since `before`.
+    /// Compares `Arc` pointers, not contents.
     pub fn changed_since(&self, before: &ClusterState) -> BTreeSet<IndexUuid> {
         let mut changed = BTreeSet::new();
-        let mut note = |index: Option<&Arc<IndexMetadata>>| changed.extend(index.map(|index| index.uuid.clone()));
+        let mut note = |index: Option<&Arc<IndexMetadata>>| {
+            changed.extend(index.map(|index| index.uuid.clone()))
+        };
         for name in self.indices.differing_keys(&before.indices) {
             note(self.indices.get(name));
             note(before.indices.get(name));
         }
-        differing_keys(&self.replications, &before.replications).for_each(|name| note(self.indices.get(name)));
-        changed.extend(self.kept_open.symmetric_difference(&before.kept_open).cloned());
-        changed.extend(self.archive.kept_open.symmetric_difference(&before.archive.kept_open).cloned());
-        changed.extend(self.routing.differing_keys(&before.routing).into_iter().cloned());
+        differing_keys(&self.replications, &before.replications)
+            .for_each(|name| note(self.indices.get(name)));
+        changed.extend(
+            self.kept_open
+                .symmetric_difference(&before.kept_open)
+                .cloned(),
+        );
+        changed.extend(
+            self.archive
+                .kept_open
+                .symmetric_difference(&before.archive.kept_open)
+                .cloned(),
+        );
+        changed.extend(
+            self.routing
+                .differing_keys(&before.routing)
+                .into_iter()
+                .cloned(),
+        );
         changed
     }
 
@@ -389,17 +453,25 @@ impl ClusterState {
 
     /// Iterates mutably over all shard copies.
     pub(crate) fn copies_mut(&mut self) -> impl Iterator<Item = &mut ShardRouting> {
-        self.routing.values_mut().flat_map(|routing| Arc::make_mut(routing).shards.iter_mut().flatten())
+        self.routing
+            .values_mut()
+            .flat_map(|routing| Arc::make_mut(routing).shards.iter_mut().flatten())
     }
 
     /// Returns the copies of each shard of an index; empty if the index does not exist.
     pub fn shards(&self, uuid: &IndexUuid) -> &[Vec<ShardRouting>] {
-        self.routing.get(uuid).map(|routing| routing.shards.as_slice()).unwrap_or_default()
+        self.routing
+            .get(uuid)
+            .map(|routing| routing.shards.as_slice())
+            .unwrap_or_default()
     }
 
     /// Returns the copies of a shard; empty if the shard does not exist.
     pub fn copies(&self, uuid: &IndexUuid, shard: u32) -> &[ShardRouting] {
-        self.routing.get(uuid).map(|routing| routing.copies(shard)).unwrap_or_default()
+        self.routing
+            .get(uuid)
+            .map(|routing| routing.copies(shard))
+            .unwrap_or_default()
     }
 
     /// The primary of a shard.
@@ -414,18 +486,27 @@ impl ClusterState {
 
     /// Whether the primary of a shard has started.
     pub fn is_primary_started(&self, uuid: &IndexUuid, shard: u32) -> bool {
-        self.primary(uuid, shard).is_some_and(ShardRouting::is_started)
+        self.primary(uuid, shard)
+            .is_some_and(ShardRouting::is_started)
     }
 
     /// Returns the concrete indices of an alias, sorted by name.
     pub fn alias(&self, name: &str) -> Vec<&Arc<IndexMetadata>> {
-        self.indices.values().filter(|index| index.aliases.contains_key(name)).collect()
+        self.indices
+            .values()
+            .filter(|index| index.aliases.contains_key(name))
+            .collect()
     }
 
-    /// Returns the explicit cluster settings, without user metadata. Transient overrides persistent, which overrides configured.
+    /// Returns the explicit cluster settings, without user metadata. Transient overrides
+    /// persistent, which overrides configured.
     pub fn effective_settings(&self) -> Settings {
-        let all = [&self.configured, &self.persistent, &self.transient].into_iter().flat_map(Settings::iter);
-        all.filter(|(key, _)| !key.starts_with(USER_METADATA.prefix())).map(|(key, value)| (key.to_owned(), value.clone())).collect()
+        let all = [&self.configured, &self.persistent, &self.transient]
+            .into_iter()
+            .flat_map(Settings::iter);
+        all.filter(|(key, _)| !key.starts_with(USER_METADATA.prefix()))
+            .map(|(key, value)| (key.to_owned(), value.clone()))
+            .collect()
     }
 
     /// Rejects a node whose feature level is below the cluster's.
@@ -455,7 +536,8 @@ impl ClusterState {
         )))
     }
 
-    /// Whether the shards of closed indices are allocated, recovered and moved like those of open ones.
+    /// Whether the shards of closed indices are allocated, recovered and moved like those of open
+    /// ones.
     pub fn replicates_closed_indices(&self) -> bool {
         self.feature_level >= feature_level::CLOSED_INDEX_ALLOCATION
     }
@@ -465,15 +547,23 @@ impl ClusterState {
         index.state == IndexState::Open || self.replicates_closed_indices()
     }
 
-    /// Whether the stores of a shard must be open. For a closed index, that is during a recovery or a snapshot, in a group, and until
-    /// the archive has it.
+    /// Whether the stores of a shard must be open. For a closed index, that is during a recovery or
+    /// a snapshot, in a group, and until the archive has it.
     pub fn needs_open_stores(&self, index: &IndexMetadata, shard: u32) -> bool {
-        let recovers = || self.copies(&index.uuid, shard).iter().any(|copy| copy.state == CopyState::Initializing);
-        let is_copied = || self.snapshots.is_snapshotting(&index.uuid) || self.is_kept_open_for_archive(&index.uuid);
+        let recovers = || {
+            self.copies(&index.uuid, shard)
+                .iter()
+                .any(|copy| copy.state == CopyState::Initializing)
+        };
+        let is_copied = || {
+            self.snapshots.is_snapshotting(&index.uuid)
+                || self.is_kept_open_for_archive(&index.uuid)
+        };
         self.is_replicable(index) || (self.replicates_closed_indices() && recovers()) || is_copied()
     }
 
-    /// Whether an index can send operations to another cluster or receive them: it is open, or its stores are.
+    /// Whether an index can send operations to another cluster or receive them: it is open, or its
+    /// stores are.
     pub fn is_replicable(&self, index: &IndexMetadata) -> bool {
         index.state == IndexState::Open || self.kept_open.contains(&index.uuid)
     }
@@ -483,8 +573,8 @@ impl ClusterState {
         u32::try_from(self.nodes.values().filter(|node| node.is_data()).count()).unwrap_or(u32::MAX)
     }
 
-    /// Checks that `added` more shard copies fit within `cluster.max_shards_per_node`. Closed indices do not count, nor do
-    /// branches, which give way.
+    /// Checks that `added` more shard copies fit within `cluster.max_shards_per_node`. Closed
+    /// indices do not count, nor do branches, which give way.
     ///
     /// # Errors
     /// `validation_exception` if the limit would be exceeded.
@@ -492,7 +582,10 @@ impl ClusterState {
         let nodes = self.data_nodes() as usize;
         let per_node = MAX_SHARDS_PER_NODE.get(self);
         let most = nodes.saturating_mul(per_node);
-        let open = self.indices.values().filter(|index| index.state == IndexState::Open && !index.is_branch());
+        let open = self
+            .indices
+            .values()
+            .filter(|index| index.state == IndexState::Open && !index.is_branch());
         let present: usize = open.map(|index| index.copies_configured()).sum();
         if nodes == 0 || added == 0 || present.saturating_add(added) <= most {
             return Ok(());
@@ -504,18 +597,30 @@ impl ClusterState {
         })
     }
 
-    /// Returns the cluster-wide read-only blocks, which reject every change except their own removal.
+    /// Returns the cluster-wide read-only blocks, which reject every change except their own
+    /// removal.
     pub fn global_blocks(&self) -> Vec<BlockReason> {
-        let read_only = CLUSTER_READ_ONLY.get(self).then(|| block(6, "cluster read-only (api)", "FORBIDDEN"));
-        let allow_delete = CLUSTER_READ_ONLY_ALLOW_DELETE
+        let read_only = CLUSTER_READ_ONLY
             .get(self)
-            .then(|| block(ALLOW_DELETE_BLOCK, "cluster read-only / allow delete (api)", "FORBIDDEN"));
+            .then(|| block(6, "cluster read-only (api)", "FORBIDDEN"));
+        let allow_delete = CLUSTER_READ_ONLY_ALLOW_DELETE.get(self).then(|| {
+            block(
+                ALLOW_DELETE_BLOCK,
+                "cluster read-only / allow delete (api)",
+                "FORBIDDEN",
+            )
+        });
         read_only.into_iter().chain(allow_delete).collect()
     }
 
-    /// Returns the write blocks of an index. Excludes [`Self::global_blocks`], which need not be checked per document.
+    /// Returns the write blocks of an index. Excludes [`Self::global_blocks`], which need not be
+    /// checked per document.
     pub fn write_blocks(&self, index: &IndexMetadata) -> Vec<BlockReason> {
-        let mut blocks: Vec<BlockReason> = self.own_blocks(index).into_iter().filter(|block| block.id != METADATA_BLOCK).collect();
+        let mut blocks: Vec<BlockReason> = self
+            .own_blocks(index)
+            .into_iter()
+            .filter(|block| block.id != METADATA_BLOCK)
+            .collect();
         if BLOCKS_WRITE.get(&index.settings) {
             blocks.push(block(8, "index write (api)", "FORBIDDEN"));
         }
@@ -524,11 +629,15 @@ impl ClusterState {
 
     /// Returns the read blocks of an index.
     pub fn read_blocks(&self, index: &IndexMetadata) -> Vec<BlockReason> {
-        if BLOCKS_READ.get(&index.settings) { vec![block(7, "index read (api)", "FORBIDDEN")] } else { Vec::new() }
+        if BLOCKS_READ.get(&index.settings) {
+            vec![block(7, "index read (api)", "FORBIDDEN")]
+        } else {
+            Vec::new()
+        }
     }
 
-    /// Returns the blocks on changing an index's mapping, settings and aliases. All but [`ALLOW_DELETE_BLOCK`] and [`DISK_BLOCK`] also
-    /// prevent deleting the index.
+    /// Returns the blocks on changing an index's mapping, settings and aliases. All but
+    /// [`ALLOW_DELETE_BLOCK`] and [`DISK_BLOCK`] also prevent deleting the index.
     pub fn metadata_blocks(&self, index: &IndexMetadata) -> Vec<BlockReason> {
         let mut blocks = self.global_blocks();
         blocks.extend(self.own_blocks(index));
@@ -544,22 +653,37 @@ impl ClusterState {
         if BLOCKS_METADATA.get(&index.settings) {
             blocks.push(block(METADATA_BLOCK, "index metadata (api)", "FORBIDDEN"));
         }
-        let mut follows = self.replications.get(&index.name).is_some_and(|entry| entry.follows(index));
+        let mut follows = self
+            .replications
+            .get(&index.name)
+            .is_some_and(|entry| entry.follows(index));
         planted!(FollowerNotBlocked, follows = false);
         if follows {
             let leader = self.led_by(index);
-            blocks.push(BlockReason { leader, ..block(REPLICATION_BLOCK, "index read-only(cross-cluster-replication)", "FORBIDDEN") });
+            blocks.push(BlockReason {
+                leader,
+                ..block(
+                    REPLICATION_BLOCK,
+                    "index read-only(cross-cluster-replication)",
+                    "FORBIDDEN",
+                )
+            });
         }
         if BLOCKS_READ_ONLY_ALLOW_DELETE.get(&index.settings) {
-            let description = "disk usage exceeded flood-stage watermark, index has read-only-allow-delete block";
+            let description =
+                "disk usage exceeded flood-stage watermark, index has read-only-allow-delete block";
             blocks.push(block(DISK_BLOCK, description, "TOO_MANY_REQUESTS"));
         }
         blocks
     }
 }
 
-/// Returns the keys that are in only one map or point to different `Arc`s. Uses a merge join, as the maps are large and nearly equal.
-fn differing_keys<'a, K: Ord, V>(one: &'a BTreeMap<K, Arc<V>>, other: &'a BTreeMap<K, Arc<V>>) -> impl Iterator<Item = &'a K> {
+/// Returns the keys that are in only one map or point to different `Arc`s. Uses a merge join, as
+/// the maps are large and nearly equal.
+fn differing_keys<'a, K: Ord, V>(
+    one: &'a BTreeMap<K, Arc<V>>,
+    other: &'a BTreeMap<K, Arc<V>>,
+) -> impl Iterator<Item = &'a K> {
     differing_entries(one.iter(), other.iter())
 }
 
@@ -605,5 +729,10 @@ pub const ALLOW_DELETE_BLOCK: u32 = 13;
 const METADATA_BLOCK: u32 = 9;
 
 fn block(id: u32, description: &str, status_name: &str) -> BlockReason {
-    BlockReason { id, description: description.into(), status_name: status_name.into(), leader: None }
+    BlockReason {
+        id,
+        description: description.into(),
+        status_name: status_name.into(),
+        leader: None,
+    }
 }

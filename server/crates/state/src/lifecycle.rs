@@ -25,12 +25,16 @@ pub struct Lifecycle {
 }
 
 impl Lifecycle {
-    /// Keeps the numbers that this cluster gives out after a promotion above one that it has taken from its leader.
+    /// Keeps the numbers that this cluster gives out after a promotion above one that it has taken
+    /// from its leader.
     pub(crate) fn count_on_from(&mut self, taken: Option<u64>) {
-        self.next_seq_no = self.next_seq_no.max(taken.map_or(0, |taken| taken.saturating_add(1)));
+        self.next_seq_no = self
+            .next_seq_no
+            .max(taken.map_or(0, |taken| taken.saturating_add(1)));
     }
 
-    /// Whether a policy deleted the follower of this leader index, so that no auto-follow rule may fetch it again.
+    /// Whether a policy deleted the follower of this leader index, so that no auto-follow rule may
+    /// fetch it again.
     pub fn was_deleted(&self, leader_index: &IndexUuid) -> bool {
         self.deleted_leaders.contains(leader_index)
     }
@@ -47,7 +51,8 @@ pub struct StoredPolicy {
     pub seq_no: u64,
     /// The policy with its defaults filled in, as `GET` returns it.
     pub definition: Value,
-    /// The user who stored it. Indices that get it from a template are managed with this user's permissions.
+    /// The user who stored it. Indices that get it from a template are managed with this user's
+    /// permissions.
     pub user: Option<User>,
 }
 
@@ -58,11 +63,13 @@ pub struct ManagedIndex {
     pub revision: u64,
     /// The policy as it was when it was attached.
     pub policy: Arc<StoredPolicy>,
-    /// The user whose permissions its actions run with; `None` if the policy was attached without security.
+    /// The user whose permissions its actions run with; `None` if the policy was attached without
+    /// security.
     pub user: Option<User>,
     /// A requested change of policy that has not taken effect yet.
     pub change: Option<PolicyChange>,
-    /// Whether the policy was added to a whole data stream, so that the next backing index gets it too.
+    /// Whether the policy was added to a whole data stream, so that the next backing index gets it
+    /// too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_inherited: bool,
     /// Its progress through the policy.
@@ -105,8 +112,9 @@ pub struct Progress {
     pub completed: bool,
     /// Whether a rollover action has rolled the index over; `None` before such an action.
     pub rolled_over: Option<bool>,
-    /// When the action found that the index had been rolled over. A follower has no other record of that. Without `rolled_over`, it is
-    /// the [origin of the age](Self::age_origin). That has no field of its own, because a standby of 0.13 must carry it.
+    /// When the action found that the index had been rolled over. A follower has no other record of
+    /// that. Without `rolled_over`, it is the [origin of the age](Self::age_origin). That has no
+    /// field of its own, because a standby of 0.13 must carry it.
     pub rolled_over_at: Option<i64>,
     /// The index that the rollover created.
     pub rolled_over_index_name: Option<String>,
@@ -116,7 +124,8 @@ pub struct Progress {
 const NOT_YET: i64 = i64::MAX;
 
 impl Progress {
-    /// Whether the policy was about to end the writes to a write index, and has not seen its rollover yet.
+    /// Whether the policy was about to end the writes to a write index, and has not seen its
+    /// rollover yet.
     pub fn awaits_rollover(&self) -> bool {
         self.rolled_over.is_none() && self.rolled_over_at == Some(NOT_YET)
     }
@@ -126,9 +135,14 @@ impl Progress {
         self.count_age_from(NOT_YET);
     }
 
-    /// Returns the time of that rollover, from which the age of the index counts instead of its creation.
+    /// Returns the time of that rollover, from which the age of the index counts instead of its
+    /// creation.
     pub fn age_origin(&self) -> Option<i64> {
-        if self.rolled_over.is_some() || self.awaits_rollover() { None } else { self.rolled_over_at }
+        if self.rolled_over.is_some() || self.awaits_rollover() {
+            None
+        } else {
+            self.rolled_over_at
+        }
     }
 
     /// Sets the [origin of the age](Self::age_origin).

@@ -1,5 +1,5 @@
-//! Measures the nesting depth of JSON. serde_json writes any depth but reads only [`DEPTH_MAX`] levels, so JSON is measured before it is
-//! sent or stored.
+//! Measures the nesting depth of JSON. serde_json writes any depth but reads only [`DEPTH_MAX`]
+//! levels, so JSON is measured before it is sent or stored.
 
 /// The maximum depth that serde_json parses.
 pub const DEPTH_MAX: usize = 127;
@@ -34,14 +34,22 @@ mod tests {
 
     #[test]
     fn brackets_in_strings_do_not_count() {
-        for (json, expected) in [("1", 0), ("[[],{}]", 2), (r#"{"[[":"\"[["}"#, 1), (r#"["\\",[[""]]]"#, 3)] {
+        for (json, expected) in [
+            ("1", 0),
+            ("[[],{}]", 2),
+            (r#"{"[[":"\"[["}"#, 1),
+            (r#"["\\",[[""]]]"#, 3),
+        ] {
             assert_eq!(depth(json), expected, "{json}");
         }
     }
 
     #[test]
     fn the_limit_is_that_of_the_library() {
-        let reads = |levels| serde_json::from_str::<serde_json::Value>(&("[".repeat(levels) + &"]".repeat(levels))).is_ok();
+        let reads = |levels| {
+            serde_json::from_str::<serde_json::Value>(&("[".repeat(levels) + &"]".repeat(levels)))
+                .is_ok()
+        };
         assert!(reads(DEPTH_MAX) && !reads(DEPTH_MAX + 1));
     }
 }

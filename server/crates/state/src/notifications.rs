@@ -18,7 +18,9 @@ pub struct Channel {
 /// Omits the contents, because the URL and the headers of a webhook are its credentials.
 impl fmt::Debug for Channel {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Channel").field("updated_millis", &self.updated_millis).finish_non_exhaustive()
+        f.debug_struct("Channel")
+            .field("updated_millis", &self.updated_millis)
+            .finish_non_exhaustive()
     }
 }
 

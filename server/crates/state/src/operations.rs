@@ -1,7 +1,8 @@
 //! The persistent state of switchovers, failbacks and rejoins.
 //!
-//! An [`Operation`] is a list of steps and a position in it. A switch has one in each cluster, under the same id. The old leader's is the
-//! *handover*, and its fence is derived from its position, so an operation that has ended cannot leave one behind.
+//! An [`Operation`] is a list of steps and a position in it. A switch has one in each cluster,
+//! under the same id. The old leader's is the *handover*, and its fence is derived from its
+//! position, so an operation that has ended cannot leave one behind.
 
 use super::groups::{AloneAfter, Group, GroupOptions, Peer};
 use super::lead::LEAD_BLOCK;
@@ -25,7 +26,8 @@ pub struct Operations {
     pub all: Vec<Arc<Operation>>,
     /// The clusters that may take indices over once, by UUID.
     pub consents: BTreeMap<String, Consent>,
-    /// The groups that other clusters follow, oldest first, each with the name of its cluster. A rebuilt cluster gets them back.
+    /// The groups that other clusters follow, oldest first, each with the name of its cluster. A
+    /// rebuilt cluster gets them back.
     pub definitions: Vec<(String, Arc<Definition>)>,
 }
 
@@ -96,7 +98,8 @@ pub enum Step {
     StopWrites,
     /// Waits until this cluster has all of them.
     Drain,
-    /// The old leader waits for that. Until this step is done it may take writes again without asking.
+    /// The old leader waits for that. Until this step is done it may take writes again without
+    /// asking.
     HandOver,
     /// This cluster is promoted. From here on the operation only goes forward.
     Promote,
@@ -127,7 +130,8 @@ pub enum Scope {
 /// What a cluster needs to follow a group.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Definition {
-    /// Its name, rule, options and promotions. Aliases in it are those of the cluster that it came from.
+    /// Its name, rule, options and promotions. Aliases in it are those of the cluster that it came
+    /// from.
     pub group: Group,
     /// The witness, if it has failover.
     pub witness: Option<Peer>,
@@ -176,7 +180,8 @@ pub struct Report {
     pub write_indices: BTreeMap<String, String>,
     /// Outside groups, the report of the promotion.
     pub promotion: Option<serde_json::Value>,
-    /// Whether the old leader of a switchover had a full disk when it stopped its writes, so that it will not be in sync afterwards.
+    /// Whether the old leader of a switchover had a full disk when it stopped its writes, so that
+    /// it will not be in sync afterwards.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_leader_full: bool,
 }
@@ -207,14 +212,35 @@ impl Kind {
 impl Definition {
     /// Returns the definition of a group of `state`.
     pub fn of(state: &ClusterState, group: &Group) -> Self {
-        let rule = FollowRule { paused: false, user: None, ..FollowRule::clone(&group.rule) };
-        let witness = if group.options.failover.is_some() { state.leads.record(&group.name) } else { None };
-        // The clusters tell each other `alone_after` by themselves. A copy of it here would only grow stale.
-        let options = GroupOptions { alone_after: AloneAfter::default(), ..group.options.clone() };
+        let rule = FollowRule {
+            paused: false,
+            user: None,
+            ..FollowRule::clone(&group.rule)
+        };
+        let witness = if group.options.failover.is_some() {
+            state.leads.record(&group.name)
+        } else {
+            None
+        };
+        // The clusters tell each other `alone_after` by themselves. A copy of it here would only
+        // grow stale.
+        let options = GroupOptions {
+            alone_after: AloneAfter::default(),
+            ..group.options.clone()
+        };
         let name = group.name.clone();
         let promotions = group.promotions;
-        let group = Group { name, rule: Arc::new(rule), options, promotions, ..Group::default() };
-        Self { group, witness: witness.map(|record| record.terms.witness.clone()) }
+        let group = Group {
+            name,
+            rule: Arc::new(rule),
+            options,
+            promotions,
+            ..Group::default()
+        };
+        Self {
+            group,
+            witness: witness.map(|record| record.terms.witness.clone()),
+        }
     }
 }
 
@@ -227,7 +253,8 @@ impl Scope {
         }
     }
 
-    /// Returns the pattern of the group, or the names of the indices, as permissions are checked on them.
+    /// Returns the pattern of the group, or the names of the indices, as permissions are checked on
+    /// them.
     pub fn names(&self) -> Vec<String> {
         match self {
             Scope::Group(definition) => vec![definition.group.local_pattern()],
@@ -243,11 +270,14 @@ impl Scope {
         }
     }
 
-    /// Whether it has the index `name` of the leader `state`, or would have a new index of that name.
+    /// Whether it has the index `name` of the leader `state`, or would have a new index of that
+    /// name.
     pub fn covers(&self, state: &ClusterState, name: &str) -> bool {
         match (self, state.indices.get(name)) {
             (Scope::Group(definition), Some(index)) => definition.group.covers(index),
-            (Scope::Group(definition), None) => definition.group.covers_name(name) && !state.is_drill_name(name),
+            (Scope::Group(definition), None) => {
+                definition.group.covers_name(name) && !state.is_drill_name(name)
+            }
             (Scope::Indices(indices), _) => indices.pairs.iter().any(|pair| pair.here == name),
         }
     }
@@ -255,9 +285,10 @@ impl Scope {
     /// Whether both act on one group or index.
     pub fn overlaps(&self, other: &Scope) -> bool {
         match (self, other) {
-            (Scope::Indices(one), Scope::Indices(other)) => {
-                one.pairs.iter().any(|one| other.pairs.iter().any(|pair| pair.here == one.here))
-            }
+            (Scope::Indices(one), Scope::Indices(other)) => one
+                .pairs
+                .iter()
+                .any(|one| other.pairs.iter().any(|pair| pair.here == one.here)),
             _ => self.group() == other.group(),
         }
     }
@@ -274,12 +305,20 @@ impl Operation {
 
     /// Whether a step is done.
     pub fn has_done(&self, step: Step) -> bool {
-        self.steps.iter().take(self.position).any(|done| *done == step)
+        self.steps
+            .iter()
+            .take(self.position)
+            .any(|done| *done == step)
     }
 
     /// Whether the promotion may be under way, so that neither cluster may give up by itself.
     pub fn is_committed(&self) -> bool {
-        self.step() == Some(if self.kind == Kind::Handover { Step::Follow } else { Step::Promote })
+        self.step()
+            == Some(if self.kind == Kind::Handover {
+                Step::Follow
+            } else {
+                Step::Promote
+            })
     }
 
     /// Whether it stops the writes of this cluster.
@@ -299,13 +338,20 @@ impl Operations {
     /// # Errors
     /// `resource_not_found_exception`.
     pub fn get(&self, id: &str) -> Result<&Arc<Operation>> {
-        let missing = || Error::ResourceNotFound { reason: format!("replication operation [{id}] does not exist") };
-        self.all.iter().find(|operation| operation.id == id).ok_or_else(missing)
+        let missing = || Error::ResourceNotFound {
+            reason: format!("replication operation [{id}] does not exist"),
+        };
+        self.all
+            .iter()
+            .find(|operation| operation.id == id)
+            .ok_or_else(missing)
     }
 
     /// The operations that have not ended.
     pub fn running(&self) -> impl Iterator<Item = &Arc<Operation>> {
-        self.all.iter().filter(|operation| operation.ended_millis.is_none())
+        self.all
+            .iter()
+            .filter(|operation| operation.ended_millis.is_none())
     }
 
     /// Refuses a second operation on the same indices.
@@ -313,16 +359,23 @@ impl Operations {
     /// # Errors
     /// `operation_in_progress_exception`.
     pub fn refuse_overlap(&self, scope: &Scope) -> Result<()> {
-        let Some(other) = self.running().find(|other| other.scope.overlaps(scope)) else { return Ok(()) };
+        let Some(other) = self.running().find(|other| other.scope.overlaps(scope)) else {
+            return Ok(());
+        };
         let kind = other.kind.as_str();
         let id = &other.id;
-        let reason = format!("the {kind} [{id}] is running; wait for it, or cancel it with DELETE /_plugins/_replication/_operations/{id}");
+        let reason = format!(
+            "the {kind} [{id}] is running; wait for it, or cancel it with DELETE /_plugins/_replication/_operations/{id}"
+        );
         Err(Error::named("operation_in_progress_exception", 409, reason))
     }
 
     /// Returns the group `name` as the cluster called `follower` has last defined it.
     pub fn definition(&self, follower: &str, name: &str) -> Option<&Arc<Definition>> {
-        self.definitions.iter().find(|(cluster, one)| cluster == follower && one.group.name == name).map(|(_, one)| one)
+        self.definitions
+            .iter()
+            .find(|(cluster, one)| cluster == follower && one.group.name == name)
+            .map(|(_, one)| one)
     }
 }
 
@@ -330,19 +383,40 @@ impl ClusterState {
     /// Refuses a write to, a change of, or the creation of an index that is being handed over.
     ///
     /// # Errors
-    /// For a group the block [`LEAD_BLOCK`], as when its lead moves by votes; otherwise [`HANDOVER_BLOCK`].
+    /// For a group the block [`LEAD_BLOCK`], as when its lead moves by votes; otherwise
+    /// [`HANDOVER_BLOCK`].
     pub fn refuse_fenced(&self, name: &str) -> Result<()> {
-        let fence = self.operations.all.iter().find(|operation| operation.is_fence() && operation.scope.covers(self, name));
+        let fence = self
+            .operations
+            .all
+            .iter()
+            .find(|operation| operation.is_fence() && operation.scope.covers(self, name));
         let Some(fence) = fence else { return Ok(()) };
-        if self.indices.get(name).is_some_and(|index| !self.is_leader_index(index)) {
+        if self
+            .indices
+            .get(name)
+            .is_some_and(|index| !self.is_leader_index(index))
+        {
             return Ok(());
         }
         let (id, status, status_name, what) = match fence.scope.group() {
             Some(group) => (LEAD_BLOCK, 503, "SERVICE_UNAVAILABLE", named_group(group)),
             None => (HANDOVER_BLOCK, 403, "FORBIDDEN", "index".to_owned()),
         };
-        let description = format!("{what} is being handed over to cluster [{}] by operation [{}]", fence.peer.name, fence.id);
-        let blocks = vec![BlockReason { id, description, status_name: status_name.into(), leader: None }];
-        Err(Error::ClusterBlock { index: Some(name.to_owned()), blocks, status })
+        let description = format!(
+            "{what} is being handed over to cluster [{}] by operation [{}]",
+            fence.peer.name, fence.id
+        );
+        let blocks = vec![BlockReason {
+            id,
+            description,
+            status_name: status_name.into(),
+            leader: None,
+        }];
+        Err(Error::ClusterBlock {
+            index: Some(name.to_owned()),
+            blocks,
+            status,
+        })
     }
 }

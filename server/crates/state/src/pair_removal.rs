@@ -1,4 +1,5 @@
-//! The record of a pair that is being removed. It outlives the group, so that an interrupted removal can be finished.
+//! The record of a pair that is being removed. It outlives the group, so that an interrupted
+//! removal can be finished.
 
 use crate::groups::Peer;
 use serde::{Deserialize, Serialize};
@@ -19,8 +20,10 @@ pub struct PairRemoval {
     pub lead_id: Option<String>,
     /// Whether other replication between the two clusters needs their connections and their trust.
     pub keeps_link: bool,
-    /// Whether failover is switched off without the voters, so that the other cluster may still depend on the witness.
+    /// Whether failover is switched off without the voters, so that the other cluster may still
+    /// depend on the witness.
     pub is_forced: bool,
-    /// Whether both clusters have dropped the group. From then on the other cluster may no longer accept calls.
+    /// Whether both clusters have dropped the group. From then on the other cluster may no longer
+    /// accept calls.
     pub are_both_detached: bool,
 }

@@ -23,7 +23,8 @@ pub const RESTORED: &str = "restored from a snapshot";
 pub enum PauseCause {
     /// A user has asked for it, or for something that entails it.
     Requested,
-    /// This cluster lacks something that a member of a group needs. It resumes by itself when that is there.
+    /// This cluster lacks something that a member of a group needs. It resumes by itself when that
+    /// is there.
     Lacking,
     /// The leader has lost what the follower has, which may be the only copy of it.
     HistoryLost,
@@ -47,7 +48,8 @@ pub enum PauseCause {
     Other,
 }
 
-/// What marks each cause in a reason, mostly the Java class of an error. The first that is found counts.
+/// What marks each cause in a reason, mostly the Java class of an error. The first that is found
+/// counts.
 const MARKS: [(&str, PauseCause); 10] = [
     (LACKS, PauseCause::Lacking),
     ("HistoryMismatchException", PauseCause::HistoryLost),
@@ -57,31 +59,49 @@ const MARKS: [(&str, PauseCause); 10] = [
     ("RetentionLeaseNotFoundException", PauseCause::LeaseExpired),
     ("OpenSearchSecurityException", PauseCause::PermissionMissing),
     ("IndexClosedException", PauseCause::LeaderClosed),
-    ("NoSuchRemoteClusterException", PauseCause::ConnectionMissing),
+    (
+        "NoSuchRemoteClusterException",
+        PauseCause::ConnectionMissing,
+    ),
     ("OpenSearchStatusException", PauseCause::NotAllowed),
 ];
 
 impl PauseCause {
     /// Whether the follower can only go on by giving up what its leader does not have.
     pub fn needs_forced_resume(self) -> bool {
-        matches!(self, Self::LeaderMissing | Self::LeaderRestored | Self::HistoryLost | Self::LeaderPutBack)
+        matches!(
+            self,
+            Self::LeaderMissing | Self::LeaderRestored | Self::HistoryLost | Self::LeaderPutBack
+        )
     }
 
     /// Returns what an operator does about such a pause.
     pub fn advice(self) -> &'static str {
         match self {
-            Self::LeaderMissing => "The leader index is gone or was made anew. Promote this copy to keep it, or take the new one.",
-            Self::LeaderRestored => "The leader index was restored. Promote this copy to keep the newer documents, or take the leader's.",
+            Self::LeaderMissing => {
+                "The leader index is gone or was made anew. Promote this copy to keep it, or take the new one."
+            }
+            Self::LeaderRestored => {
+                "The leader index was restored. Promote this copy to keep the newer documents, or take the leader's."
+            }
             Self::HistoryLost | Self::LeaderPutBack => {
                 "The leader has lost writes. Promote this copy to keep them, or take the leader's state."
             }
-            Self::LeaseExpired => "Its retention lease has expired. Resume it; if that is refused, add --force.",
+            Self::LeaseExpired => {
+                "Its retention lease has expired. Resume it; if that is refused, add --force."
+            }
             Self::PermissionMissing => "Grant its role the permission again, and resume it.",
             Self::LeaderClosed => "Open the leader index, and resume it.",
-            Self::ConnectionMissing => "Add the connection again with `tandem remote add`, and resume it.",
-            Self::NotAllowed => "Allow this cluster in plugins.replication.leader.allowed_followers of the leader, and resume it.",
+            Self::ConnectionMissing => {
+                "Add the connection again with `tandem remote add`, and resume it."
+            }
+            Self::NotAllowed => {
+                "Allow this cluster in plugins.replication.leader.allowed_followers of the leader, and resume it."
+            }
             Self::Lacking => "Give this cluster what it lacks, and resume it.",
-            Self::Requested | Self::Other => "Resume it before its retention lease at the leader expires.",
+            Self::Requested | Self::Other => {
+                "Resume it before its retention lease at the leader expires."
+            }
         }
     }
 
@@ -101,15 +121,19 @@ impl PauseCause {
         }
     }
 
-    /// Returns the reason to store for an automatic pause. Release 0.13 reads it as this cause, however `message` is worded.
+    /// Returns the reason to store for an automatic pause. Release 0.13 reads it as this cause,
+    /// however `message` is worded.
     pub fn reason(self, message: &str) -> String {
         let reason = format!("{AUTOMATIC}{message}");
         if Self::stored_or_parsed(None, &reason) == self {
             return reason;
         }
 
-        // The message lacks the mark of this cause, or quotes that of another. In capitals, a quoted mark stays legible and does not count.
-        let message = MARKS.iter().fold(message.to_owned(), |message, (mark, _)| message.replace(mark, &mark.to_uppercase()));
+        // The message lacks the mark of this cause, or quotes that of another. In capitals, a
+        // quoted mark stays legible and does not count.
+        let message = MARKS.iter().fold(message.to_owned(), |message, (mark, _)| {
+            message.replace(mark, &mark.to_uppercase())
+        });
         match MARKS.iter().find(|(_, cause)| *cause == self) {
             Some((LACKS, _)) => format!("{LACKS}{message}"),
             Some((mark, _)) => format!("{AUTOMATIC}{message} ({mark})"),
@@ -135,7 +159,10 @@ impl PauseCause {
         if !reason.starts_with(AUTOMATIC) {
             return Self::Requested;
         }
-        MARKS.iter().find(|(mark, _)| reason.contains(mark)).map_or(Self::Other, |(_, cause)| *cause)
+        MARKS
+            .iter()
+            .find(|(mark, _)| reason.contains(mark))
+            .map_or(Self::Other, |(_, cause)| *cause)
     }
 }
 
@@ -147,27 +174,80 @@ mod tests {
     fn no_wording_of_a_message_changes_the_cause() {
         let messages = MARKS.iter().map(|(mark, _)| *mark).chain(["", "reworded"]);
         for message in messages {
-            for cause in MARKS.iter().map(|(_, cause)| *cause).chain([PauseCause::Other]) {
-                assert_eq!(PauseCause::stored_or_parsed(None, &cause.reason(message)), cause, "{message}");
+            for cause in MARKS
+                .iter()
+                .map(|(_, cause)| *cause)
+                .chain([PauseCause::Other])
+            {
+                assert_eq!(
+                    PauseCause::stored_or_parsed(None, &cause.reason(message)),
+                    cause,
+                    "{message}"
+                );
             }
         }
-        assert_eq!(PauseCause::Lacking.reason("a file"), "AutoPaused: this cluster lacks what the index needs: a file");
+        assert_eq!(
+            PauseCause::Lacking.reason("a file"),
+            "AutoPaused: this cluster lacks what the index needs: a file"
+        );
     }
 
     #[test]
     fn the_reasons_that_the_release_before_stores_have_their_causes() {
-        let failed = |class: &str, error: &str| format!("AutoPaused:  + [[f][0] - {class} - \"{error}\"], ");
+        let failed =
+            |class: &str, error: &str| format!("AutoPaused:  + [[f][0] - {class} - \"{error}\"], ");
         for (reason, cause) in [
-            ("after a HistoryMismatchException".to_owned(), PauseCause::Requested),
-            ("AutoPaused: Index replication task was cancelled by user".to_owned(), PauseCause::Other),
-            ("AutoPaused: this cluster lacks what the index needs: a file".to_owned(), PauseCause::Lacking),
-            ("AutoPaused: cluster [a] was put back to an older state: it lacks version [7]".to_owned(), PauseCause::LeaderPutBack),
-            (failed("HistoryMismatchException", "it was put back to an older state"), PauseCause::HistoryLost),
-            (failed("MetadataHistoryMismatchException", "cluster [a] was put back to an older state"), PauseCause::HistoryLost),
-            (failed("java.lang.IllegalArgumentException", "The leader of f was restored from a snapshot."), PauseCause::LeaderRestored),
-            (failed("org.opensearch.index.IndexNotFoundException", "no such index [l]"), PauseCause::LeaderMissing),
+            (
+                "after a HistoryMismatchException".to_owned(),
+                PauseCause::Requested,
+            ),
+            (
+                "AutoPaused: Index replication task was cancelled by user".to_owned(),
+                PauseCause::Other,
+            ),
+            (
+                "AutoPaused: this cluster lacks what the index needs: a file".to_owned(),
+                PauseCause::Lacking,
+            ),
+            (
+                "AutoPaused: cluster [a] was put back to an older state: it lacks version [7]"
+                    .to_owned(),
+                PauseCause::LeaderPutBack,
+            ),
+            (
+                failed(
+                    "HistoryMismatchException",
+                    "it was put back to an older state",
+                ),
+                PauseCause::HistoryLost,
+            ),
+            (
+                failed(
+                    "MetadataHistoryMismatchException",
+                    "cluster [a] was put back to an older state",
+                ),
+                PauseCause::HistoryLost,
+            ),
+            (
+                failed(
+                    "java.lang.IllegalArgumentException",
+                    "The leader of f was restored from a snapshot.",
+                ),
+                PauseCause::LeaderRestored,
+            ),
+            (
+                failed(
+                    "org.opensearch.index.IndexNotFoundException",
+                    "no such index [l]",
+                ),
+                PauseCause::LeaderMissing,
+            ),
         ] {
-            assert_eq!(PauseCause::stored_or_parsed(None, &reason), cause, "{reason}");
+            assert_eq!(
+                PauseCause::stored_or_parsed(None, &reason),
+                cause,
+                "{reason}"
+            );
         }
     }
 }

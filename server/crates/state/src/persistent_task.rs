@@ -1,5 +1,6 @@
-//! The names of OpenSearch's persistent tasks for replication. Here they are derived from the cluster state and not stored. Clients see
-//! them in the cluster state, and as the parents of running tasks.
+//! The names of OpenSearch's persistent tasks for replication. Here they are derived from the
+//! cluster state and not stored. Clients see them in the cluster state, and as the parents of
+//! running tasks.
 
 /// A persistent task.
 #[derive(Clone, Copy, Debug)]
@@ -31,7 +32,8 @@ impl PersistentTask<'_> {
         }
     }
 
-    /// Its allocation id, the same on every node. The tasks that run for it have `cluster:<number>` as their parent.
+    /// Its allocation id, the same on every node. The tasks that run for it have `cluster:<number>`
+    /// as their parent.
     pub fn allocation_id(self) -> u64 {
         crc32fast::hash(self.id().as_bytes()).into()
     }

@@ -1,4 +1,5 @@
-//! The kinds of preflight check, which the REST API calls preflight checks. They travel between nodes and clusters, so their names on the wire must not change.
+//! The kinds of preflight check, which the REST API calls preflight checks. They travel between
+//! nodes and clusters, so their names on the wire must not change.
 
 use crate::DiscoveryNode;
 use serde::{Deserialize, Serialize};
@@ -10,7 +11,8 @@ pub enum Nodes {
     One,
     /// Those that hold shards.
     Data,
-    /// Those that take requests: all but dedicated cluster managers. Every one of them runs pipelines, whatever its roles.
+    /// Those that take requests: all but dedicated cluster managers. Every one of them runs
+    /// pipelines, whatever its roles.
     Serving,
     /// Also dedicated cluster managers, which take part in snapshots and send notifications.
     All,
@@ -102,13 +104,23 @@ kinds! {
 }
 
 impl Kind {
-    /// Whether it often fails in a healthy cluster, so that a failure means nothing without the leader's outcome. Many pipelines need a
-    /// field that the preflight check's document lacks, and a legacy template may rest on another.
+    /// Whether it often fails in a healthy cluster, so that a failure means nothing without the
+    /// leader's outcome. Many pipelines need a field that the preflight check's document lacks, and
+    /// a legacy template may rest on another.
     pub fn needs_comparison(self) -> bool {
-        matches!(self, Kind::IndexBlock | Kind::SetAside | Kind::Write | Kind::Pipeline | Kind::LegacyTemplate | Kind::Snapshots)
+        matches!(
+            self,
+            Kind::IndexBlock
+                | Kind::SetAside
+                | Kind::Write
+                | Kind::Pipeline
+                | Kind::LegacyTemplate
+                | Kind::Snapshots
+        )
     }
 
-    /// Whether the leader is asked for its outcome. Missing keys count whatever the leader has, and its release may not know that kind.
+    /// Whether the leader is asked for its outcome. Missing keys count whatever the leader has, and
+    /// its release may not know that kind.
     pub fn is_compared(self) -> bool {
         self != Kind::SignInKeys
     }

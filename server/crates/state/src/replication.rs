@@ -13,7 +13,8 @@ use tandem_common::{IndexUuid, PrimaryTerm, Settings};
 /// The replication of one follower index.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ReplicationEntry {
-    /// Increases with each start, stop, pause and resume. Work begun under an older epoch is abandoned.
+    /// Increases with each start, stop, pause and resume. Work begun under an older epoch is
+    /// abandoned.
     pub epoch: u64,
     /// Running, paused or failed.
     pub(crate) state: ReplicationState,
@@ -50,20 +51,23 @@ pub struct ReplicationEntry {
     /// The lifecycle policy that the leader index had when the replication began.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader_policy: Option<String>,
-    /// The newest state of the leader cluster that it has taken metadata from. The members of a group have the group's position instead.
+    /// The newest state of the leader cluster that it has taken metadata from. The members of a
+    /// group have the group's position instead.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader_position: Option<super::lineage::StatePosition>,
     /// When it last caught up with its leader.
     #[serde(default, skip_serializing_if = "Contact::is_unknown")]
     pub contact: Contact,
-    /// Outside a group: the leader indices that take its place and are not complete here. It stays, with its aliases, until they are.
+    /// Outside a group: the leader indices that take its place and are not complete here. It stays,
+    /// with its aliases, until they are.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub replaced_by: Replacements,
-    /// Outside a group: the aliases of the leader index, while a replacement gives the follower others.
+    /// Outside a group: the aliases of the leader index, while a replacement gives the follower
+    /// others.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub aliases_due: Option<BTreeMap<String, AliasMetadata>>,
-    /// Those of `aliases_due` that another index keeps from the follower, each with that index: a stopped or paused source that has
-    /// the alias, or an index of its name.
+    /// Those of `aliases_due` that another index keeps from the follower, each with that index: a
+    /// stopped or paused source that has the alias, or an index of its name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub aliases_withheld: BTreeMap<String, IndexUuid>,
     /// Present if the leader index was made with its documents.
@@ -93,7 +97,11 @@ impl FilledFrom {
     /// Returns where the documents of a leader index came from, unless it began empty.
     pub fn of(leader: &IndexMetadata) -> Option<Self> {
         let source = tandem_common::settings::catalogue::RESIZE_SOURCE_NAME.text(&leader.settings);
-        if leader.is_restored() { Some(Self::Snapshot) } else { (!source.is_empty()).then(|| Self::Index(source.to_owned())) }
+        if leader.is_restored() {
+            Some(Self::Snapshot)
+        } else {
+            (!source.is_empty()).then(|| Self::Index(source.to_owned()))
+        }
     }
 }
 
@@ -104,7 +112,8 @@ pub struct RestLeader {
     pub histories: Vec<String>,
     /// The highest primary term of its shards.
     pub highest_term: PrimaryTerm,
-    /// The name by which it is followed, if it is a backing index that has a date in its own or was renamed.
+    /// The name by which it is followed, if it is a backing index that has a date in its own or was
+    /// renamed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undated_name: Option<String>,
     /// Whether it is followed even if its `_source` is filtered.
@@ -128,11 +137,12 @@ pub enum ShardDelta {
     Wanted {
         /// Identifies this resync request, so that the result of an earlier request is ignored.
         id: u64,
-        /// Whether it must drop no operation of the shard, because neither a person nor a promotion has asked for it.
+        /// Whether it must drop no operation of the shard, because neither a person nor a promotion
+        /// has asked for it.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         is_lossless: bool,
-        /// Whether the index had its leader's mapping already, so that a shard with nothing to drop may keep its stores. From feature
-        /// level 13.
+        /// Whether the index had its leader's mapping already, so that a shard with nothing to drop
+        /// may keep its stores. From feature level 13.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         keeps_mapping: bool,
     },
@@ -177,7 +187,8 @@ pub struct DeltaOutcome {
     pub saved: Option<String>,
 }
 
-/// Versions of a leader index's metadata. Zero means none applied yet, so any leader version is newer.
+/// Versions of a leader index's metadata. Zero means none applied yet, so any leader version is
+/// newer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LeaderVersions {
     /// The settings version.
@@ -222,21 +233,27 @@ impl ReplicationState {
 }
 
 impl super::ClusterState {
-    /// Whether `index` is a follower that [has a history of its own](ReplicationEntry::has_own_history).
+    /// Whether `index` is a follower that [has a history of its
+    /// own](ReplicationEntry::has_own_history).
     pub fn follows_with_own_history(&self, index: &str) -> bool {
-        self.replications.get(index).is_some_and(|entry| entry.has_own_history())
+        self.replications
+            .get(index)
+            .is_some_and(|entry| entry.has_own_history())
     }
 }
 
 impl ReplicationEntry {
-    /// Whether the follower numbers its operations itself, because it gets its leader's documents rather than its files and operations.
-    /// Its shards then begin empty, each document keeps its origin, and its history cannot be compared with the leader's.
+    /// Whether the follower numbers its operations itself, because it gets its leader's documents
+    /// rather than its files and operations. Its shards then begin empty, each document keeps its
+    /// origin, and its history cannot be compared with the leader's.
     pub fn has_own_history(&self) -> bool {
-        // An entry from below level 11 does not state it. Of the sources of that time, only the one that wrote `rest` had such followers.
+        // An entry from below level 11 does not state it. Of the sources of that time, only the one
+        // that wrote `rest` had such followers.
         self.own_history || self.rest.is_some()
     }
 
-    /// Whether it has paused itself because its leader has lost what it has. It may be the only copy of that.
+    /// Whether it has paused itself because its leader has lost what it has. It may be the only
+    /// copy of that.
     pub fn has_lost_history(&self) -> bool {
         self.pause_cause() == Some(PauseCause::HistoryLost)
     }
@@ -253,12 +270,17 @@ impl ReplicationEntry {
 
     /// Whether the leader index is followed over REST even if its `_source` is filtered.
     pub fn accepts_filtered_source(&self) -> bool {
-        self.rest.as_ref().is_some_and(|rest| rest.accepts_filtered_source)
+        self.rest
+            .as_ref()
+            .is_some_and(|rest| rest.accepts_filtered_source)
     }
 
     /// The name by which rules, groups and migrations know the leader index.
     pub fn leader_name(&self) -> &str {
-        self.rest.as_ref().and_then(|rest| rest.undated_name.as_deref()).unwrap_or(&self.leader_index)
+        self.rest
+            .as_ref()
+            .and_then(|rest| rest.undated_name.as_deref())
+            .unwrap_or(&self.leader_index)
     }
 
     /// Whether `index` is the follower index of this entry, compared by UUID.
@@ -291,16 +313,19 @@ pub struct FollowRule {
     /// The leader's other definitions to mirror.
     #[serde(default, skip_serializing_if = "Kept::is_empty")]
     pub kept: Kept,
-    /// The roles of the rule and of the replications that it starts; `None` if it was made without security.
+    /// The roles of the rule and of the replications that it starts; `None` if it was made without
+    /// security.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub roles: Option<UseRoles>,
-    /// The user who created the rule, if it mirrors policies. The policies run with this user's permissions.
+    /// The user who created the rule, if it mirrors policies. The policies run with this user's
+    /// permissions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<User>,
     /// Whether the rule has asked the leader to acknowledge writes only when this cluster has them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub synchronous: bool,
-    /// Whether the rule also matches the indices of saved objects, whatever its patterns. That of a group with `standby` does.
+    /// Whether the rule also matches the indices of saved objects, whatever its patterns. That of a
+    /// group with `standby` does.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub saved_objects: bool,
     /// Whether the indices of a REST leader are followed even if their `_source` is filtered.
@@ -341,8 +366,8 @@ impl FollowRule {
         Self::key_of(&self.leader_alias, &self.name)
     }
 
-    /// Returns the follower name for a leader index, or `None` if the rule does not match. A backing index is matched and renamed by
-    /// the name of its data stream.
+    /// Returns the follower name for a leader index, or `None` if the rule does not match. A
+    /// backing index is matched and renamed by the name of its data stream.
     pub fn follower_of(&self, leader_index: &str) -> Option<String> {
         if self.takes_saved_objects(leader_index) {
             return Some(leader_index.to_owned());
@@ -351,21 +376,35 @@ impl FollowRule {
         let backing = split_backing_name(leader_index);
         let name = backing.map_or(leader_index, |(stream, _)| stream);
         let matches = tandem_common::pattern::matches;
-        if !matches(&self.pattern, name) || self.excludes.iter().any(|text| matches(text, name) || matches(text, leader_index)) {
+        if !matches(&self.pattern, name)
+            || self
+                .excludes
+                .iter()
+                .any(|text| matches(text, name) || matches(text, leader_index))
+        {
             return None;
         }
         let renamed = self.renamed(name);
-        Some(backing.map_or_else(|| renamed.clone(), |(_, generation)| backing_index_name(&renamed, generation)) + staged_suffix)
+        Some(
+            backing.map_or_else(
+                || renamed.clone(),
+                |(_, generation)| backing_index_name(&renamed, generation),
+            ) + staged_suffix,
+        )
     }
 
-    /// Whether the rule matches an index because it holds saved objects. Such an index may be hidden, and begins with a dot.
+    /// Whether the rule matches an index because it holds saved objects. Such an index may be
+    /// hidden, and begins with a dot.
     pub fn takes_saved_objects(&self, index: &str) -> bool {
         self.saved_objects && super::standby::holds_saved_objects(index)
     }
 
     /// Applies `follower_pattern` to a name or pattern of the leader.
     pub fn renamed(&self, name: &str) -> String {
-        self.follower_pattern.as_ref().map_or_else(|| name.to_owned(), |pattern| pattern.replace(Self::PLACEHOLDER, name))
+        self.follower_pattern.as_ref().map_or_else(
+            || name.to_owned(),
+            |pattern| pattern.replace(Self::PLACEHOLDER, name),
+        )
     }
 }
 
@@ -377,7 +416,11 @@ mod tests {
     #[test]
     fn a_stored_entry_tells_whether_its_history_is_its_own_and_is_stored_again_without_more() {
         let rest = json!({"histories": ["h"], "highest_term": 1});
-        for (key, value, expected) in [("roles", Value::Null, false), ("rest", rest, true), ("own_history", json!(true), true)] {
+        for (key, value, expected) in [
+            ("roles", Value::Null, false),
+            ("rest", rest, true),
+            ("own_history", json!(true), true),
+        ] {
             let mut stored = json!({
                 "epoch": 1, "state": "Running", "reason": "", "leader_alias": "east", "leader_index": "a", "leader_uuid": "l",
                 "follower_uuid": "f", "overrides": Settings::new(),
@@ -402,8 +445,14 @@ mod tests {
         assert_eq!(rule.follower_of("metrics-1"), None);
         assert_eq!(rule.follower_of("logs-test-1"), None);
         rule.follower_pattern = Some("east-{{leader_index}}-{{leader_index}}".into());
-        assert_eq!(rule.follower_of("logs-$1").as_deref(), Some("east-logs-$1-logs-$1"));
-        assert_eq!(rule.follower_of(".ds-logs-a-000002").as_deref(), Some(".ds-east-logs-a-logs-a-000002"));
+        assert_eq!(
+            rule.follower_of("logs-$1").as_deref(),
+            Some("east-logs-$1-logs-$1")
+        );
+        assert_eq!(
+            rule.follower_of(".ds-logs-a-000002").as_deref(),
+            Some(".ds-east-logs-a-logs-a-000002")
+        );
         assert_eq!(rule.follower_of(".ds-logs-test-000002"), None);
     }
 }

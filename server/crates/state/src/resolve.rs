@@ -7,7 +7,8 @@ use std::sync::Arc;
 use tandem_common::error::BlockReason;
 use tandem_common::{Error, Result};
 
-/// Which indices an expression may name (`ignore_unavailable`, `allow_no_indices`, `expand_wildcards`).
+/// Which indices an expression may name (`ignore_unavailable`, `allow_no_indices`,
+/// `expand_wildcards`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct IndicesOptions {
     /// A missing or closed concrete name is left out instead of being an error.
@@ -24,7 +25,13 @@ pub struct IndicesOptions {
 
 impl Default for IndicesOptions {
     fn default() -> Self {
-        Self { ignore_unavailable: false, allow_no_indices: true, expand_open: true, expand_closed: false, expand_hidden: false }
+        Self {
+            ignore_unavailable: false,
+            allow_no_indices: true,
+            expand_open: true,
+            expand_closed: false,
+            expand_hidden: false,
+        }
     }
 }
 
@@ -53,7 +60,11 @@ pub enum Purpose {
 }
 
 /// The concrete indices of an expression.
-pub fn indices(state: &ClusterState, names: &IndexNames, purpose: Purpose) -> Result<Vec<Arc<IndexMetadata>>> {
+pub fn indices(
+    state: &ClusterState,
+    names: &IndexNames,
+    purpose: Purpose,
+) -> Result<Vec<Arc<IndexMetadata>>> {
     let options = NameOptions {
         ignore_unavailable: names.options.ignore_unavailable,
         allow_no_indices: names.options.allow_no_indices,
@@ -64,15 +75,27 @@ pub fn indices(state: &ClusterState, names: &IndexNames, purpose: Purpose) -> Re
         forbid_closed: purpose == Purpose::Open,
     };
     match purpose {
-        Purpose::WithoutStreams => index_names::resolve_without_streams(state, &names.names, options),
-        Purpose::Open | Purpose::Metadata | Purpose::Delete => index_names::resolve(state, &names.names, options),
+        Purpose::WithoutStreams => {
+            index_names::resolve_without_streams(state, &names.names, options)
+        }
+        Purpose::Open | Purpose::Metadata | Purpose::Delete => {
+            index_names::resolve(state, &names.names, options)
+        }
     }
 }
 
 /// Fails if the cluster is read-only.
 pub fn refuse_read_only(state: &ClusterState) -> Result<()> {
     let blocks = state.global_blocks();
-    if blocks.is_empty() { Ok(()) } else { Err(Error::ClusterBlock { index: None, blocks, status: 403 }) }
+    if blocks.is_empty() {
+        Ok(())
+    } else {
+        Err(Error::ClusterBlock {
+            index: None,
+            blocks,
+            status: 403,
+        })
+    }
 }
 
 /// Fails if any block applies.
@@ -81,6 +104,14 @@ pub fn refuse_blocked(index: &str, blocks: Vec<BlockReason>) -> Result<()> {
         return Ok(());
     }
     // A block for a full disk is temporary, but one that an operator has set is not.
-    let status = if blocks.iter().all(|block| block.id == DISK_BLOCK) { 429 } else { 403 };
-    Err(Error::ClusterBlock { index: Some(index.to_owned()), blocks, status })
+    let status = if blocks.iter().all(|block| block.id == DISK_BLOCK) {
+        429
+    } else {
+        403
+    };
+    Err(Error::ClusterBlock {
+        index: Some(index.to_owned()),
+        blocks,
+        status,
+    })
 }

@@ -1,6 +1,7 @@
-//! Retired indices: those that a group covers and its leader does not have, and followers whose leader has lost a shard. They are closed,
-//! renamed, and matched by no name or pattern, and they stay until somebody restores or purges them. [Deleted](crate::deleted) indices are
-//! stored in the same way.
+//! Retired indices: those that a group covers and its leader does not have, and followers whose
+//! leader has lost a shard. They are closed, renamed, and matched by no name or pattern, and they
+//! stay until somebody restores or purges them. [Deleted](crate::deleted) indices are stored in the
+//! same way.
 
 use super::{AliasMetadata, ClusterState, IndexMetadata};
 use serde::{Deserialize, Serialize};
@@ -30,7 +31,8 @@ pub struct Retired {
     /// The aliases that it had. Below feature level 12, only those of a deleted index are kept.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub aliases: BTreeMap<String, AliasMetadata>,
-    /// The leader indices that were being copied when an index outside a group was deleted. Any of them may replace it.
+    /// The leader indices that were being copied when an index outside a group was deleted. Any of
+    /// them may replace it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub awaits: Vec<IndexUuid>,
     /// Present if an online reindex has put another index in its place.
@@ -42,7 +44,8 @@ pub struct Retired {
 }
 
 impl Retired {
-    /// Returns the name whose permissions apply to it, and that a restore gives it. For the copy of an alter, that is the altered index's.
+    /// Returns the name whose permissions apply to it, and that a restore gives it. For the copy of
+    /// an alter, that is the altered index's.
     pub fn name(&self) -> &str {
         crate::alter::final_name(&self.index)
     }
@@ -74,7 +77,8 @@ pub enum RetiredReason {
     Conflict(String),
     /// The index that it followed was restored from a snapshot.
     Restored,
-    /// A migration has gone on without the index that it followed, which was closed, red, or no longer selected. From feature level 11.
+    /// A migration has gone on without the index that it followed, which was closed, red, or no
+    /// longer selected. From feature level 11.
     LeftBehind,
 }
 
@@ -98,14 +102,20 @@ impl ClusterState {
         self.retired.contains_key(&index.uuid)
     }
 
-    /// Looks up an index by UUID, unless it is retired. To other clusters, a retired index is a deleted one.
+    /// Looks up an index by UUID, unless it is retired. To other clusters, a retired index is a
+    /// deleted one.
     pub fn live_index(&self, uuid: &IndexUuid) -> Option<&Arc<IndexMetadata>> {
-        self.index_by_uuid(uuid).filter(|index| !self.is_retired(index))
+        self.index_by_uuid(uuid)
+            .filter(|index| !self.is_retired(index))
     }
 
     /// Returns the follower that was last retired under this name.
     pub fn retired_follower(&self, name: &str) -> Option<(&IndexUuid, &Retired)> {
-        let followers = self.retired_indices().filter(|(_, retired)| retired.index == name && retired.leader.is_some());
-        followers.max_by_key(|(_, retired)| retired.at_millis).map(|(uuid, retired)| (uuid, &**retired))
+        let followers = self
+            .retired_indices()
+            .filter(|(_, retired)| retired.index == name && retired.leader.is_some());
+        followers
+            .max_by_key(|(_, retired)| retired.at_millis)
+            .map(|(uuid, retired)| (uuid, &**retired))
     }
 }

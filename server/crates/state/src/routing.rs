@@ -39,12 +39,13 @@ pub struct ShardRouting {
     /// Set for a primary that is restored or bootstrapped, until it has started.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rank: Option<RecoveryRank>,
-    /// The size of its shard when that was last recorded, or 0. Read it with [`crate::allocation::sizes::shard_bytes`], because a new
-    /// replica lacks it. From feature level 13 on.
+    /// The size of its shard when that was last recorded, or 0. Read it with
+    /// [`crate::allocation::sizes::shard_bytes`], because a new replica lacks it. From feature
+    /// level 13 on.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub shard_bytes: u64,
-    /// How much of it some nodes are known to have already: those that have refused it, have files left over, or can link them. Empty
-    /// once it has started.
+    /// How much of it some nodes are known to have already: those that have refused it, have files
+    /// left over, or can link them. Empty once it has started.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub bytes_on_nodes: BTreeMap<NodeId, u64>,
 }
@@ -191,7 +192,12 @@ impl CopyState {
     /// Whether the diagram allows the transition.
     pub fn can_become(self, next: CopyState) -> bool {
         use CopyState::{Initializing, Started, Unassigned};
-        matches!((self, next), (Unassigned, Initializing) | (Initializing, Started) | (Initializing | Started, Unassigned))
+        matches!(
+            (self, next),
+            (Unassigned, Initializing)
+                | (Initializing, Started)
+                | (Initializing | Started, Unassigned)
+        )
     }
 
     /// OpenSearch's name for it.
@@ -224,7 +230,10 @@ impl ShardRouting {
 
     /// Assigns it to a node, where it initializes under this allocation id.
     pub fn assign(&mut self, node: NodeId, id: AllocationId) {
-        assert!(self.state.can_become(CopyState::Initializing), "only an unassigned copy is allocated");
+        assert!(
+            self.state.can_become(CopyState::Initializing),
+            "only an unassigned copy is allocated"
+        );
         self.state = CopyState::Initializing;
         self.bytes_on_nodes.remove(&node);
         self.node = Some(node);
@@ -234,18 +243,36 @@ impl ShardRouting {
 
     /// Unassigns it. It keeps its allocation id, because its data may still exist.
     pub fn unassign(&mut self, why: Unassigned) {
-        assert!(self.state.can_become(CopyState::Unassigned), "an unassigned copy has no node to lose");
+        assert!(
+            self.state.can_become(CopyState::Unassigned),
+            "an unassigned copy has no node to lose"
+        );
         let last_node = self.node.take();
-        let failed = self.unassigned.as_ref().map_or(0, |before| before.failed_attempts);
+        let failed = self
+            .unassigned
+            .as_ref()
+            .map_or(0, |before| before.failed_attempts);
         self.state = CopyState::Unassigned;
         self.session = None;
-        self.unassigned = Some(Unassigned { last_node, failed_attempts: why.failed_attempts + failed, ..why });
+        self.unassigned = Some(Unassigned {
+            last_node,
+            failed_attempts: why.failed_attempts + failed,
+            ..why
+        });
     }
 
     /// Whether two lists of copies are equal but for their sizes, which change while no copy does.
     pub fn are_placed_alike(one: &[Self], other: &[Self]) -> bool {
-        let without_sizes = |copy: &Self| Self { shard_bytes: 0, bytes_on_nodes: BTreeMap::new(), ..copy.clone() };
-        one == other || one.iter().map(without_sizes).eq(other.iter().map(without_sizes))
+        let without_sizes = |copy: &Self| Self {
+            shard_bytes: 0,
+            bytes_on_nodes: BTreeMap::new(),
+            ..copy.clone()
+        };
+        one == other
+            || one
+                .iter()
+                .map(without_sizes)
+                .eq(other.iter().map(without_sizes))
     }
 
     /// Whether it is started.
@@ -260,11 +287,15 @@ impl ShardRouting {
 
     /// Whether it waits for a node that is busy with other recoveries.
     pub fn is_throttled(&self) -> bool {
-        !self.is_assigned() && self.unassigned.as_ref().is_some_and(|why| why.last_attempt == AllocationAttempt::Throttled)
+        !self.is_assigned()
+            && self
+                .unassigned
+                .as_ref()
+                .is_some_and(|why| why.last_attempt == AllocationAttempt::Throttled)
     }
 
-    /// Whether it is the target of a relocation, whose source serves until it is done. A target does not count towards the index's number
-    /// of copies.
+    /// Whether it is the target of a relocation, whose source serves until it is done. A target
+    /// does not count towards the index's number of copies.
     pub fn is_target(&self) -> bool {
         self.relocates.is_some()
     }
@@ -293,28 +324,48 @@ impl ShardRouting {
             return None;
         }
         let id = self.allocation_id.as_ref()?;
-        copies.iter().find(|copy| copy.relocates.as_ref() == Some(id))
+        copies
+            .iter()
+            .find(|copy| copy.relocates.as_ref() == Some(id))
     }
 
     /// The relocation source of this copy among `copies`.
     pub fn source_in<'a>(&self, copies: &'a [ShardRouting]) -> Option<&'a ShardRouting> {
         let id = self.relocates.as_ref()?;
-        copies.iter().find(|copy| copy.allocation_id.as_ref() == Some(id) && copy.is_started())
+        copies
+            .iter()
+            .find(|copy| copy.allocation_id.as_ref() == Some(id) && copy.is_started())
     }
 }
 
 impl IndexRouting {
     /// Creates the unassigned copies of a new index. The primaries get `rank`.
-    pub(crate) fn unassigned(index: &IndexMetadata, why: &Unassigned, rank: Option<RecoveryRank>) -> Self {
-        let mut copies = vec![ShardRouting { rank, ..ShardRouting::unassigned(true, why.clone()) }];
-        copies.extend((0..index.number_of_replicas()).map(|_| ShardRouting::unassigned(false, why.clone())));
-        Self { index: index.name.clone(), shards: vec![copies; index.shards.len()] }
+    pub(crate) fn unassigned(
+        index: &IndexMetadata,
+        why: &Unassigned,
+        rank: Option<RecoveryRank>,
+    ) -> Self {
+        let mut copies = vec![ShardRouting {
+            rank,
+            ..ShardRouting::unassigned(true, why.clone())
+        }];
+        copies.extend(
+            (0..index.number_of_replicas()).map(|_| ShardRouting::unassigned(false, why.clone())),
+        );
+        Self {
+            index: index.name.clone(),
+            shards: vec![copies; index.shards.len()],
+        }
     }
 
     /// Whether two routing tables are equal but for the sizes of their shards.
     pub fn is_placed_like(&self, other: &Self) -> bool {
         self.shards.len() == other.shards.len()
-            && self.shards.iter().zip(&other.shards).all(|(one, other)| ShardRouting::are_placed_alike(one, other))
+            && self
+                .shards
+                .iter()
+                .zip(&other.shards)
+                .all(|(one, other)| ShardRouting::are_placed_alike(one, other))
     }
 
     /// Returns the rank of the index while any of its primaries has one.
@@ -329,6 +380,9 @@ impl IndexRouting {
 
     /// The copies of a shard.
     pub fn copies(&self, shard: u32) -> &[ShardRouting] {
-        self.shards.get(shard as usize).map(Vec::as_slice).unwrap_or_default()
+        self.shards
+            .get(shard as usize)
+            .map(Vec::as_slice)
+            .unwrap_or_default()
     }
 }

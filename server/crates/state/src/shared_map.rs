@@ -1,7 +1,8 @@
 //! An ordered map whose copies share what neither has changed.
 //!
-//! The cluster state is copied several times for each change, and compared with its predecessor. The entries lie in leaves behind `Arc`s, so
-//! both cost a pointer for each leaf, and a change copies one leaf. Its order and its JSON are those of a `BTreeMap`.
+//! The cluster state is copied several times for each change, and compared with its predecessor.
+//! The entries lie in leaves behind `Arc`s, so both cost a pointer for each leaf, and a change
+//! copies one leaf. Its order and its JSON are those of a `BTreeMap`.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::borrow::Borrow;
@@ -34,7 +35,10 @@ impl<K, V> SharedMap<K, V> {
 
     /// Iterates over the entries, in the order of their keys.
     pub fn iter(&self) -> Iter<'_, K, V> {
-        Iter { entries: slice::Iter::default(), leaves: self.leaves.iter() }
+        Iter {
+            entries: slice::Iter::default(),
+            leaves: self.leaves.iter(),
+        }
     }
 
     /// Iterates over the keys, in their order.
@@ -54,7 +58,10 @@ impl<K, V> SharedMap<K, V> {
     {
         let (leaf, Ok(place) | Err(place)) = self.find(key);
         let mut leaves = self.leaves[leaf..].iter();
-        let entries = leaves.next().map(|first| first[place..].iter()).unwrap_or_default();
+        let entries = leaves
+            .next()
+            .map(|first| first[place..].iter())
+            .unwrap_or_default();
         Iter { entries, leaves }
     }
 
@@ -81,8 +88,16 @@ impl<K, V> SharedMap<K, V> {
         K: Borrow<Q>,
     {
         let order = |entry: &(K, V)| Q::cmp(<K as Borrow<Q>>::borrow(&entry.0), key);
-        let leaf = self.leaves.partition_point(|leaf| order(&leaf[0]).is_le()).saturating_sub(1);
-        (leaf, self.leaves.get(leaf).map_or(Err(0), |entries| entries.binary_search_by(order)))
+        let leaf = self
+            .leaves
+            .partition_point(|leaf| order(&leaf[0]).is_le())
+            .saturating_sub(1);
+        (
+            leaf,
+            self.leaves
+                .get(leaf)
+                .map_or(Err(0), |entries| entries.binary_search_by(order)),
+        )
     }
 }
 
@@ -92,7 +107,9 @@ impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
     where
         K: Borrow<Q>,
     {
-        let (leaf, Ok(place)) = self.find(key) else { return None };
+        let (leaf, Ok(place)) = self.find(key) else {
+            return None;
+        };
         Some(&mut Arc::make_mut(&mut self.leaves[leaf])[place].1)
     }
 
@@ -120,7 +137,9 @@ impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
     where
         K: Borrow<Q>,
     {
-        let (leaf, Ok(place)) = self.find(key) else { return None };
+        let (leaf, Ok(place)) = self.find(key) else {
+            return None;
+        };
         let (_, value) = Arc::make_mut(&mut self.leaves[leaf]).remove(place);
         if self.leaves[leaf].is_empty() {
             self.leaves.remove(leaf);
@@ -134,14 +153,24 @@ impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
     }
 
     /// Iterates over some values for modification. The leaves without any stay shared.
-    pub(crate) fn matching_mut(&mut self, is_wanted: impl Fn(&V) -> bool + Copy) -> impl Iterator<Item = &mut V> {
-        let leaves = self.leaves.iter_mut().filter(move |leaf| leaf.iter().any(|entry| is_wanted(&entry.1)));
-        leaves.flat_map(|leaf| Arc::make_mut(leaf).iter_mut()).filter(move |entry| is_wanted(&entry.1)).map(|entry| &mut entry.1)
+    pub(crate) fn matching_mut(
+        &mut self,
+        is_wanted: impl Fn(&V) -> bool + Copy,
+    ) -> impl Iterator<Item = &mut V> {
+        let leaves = self
+            .leaves
+            .iter_mut()
+            .filter(move |leaf| leaf.iter().any(|entry| is_wanted(&entry.1)));
+        leaves
+            .flat_map(|leaf| Arc::make_mut(leaf).iter_mut())
+            .filter(move |entry| is_wanted(&entry.1))
+            .map(|entry| &mut entry.1)
     }
 }
 
 impl<K: Ord, V> SharedMap<K, Arc<V>> {
-    /// Returns the keys that are in only one map or point to different `Arc`s, in their order. The shared leaves are not read.
+    /// Returns the keys that are in only one map or point to different `Arc`s, in their order. The
+    /// shared leaves are not read.
     pub(crate) fn differing_keys<'a>(&'a self, other: &'a Self) -> Vec<&'a K> {
         let mut ours = self.leaves.iter().peekable();
         let mut theirs = other.leaves.iter().peekable();
@@ -164,7 +193,10 @@ impl<K: Ord, V> SharedMap<K, Arc<V>> {
 }
 
 fn entries_of<K, V>(leaves: Vec<&Leaf<K, V>>) -> impl Iterator<Item = (&K, &V)> {
-    leaves.into_iter().flat_map(|leaf| leaf.iter()).map(|entry| (&entry.0, &entry.1))
+    leaves
+        .into_iter()
+        .flat_map(|leaf| leaf.iter())
+        .map(|entry| (&entry.0, &entry.1))
 }
 
 impl<K, V> Default for SharedMap<K, V> {
@@ -189,7 +221,8 @@ impl<K: Borrow<Q>, Q: Ord + ?Sized, V> ops::Index<&Q> for SharedMap<K, V> {
     type Output = V;
 
     fn index(&self, key: &Q) -> &V {
-        self.get(key).expect("the caller knows that the key is there")
+        self.get(key)
+            .expect("the caller knows that the key is there")
     }
 }
 
@@ -209,9 +242,13 @@ impl<K: Serialize, V: Serialize> Serialize for SharedMap<K, V> {
     }
 }
 
-impl<'de, K: Deserialize<'de> + Ord + Clone, V: Deserialize<'de> + Clone> Deserialize<'de> for SharedMap<K, V> {
+impl<'de, K: Deserialize<'de> + Ord + Clone, V: Deserialize<'de> + Clone> Deserialize<'de>
+    for SharedMap<K, V>
+{
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Ok(BTreeMap::<K, V>::deserialize(deserializer)?.into_iter().collect())
+        Ok(BTreeMap::<K, V>::deserialize(deserializer)?
+            .into_iter()
+            .collect())
     }
 }
 

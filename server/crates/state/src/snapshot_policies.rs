@@ -39,7 +39,8 @@ pub struct Execution {
     pub start_millis: i64,
     /// When it ended; `None` while it runs or waits for a retry.
     pub end_millis: Option<i64>,
-    /// The snapshot that a creation takes. It is recorded first, so that a new cluster manager does not take a second one.
+    /// The snapshot that a creation takes. It is recorded first, so that a new cluster manager does
+    /// not take a second one.
     pub snapshot: Option<String>,
     /// How many attempts have failed.
     pub failures: u32,

@@ -1,4 +1,5 @@
-//! Snapshot repositories, and the snapshots, restores and deletions in progress. Finished snapshots are only in their repository.
+//! Snapshot repositories, and the snapshots, restores and deletions in progress. Finished snapshots
+//! are only in their repository.
 
 use super::IndexOrigin;
 use super::archive::KeyText;
@@ -11,7 +12,8 @@ use std::sync::Arc;
 use tandem_common::settings::parse_bool;
 use tandem_common::{AllocationId, Error, IndexUuid, NodeId, PrimaryTerm, Result, Settings};
 
-/// The prefix of the id of a history that a restore has forked. It lets followers distinguish a restore from a failover.
+/// The prefix of the id of a history that a restore has forked. It lets followers distinguish a
+/// restore from a failover.
 pub const RESTORED_HISTORY_PREFIX: &str = "restored-";
 /// The type of the error that refuses to delete or close an index during its snapshot.
 pub const SNAPSHOT_IN_PROGRESS: &str = "snapshot_in_progress_exception";
@@ -31,7 +33,8 @@ pub struct Snapshots {
     pub replaced: BTreeMap<IndexUuid, Arc<ReplacedIndex>>,
     /// The deletions in progress, by id.
     pub deletions: BTreeMap<String, Deletion>,
-    /// The latest snapshots that failed as a whole, oldest first. Their repository has no trace of them.
+    /// The latest snapshots that failed as a whole, oldest first. Their repository has no trace of
+    /// them.
     pub failed: VecDeque<Arc<FailedSnapshot>>,
     /// How the latest operations ended, oldest first, for the requests that wait for them.
     pub outcomes: VecDeque<Outcome>,
@@ -44,14 +47,16 @@ pub struct Snapshots {
     /// The locations of the `fs` repositories that are known to have held a snapshot, by name.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub used_folders: BTreeMap<String, String>,
-    /// What [`Self::folders_in_doubt`] returned when the cluster reached feature level 11, less the repositories unregistered since.
+    /// What [`Self::folders_in_doubt`] returned when the cluster reached feature level 11, less the
+    /// repositories unregistered since.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub inherited_folders: BTreeMap<String, String>,
     /// The restores from an archive.
     #[serde(skip_serializing_if = "ArchiveRestores::is_empty")]
     pub archive_restores: ArchiveRestores,
-    /// The keys of the encrypted snapshots that indices are restored from, by the id of the restore. A failed shard is tried again after
-    /// its restore has ended. The keys are not with the indices, whose metadata go to repositories and to other clusters.
+    /// The keys of the encrypted snapshots that indices are restored from, by the id of the
+    /// restore. A failed shard is tried again after its restore has ended. The keys are not with
+    /// the indices, whose metadata go to repositories and to other clusters.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub restore_keys: BTreeMap<String, KeyText>,
 }
@@ -74,7 +79,8 @@ pub struct RepositoryMetadata {
     pub settings: Settings,
 }
 
-/// The identity and request parameters of a snapshot. It is also part of the manifest in the repository.
+/// The identity and request parameters of a snapshot. It is also part of the manifest in the
+/// repository.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct SnapshotHeader {
     /// Its name.
@@ -87,7 +93,8 @@ pub struct SnapshotHeader {
     pub metadata: Option<Value>,
     /// When it began, in epoch milliseconds.
     pub start_millis: i64,
-    /// The id of the key that its files and its global state are encrypted with. From feature level 14.
+    /// The id of the key that its files and its global state are encrypted with. From feature
+    /// level 14.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_id: Option<String>,
 }
@@ -107,7 +114,8 @@ pub struct RunningSnapshot {
     pub clone_of: Option<String>,
     /// Why it cannot succeed any more. Once this is set, the snapshot is being removed.
     pub stopped: Option<Stop>,
-    /// The key that it encrypts with, also if the archive gets another meanwhile. A clone needs none.
+    /// The key that it encrypts with, also if the archive gets another meanwhile. A clone needs
+    /// none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<KeyText>,
 }
@@ -207,7 +215,8 @@ pub struct SnapshotSource {
     pub record: String,
     /// The id of the restore.
     pub restore: String,
-    /// Set for an index from an archive. It has no record then, and `snapshot` is the time that it is restored to.
+    /// Set for an index from an archive. It has no record then, and `snapshot` is the time that it
+    /// is restored to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replay: Option<Replay>,
 }
@@ -223,7 +232,8 @@ pub struct Restore {
     pub indices: BTreeMap<IndexUuid, u32>,
 }
 
-/// A closed index whose nodes keep its stores until the restore over it is whole. It comes back if the restore fails.
+/// A closed index whose nodes keep its stores until the restore over it is whole. It comes back if
+/// the restore fails.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ReplacedIndex {
     /// Its metadata.
@@ -241,14 +251,19 @@ impl ReplacedIndex {
     pub fn copy_on(&self, node: &NodeId, shard: u32) -> Option<&AllocationId> {
         let copies = self.routing.shards.get(shard as usize)?;
         let copy = copies.iter().find(|copy| {
-            copy.unassigned.as_ref().is_some_and(|why| why.last_node.as_ref() == Some(node)) && self.is_in_sync(shard, copy)
+            copy.unassigned
+                .as_ref()
+                .is_some_and(|why| why.last_node.as_ref() == Some(node))
+                && self.is_in_sync(shard, copy)
         })?;
         copy.allocation_id.as_ref()
     }
 
     fn is_in_sync(&self, shard: u32, copy: &crate::ShardRouting) -> bool {
         let metadata = self.index.shards.get(shard as usize);
-        metadata.zip(copy.allocation_id.as_ref()).is_some_and(|(metadata, id)| metadata.in_sync.contains(id))
+        metadata
+            .zip(copy.allocation_id.as_ref())
+            .is_some_and(|(metadata, id)| metadata.in_sync.contains(id))
     }
 }
 
@@ -279,19 +294,35 @@ impl Snapshots {
     /// Whether a snapshot, restore or deletion is in progress in a repository.
     pub fn is_in_use(&self, repository: &str) -> bool {
         self.running_in(repository).next().is_some()
-            || self.restores.values().any(|restore| restore.repository == repository)
-            || self.deletions.values().any(|deletion| deletion.repository == repository)
+            || self
+                .restores
+                .values()
+                .any(|restore| restore.repository == repository)
+            || self
+                .deletions
+                .values()
+                .any(|deletion| deletion.repository == repository)
     }
 
     /// Whether a running snapshot includes this index.
     pub fn is_snapshotting(&self, index: &IndexUuid) -> bool {
-        let mut copying = self.running.values().filter(|snapshot| snapshot.clone_of.is_none());
-        copying.any(|snapshot| snapshot.indices.values().any(|running| running.uuid == *index))
+        let mut copying = self
+            .running
+            .values()
+            .filter(|snapshot| snapshot.clone_of.is_none());
+        copying.any(|snapshot| {
+            snapshot
+                .indices
+                .values()
+                .any(|running| running.uuid == *index)
+        })
     }
 
     /// Whether a restore of this index is in progress.
     pub fn is_restoring(&self, index: &IndexUuid) -> bool {
-        self.restores.values().any(|restore| restore.indices.contains_key(index))
+        self.restores
+            .values()
+            .any(|restore| restore.indices.contains_key(index))
     }
 
     /// Looks up a repository.
@@ -299,37 +330,63 @@ impl Snapshots {
     /// # Errors
     /// `repository_missing_exception`.
     pub fn repository(&self, name: &str) -> Result<&Arc<RepositoryMetadata>> {
-        self.repositories.get(name).ok_or_else(|| Error::named("repository_missing_exception", 404, format!("[{name}] missing")))
+        self.repositories.get(name).ok_or_else(|| {
+            Error::named(
+                "repository_missing_exception",
+                404,
+                format!("[{name}] missing"),
+            )
+        })
     }
 
-    /// Whether a repository that is still registered at this location has held a snapshot there. Its folder must then not be made anew.
+    /// Whether a repository that is still registered at this location has held a snapshot there.
+    /// Its folder must then not be made anew.
     pub fn is_used_folder(&self, location: &str) -> bool {
-        self.used_folders.iter().any(|(name, used)| used == location && self.is_registered_at(name, location))
+        self.used_folders
+            .iter()
+            .any(|(name, used)| used == location && self.is_registered_at(name, location))
     }
 
     fn is_registered_at(&self, name: &str, location: &str) -> bool {
-        self.repositories.get(name).is_some_and(|metadata| metadata.folder() == Some(location))
+        self.repositories
+            .get(name)
+            .is_some_and(|metadata| metadata.folder() == Some(location))
     }
 
-    /// Returns the locations that the repository `name` must not make anew, as they were spelled. Its own counts even if it was registered
-    /// with another location since, which may be the same folder.
+    /// Returns the locations that the repository `name` must not make anew, as they were spelled.
+    /// Its own counts even if it was registered with another location since, which may be the same
+    /// folder.
     pub fn used_locations(&self, name: &str) -> UsedLocations {
         let binding = |folders: &BTreeMap<String, String>| -> Vec<String> {
-            let binding = folders.iter().filter(|(user, location)| user.as_str() == name || self.is_registered_at(user, location));
+            let binding = folders.iter().filter(|(user, location)| {
+                user.as_str() == name || self.is_registered_at(user, location)
+            });
             binding.map(|(_, location)| location.clone()).collect()
         };
-        UsedLocations { known: binding(&self.used_folders), in_doubt: binding(&self.inherited_folders) }
+        UsedLocations {
+            known: binding(&self.used_folders),
+            in_doubt: binding(&self.inherited_folders),
+        }
     }
 
-    /// Returns the locations that may have been filled below feature level 11, by name. The state then says only whether the cluster has
-    /// used snapshots at all, and not in which repository.
+    /// Returns the locations that may have been filled below feature level 11, by name. The state
+    /// then says only whether the cluster has used snapshots at all, and not in which repository.
     pub(crate) fn folders_in_doubt(&self) -> BTreeMap<String, String> {
         if self.outcomes.is_empty() && self.running.is_empty() {
             return BTreeMap::new();
         }
-        let is_readonly = |settings: &Settings| settings.text("readonly").is_some_and(|text| parse_bool(text).unwrap_or(false));
-        let writable = self.repositories.iter().filter(|(_, metadata)| !is_readonly(&metadata.settings));
-        writable.filter_map(|(name, metadata)| Some((name.clone(), metadata.folder()?.to_owned()))).collect()
+        let is_readonly = |settings: &Settings| {
+            settings
+                .text("readonly")
+                .is_some_and(|text| parse_bool(text).unwrap_or(false))
+        };
+        let writable = self
+            .repositories
+            .iter()
+            .filter(|(_, metadata)| !is_readonly(&metadata.settings));
+        writable
+            .filter_map(|(name, metadata)| Some((name.clone(), metadata.folder()?.to_owned())))
+            .collect()
     }
 
     /// Forgets what is known of the folder of a repository that was unregistered.
@@ -343,7 +400,13 @@ impl Snapshots {
     /// # Errors
     /// There is none of this name.
     pub fn policy(&self, name: &str) -> Result<&Arc<SnapshotPolicy>> {
-        self.policies.get(name).ok_or_else(|| Error::named("status_exception", 404, "Snapshot management policy not found"))
+        self.policies.get(name).ok_or_else(|| {
+            Error::named(
+                "status_exception",
+                404,
+                "Snapshot management policy not found",
+            )
+        })
     }
 
     /// Returns the latest execution of a policy's workflow.
@@ -352,8 +415,13 @@ impl Snapshots {
     }
 
     /// Returns the snapshots in progress in a repository.
-    pub fn running_in<'a>(&'a self, repository: &'a str) -> impl Iterator<Item = &'a Arc<RunningSnapshot>> {
-        self.running.values().filter(move |snapshot| snapshot.repository == repository)
+    pub fn running_in<'a>(
+        &'a self,
+        repository: &'a str,
+    ) -> impl Iterator<Item = &'a Arc<RunningSnapshot>> {
+        self.running
+            .values()
+            .filter(move |snapshot| snapshot.repository == repository)
     }
 
     /// Returns how an operation ended; `None` while it runs, or once it is forgotten.
@@ -376,8 +444,11 @@ impl RunningSnapshot {
     /// Iterates over all shards as (index name, shard number, outcome).
     pub fn shards(&self) -> impl Iterator<Item = (&str, u32, Option<&ShardOutcome>)> {
         let of_indices = self.indices.iter();
-        of_indices
-            .flat_map(|(name, index)| (0u32..).zip(&index.shards).map(move |(shard, outcome)| (name.as_str(), shard, outcome.as_ref())))
+        of_indices.flat_map(|(name, index)| {
+            (0u32..)
+                .zip(&index.shards)
+                .map(move |(shard, outcome)| (name.as_str(), shard, outcome.as_ref()))
+        })
     }
 }
 
@@ -396,7 +467,9 @@ impl super::ClusterState {
     /// `snapshot_in_progress_exception`; `illegal_argument_exception` for a restore.
     pub fn check_close_during_snapshots(&self, indices: &[IndexUuid]) -> Result<()> {
         if let Some(names) = self.listed(indices, &|uuid| self.snapshots.is_restoring(uuid)) {
-            return Err(Error::illegal_argument(format!("Cannot close indices that are being restored: {names}")));
+            return Err(Error::illegal_argument(format!(
+                "Cannot close indices that are being restored: {names}"
+            )));
         }
         self.refuse_snapshotted(indices, "close")
     }
@@ -414,12 +487,18 @@ impl super::ClusterState {
                 needed.insert(&source.restore);
             }
         }
-        let Snapshots { restores, restore_keys, .. } = Arc::make_mut(&mut self.snapshots);
+        let Snapshots {
+            restores,
+            restore_keys,
+            ..
+        } = Arc::make_mut(&mut self.snapshots);
         restore_keys.retain(|id, _| needed.contains(id) || restores.contains_key(id));
     }
 
     fn refuse_snapshotted(&self, indices: &[IndexUuid], verb: &str) -> Result<()> {
-        let Some(names) = self.listed(indices, &|uuid| self.snapshots.is_snapshotting(uuid)) else { return Ok(()) };
+        let Some(names) = self.listed(indices, &|uuid| self.snapshots.is_snapshotting(uuid)) else {
+            return Ok(());
+        };
         let reason = format!(
             "Cannot {verb} indices that are being snapshotted: {names}. Try again after snapshot finishes or cancel the currently running \
              snapshot."
@@ -427,10 +506,16 @@ impl super::ClusterState {
         Err(Error::named(SNAPSHOT_IN_PROGRESS, 400, reason))
     }
 
-    /// Formats those of `indices` that pass the test as `[[name/uuid], …]`; `None` if there are none.
+    /// Formats those of `indices` that pass the test as `[[name/uuid], …]`; `None` if there are
+    /// none.
     fn listed(&self, indices: &[IndexUuid], test: &dyn Fn(&IndexUuid) -> bool) -> Option<String> {
-        let found = indices.iter().filter(|uuid| test(uuid)).filter_map(|uuid| self.index_by_uuid(uuid));
-        let names: Vec<String> = found.map(|index| format!("[{}/{}]", index.name, index.uuid)).collect();
+        let found = indices
+            .iter()
+            .filter(|uuid| test(uuid))
+            .filter_map(|uuid| self.index_by_uuid(uuid));
+        let names: Vec<String> = found
+            .map(|index| format!("[{}/{}]", index.name, index.uuid))
+            .collect();
         (!names.is_empty()).then(|| format!("[{}]", names.join(", ")))
     }
 }

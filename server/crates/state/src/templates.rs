@@ -1,6 +1,7 @@
 //! Component, composable and legacy index templates.
 //!
-//! This module has only the data, and selects the templates for a name. The code that creates an index merges the mappings of the layers.
+//! This module has only the data, and selects the templates for a name. The code that creates an
+//! index merges the mappings of the layers.
 
 use super::AliasMetadata;
 use super::streams::DataStreamTemplate;
@@ -131,8 +132,9 @@ impl IndexTemplate {
 }
 
 impl Templates {
-    /// Returns the layers for a new index: from the matching composable template with the highest priority, or else from every matching
-    /// legacy template. Match-all templates do not apply to a hidden index.
+    /// Returns the layers for a new index: from the matching composable template with the highest
+    /// priority, or else from every matching legacy template. Match-all templates do not apply to a
+    /// hidden index.
     pub fn layers(&self, index: &str, hidden: bool) -> Layers {
         match self.composable_for(index, hidden) {
             Some((_, template)) => self.layers_of(template),
@@ -141,9 +143,18 @@ impl Templates {
     }
 
     /// The composable template that would apply to this index.
-    pub fn composable_for(&self, index: &str, hidden: bool) -> Option<(&String, &Arc<IndexTemplate>)> {
-        let fits = |(_, template): &(&String, &Arc<IndexTemplate>)| applies(&template.index_patterns, index, hidden);
-        self.composable.iter().filter(fits).max_by_key(|(_, template)| template.priority_or_zero())
+    pub fn composable_for(
+        &self,
+        index: &str,
+        hidden: bool,
+    ) -> Option<(&String, &Arc<IndexTemplate>)> {
+        let fits = |(_, template): &(&String, &Arc<IndexTemplate>)| {
+            applies(&template.index_patterns, index, hidden)
+        };
+        self.composable
+            .iter()
+            .filter(fits)
+            .max_by_key(|(_, template)| template.priority_or_zero())
     }
 
     /// Returns the template of the data stream with this name, and its `data_stream` section.
@@ -152,7 +163,9 @@ impl Templates {
     /// No composable template applies, or the one that does is for indices.
     pub fn for_stream(&self, stream: &str) -> Result<(&IndexTemplate, &DataStreamTemplate)> {
         let Some((name, template)) = self.composable_for(stream, false) else {
-            return Err(Error::illegal_argument(format!("no matching index template found for data stream [{stream}]")));
+            return Err(Error::illegal_argument(format!(
+                "no matching index template found for data stream [{stream}]"
+            )));
         };
         let template: &IndexTemplate = template;
         template.data_stream.as_ref().map(|section| (template, section)).ok_or_else(|| {
@@ -160,26 +173,41 @@ impl Templates {
         })
     }
 
-    /// Returns the layers of a composable template and its components. Missing components are skipped.
+    /// Returns the layers of a composable template and its components. Missing components are
+    /// skipped.
     pub fn layers_of(&self, template: &IndexTemplate) -> Layers {
         let mut layers = Layers::default();
-        let components = template.components().iter().filter_map(|name| self.components.get(name));
-        for parts in components.map(|component| &component.template).chain(template.template.as_ref()) {
+        let components = template
+            .components()
+            .iter()
+            .filter_map(|name| self.components.get(name));
+        for parts in components
+            .map(|component| &component.template)
+            .chain(template.template.as_ref())
+        {
             budget::tick();
             if let Some(settings) = &parts.settings {
                 layers.settings.apply(settings);
             }
             layers.mappings.extend(parts.mappings.clone());
-            layers.aliases.extend(parts.aliases.clone().unwrap_or_default());
+            layers
+                .aliases
+                .extend(parts.aliases.clone().unwrap_or_default());
         }
         layers
     }
 
     fn legacy_layers(&self, index: &str, hidden: bool) -> Layers {
-        let mut matching: Vec<&Arc<LegacyTemplate>> =
-            self.legacy.values().filter(|template| applies(&template.index_patterns, index, hidden)).collect();
+        let mut matching: Vec<&Arc<LegacyTemplate>> = self
+            .legacy
+            .values()
+            .filter(|template| applies(&template.index_patterns, index, hidden))
+            .collect();
         matching.sort_by_key(|template| template.order);
-        let mut layers = Layers { legacy: true, ..Layers::default() };
+        let mut layers = Layers {
+            legacy: true,
+            ..Layers::default()
+        };
         for template in matching {
             layers.settings.apply(&template.settings);
             layers.mappings.push(template.mappings.clone());
@@ -188,24 +216,38 @@ impl Templates {
         layers
     }
 
-    /// Returns the templates that [`Self::layers`] merges, each on its own, and the one that overrides all others first.
+    /// Returns the templates that [`Self::layers`] merges, each on its own, and the one that
+    /// overrides all others first.
     pub fn sources(&self, index: &str, hidden: bool) -> Vec<TemplateSource<'_>> {
         let Some((name, template)) = self.composable_for(index, hidden) else {
-            let mut matching: Vec<_> =
-                self.legacy.iter().filter(|(_, template)| applies(&template.index_patterns, index, hidden)).collect();
+            let mut matching: Vec<_> = self
+                .legacy
+                .iter()
+                .filter(|(_, template)| applies(&template.index_patterns, index, hidden))
+                .collect();
             matching.sort_by_key(|(_, template)| template.order);
-            let sources = matching.into_iter().rev().map(|(name, template)| TemplateSource {
-                kind: "legacy template",
-                name,
-                settings: Some(&template.settings),
-                mappings: Some(&template.mappings),
-            });
+            let sources = matching
+                .into_iter()
+                .rev()
+                .map(|(name, template)| TemplateSource {
+                    kind: "legacy template",
+                    name,
+                    settings: Some(&template.settings),
+                    mappings: Some(&template.mappings),
+                });
             return sources.collect();
         };
 
-        let components = template.components().iter().rev().filter_map(|name| self.components.get_key_value(name));
-        let components = components.map(|(name, component)| ("component template", name, Some(&component.template)));
-        let sources = [("index template", name, template.template.as_ref())].into_iter().chain(components);
+        let components = template
+            .components()
+            .iter()
+            .rev()
+            .filter_map(|name| self.components.get_key_value(name));
+        let components = components
+            .map(|(name, component)| ("component template", name, Some(&component.template)));
+        let sources = [("index template", name, template.template.as_ref())]
+            .into_iter()
+            .chain(components);
         let sources = sources.map(|(kind, name, parts)| TemplateSource {
             kind,
             name,
@@ -218,30 +260,50 @@ impl Templates {
     /// Returns the name of a template that gives a new index this alias.
     pub fn giving_alias(&self, index: &str, hidden: bool, alias: &str) -> Option<&String> {
         if let Some((name, template)) = self.composable_for(index, hidden) {
-            return self.layers_of(template).aliases.contains_key(alias).then_some(name);
+            return self
+                .layers_of(template)
+                .aliases
+                .contains_key(alias)
+                .then_some(name);
         }
-        let gives = |template: &LegacyTemplate| applies(&template.index_patterns, index, hidden) && template.aliases.contains_key(alias);
-        self.legacy.iter().find(|(_, template)| gives(template)).map(|(name, _)| name)
+        let gives = |template: &LegacyTemplate| {
+            applies(&template.index_patterns, index, hidden) && template.aliases.contains_key(alias)
+        };
+        self.legacy
+            .iter()
+            .find(|(_, template)| gives(template))
+            .map(|(name, _)| name)
     }
 
     /// The composable templates, other than `name`, whose patterns overlap these.
-    pub fn composable_like(&self, name: &str, patterns: &[String]) -> Vec<(&String, &Arc<IndexTemplate>)> {
-        let like = |(other, template): &(&String, &Arc<IndexTemplate>)| *other != name && any_overlap(patterns, &template.index_patterns);
+    pub fn composable_like(
+        &self,
+        name: &str,
+        patterns: &[String],
+    ) -> Vec<(&String, &Arc<IndexTemplate>)> {
+        let like = |(other, template): &(&String, &Arc<IndexTemplate>)| {
+            *other != name && any_overlap(patterns, &template.index_patterns)
+        };
         self.composable.iter().filter(like).collect()
     }
 
     /// The legacy templates whose patterns overlap these.
     pub fn legacy_like(&self, patterns: &[String]) -> Vec<(&String, &Arc<LegacyTemplate>)> {
-        self.legacy.iter().filter(|(_, template)| any_overlap(patterns, &template.index_patterns)).collect()
+        self.legacy
+            .iter()
+            .filter(|(_, template)| any_overlap(patterns, &template.index_patterns))
+            .collect()
     }
 }
 
 fn applies(patterns: &[String], index: &str, hidden: bool) -> bool {
-    patterns.iter().any(|pattern| matches(pattern, index)) && !(hidden && patterns.iter().any(|pattern| pattern == "*"))
+    patterns.iter().any(|pattern| matches(pattern, index))
+        && !(hidden && patterns.iter().any(|pattern| pattern == "*"))
 }
 
 fn any_overlap(ours: &[String], theirs: &[String]) -> bool {
-    ours.iter().any(|one| theirs.iter().any(|other| overlap(one, other)))
+    ours.iter()
+        .any(|one| theirs.iter().any(|other| overlap(one, other)))
 }
 
 #[cfg(test)]
@@ -261,10 +323,19 @@ mod tests {
             mappings: Some(json!({"n": shards})),
             aliases: None,
         };
-        let component = |shards: &str| Arc::new(ComponentTemplate { template: parts(shards), version: None, meta: None });
+        let component = |shards: &str| {
+            Arc::new(ComponentTemplate {
+                template: parts(shards),
+                version: None,
+                meta: None,
+            })
+        };
         let template = |patterns: &[&str], priority: i64, composed_of: &[&str]| {
             Arc::new(IndexTemplate {
-                index_patterns: patterns.iter().map(|pattern| (*pattern).to_owned()).collect(),
+                index_patterns: patterns
+                    .iter()
+                    .map(|pattern| (*pattern).to_owned())
+                    .collect(),
                 composed_of: Some(composed_of.iter().map(|name| (*name).to_owned()).collect()),
                 priority: Some(priority),
                 ..IndexTemplate::default()
@@ -280,13 +351,24 @@ mod tests {
             })
         };
         Templates {
-            components: [("c2".to_owned(), component("2")), ("c3".to_owned(), component("3"))].into(),
-            composable: [
-                ("all".to_owned(), template(&["*"], 1, &[])),
-                ("logs".to_owned(), template(&["logs-*"], 5, &["c2", "gone", "c3"])),
+            components: [
+                ("c2".to_owned(), component("2")),
+                ("c3".to_owned(), component("3")),
             ]
             .into(),
-            legacy: [("l9".to_owned(), legacy("old*", 9)), ("l1".to_owned(), legacy("old-*", 1))].into(),
+            composable: [
+                ("all".to_owned(), template(&["*"], 1, &[])),
+                (
+                    "logs".to_owned(),
+                    template(&["logs-*"], 5, &["c2", "gone", "c3"]),
+                ),
+            ]
+            .into(),
+            legacy: [
+                ("l9".to_owned(), legacy("old*", 9)),
+                ("l1".to_owned(), legacy("old-*", 1)),
+            ]
+            .into(),
         }
     }
 
@@ -303,9 +385,18 @@ mod tests {
         let mut templates = templates();
         assert!(!templates.layers("old-1", false).legacy);
         let hidden = templates.layers("old-1", true);
-        assert_eq!((hidden.legacy, hidden.settings.text("index.number_of_shards")), (true, Some("9")));
+        assert_eq!(
+            (
+                hidden.legacy,
+                hidden.settings.text("index.number_of_shards")
+            ),
+            (true, Some("9"))
+        );
         templates.composable.clear();
-        assert_eq!(templates.layers("old-1", false).mappings, [json!({"n": 1}), json!({"n": 9})]);
+        assert_eq!(
+            templates.layers("old-1", false).mappings,
+            [json!({"n": 1}), json!({"n": 9})]
+        );
         assert_eq!(templates.layers("older", false).mappings, [json!({"n": 9})]);
     }
 }

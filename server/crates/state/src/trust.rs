@@ -9,7 +9,8 @@ use tandem_tls::RemoteCertificates;
 /// The default role of a remote cluster.
 pub const DEFAULT_REMOTE_ROLE: &str = "cross_cluster_replication_leader_full_access";
 
-/// Trusted clusters and pairing codes. It holds secrets, so it must never be rendered in full in a response.
+/// Trusted clusters and pairing codes. It holds secrets, so it must never be rendered in full in a
+/// response.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Trust {
@@ -45,22 +46,30 @@ pub struct Invitation {
 
 impl fmt::Debug for Invitation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Invitation").field("expires_millis", &self.expires_millis).finish_non_exhaustive()
+        f.debug_struct("Invitation")
+            .field("expires_millis", &self.expires_millis)
+            .finish_non_exhaustive()
     }
 }
 
 /// Returns the trusted clusters by their UUIDs. A cluster without users has none.
 pub fn trusted_clusters(state: &ClusterState) -> &BTreeMap<String, TrustedCluster> {
     static NONE: BTreeMap<String, TrustedCluster> = BTreeMap::new();
-    state.security.as_ref().map_or(&NONE, |document| &document.trust.clusters)
+    state
+        .security
+        .as_ref()
+        .map_or(&NONE, |document| &document.trust.clusters)
 }
 
 /// Returns the roles of `Subject::RemoteCluster { uuid, .. }`.
 ///
-/// The listener has already rejected untrusted clusters. So a cluster without an entry has either presented a certificate listed in
-/// `nodes_dn`, or called without TLS in dual mode. It gets the default roles.
+/// The listener has already rejected untrusted clusters. So a cluster without an entry has either
+/// presented a certificate listed in `nodes_dn`, or called without TLS in dual mode. It gets the
+/// default roles.
 pub fn remote_roles(state: &ClusterState, uuid: &str) -> BTreeSet<String> {
-    trusted_clusters(state).get(uuid).map_or_else(default_remote_roles, |cluster| cluster.roles.clone())
+    trusted_clusters(state)
+        .get(uuid)
+        .map_or_else(default_remote_roles, |cluster| cluster.roles.clone())
 }
 
 /// Returns the default roles of a remote cluster.

@@ -14,13 +14,15 @@ use tandem_common::env::clock;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RemoteCertificates {
-    /// The authorities that issue their certificates, in PEM. Empty: those that this node trusts for its own cluster.
+    /// The authorities that issue their certificates, in PEM. Empty: those that this node trusts
+    /// for its own cluster.
     pub trusted_cas: String,
     /// The patterns of their subjects.
     pub nodes_dn: Vec<String>,
 }
 
-/// The certificate chain of a peer that has proved that it holds the leaf certificate's key. Nothing else is verified yet.
+/// The certificate chain of a peer that has proved that it holds the leaf certificate's key.
+/// Nothing else is verified yet.
 #[derive(Clone, Debug)]
 pub struct Chain {
     pub(crate) certificates: Vec<CertificateDer<'static>>,
@@ -34,7 +36,12 @@ impl Chain {
     /// Returns `None` if there is no parsable certificate.
     pub(crate) fn new(certificates: &[CertificateDer<'static>], side: Side) -> Option<Self> {
         let leaf = Description::of(certificates.first()?).ok()?;
-        Some(Self { certificates: certificates.to_vec(), leaf, side, shown_millis: clock::wall_millis() })
+        Some(Self {
+            certificates: certificates.to_vec(),
+            leaf,
+            side,
+            shown_millis: clock::wall_millis(),
+        })
     }
 
     /// The subject of the peer's own certificate.
@@ -46,24 +53,37 @@ impl Chain {
         self.leaf.check_time(self.shown_millis)
     }
 
-    /// Checks that one of `authorities` has issued the certificate for this use, and that it is valid.
-    pub(crate) fn check_issuer(&self, authorities: &[CertificateDer<'static>]) -> Result<(), String> {
+    /// Checks that one of `authorities` has issued the certificate for this use, and that it is
+    /// valid.
+    pub(crate) fn check_issuer(
+        &self,
+        authorities: &[CertificateDer<'static>],
+    ) -> Result<(), String> {
         self.check_time()?;
-        let (leaf, others) = self.certificates.split_first().ok_or("there is no certificate")?;
-        let time = UnixTime::since_unix_epoch(Duration::from_millis(self.shown_millis.unsigned_abs()));
-        Trust::of(authorities.to_vec()).verify(leaf, others, self.side, time).map_err(|error| advice::refused(leaf, &error))
+        let (leaf, others) = self
+            .certificates
+            .split_first()
+            .ok_or("there is no certificate")?;
+        let time =
+            UnixTime::since_unix_epoch(Duration::from_millis(self.shown_millis.unsigned_abs()));
+        Trust::of(authorities.to_vec())
+            .verify(leaf, others, self.side, time)
+            .map_err(|error| advice::refused(leaf, &error))
     }
 
     /// Whether the certificate is valid for this host name or address.
     pub(crate) fn names(&self, host: &ServerName<'_>) -> bool {
-        self.certificates.first().is_some_and(|leaf| trust::names(leaf, host))
+        self.certificates
+            .first()
+            .is_some_and(|leaf| trust::names(leaf, host))
     }
 }
 
 /// Lets a handshake of the transport port succeed with any certificate whose key the peer holds.
 ///
-/// Trust depends on the cluster state, changes while a connection is open, and may need a DNS lookup, so the [`Chain`] is verified after
-/// the handshake. This also lets a rejected peer learn the reason.
+/// Trust depends on the cluster state, changes while a connection is open, and may need a DNS
+/// lookup, so the [`Chain`] is verified after the handshake. This also lets a rejected peer learn
+/// the reason.
 #[derive(Debug)]
 pub(crate) struct DeferredVerifier;
 
@@ -81,16 +101,28 @@ impl ServerCertVerifier for DeferredVerifier {
         Ok(ServerCertVerified::assertion())
     }
 
-    fn verify_tls12_signature(&self, message: &[u8], leaf: &CertificateDer<'_>, signature: &DigitallySignedStruct) -> Signed {
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        leaf: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Signed {
         version1::verify_tls12_signature(message, leaf, signature)
     }
 
-    fn verify_tls13_signature(&self, message: &[u8], leaf: &CertificateDer<'_>, signature: &DigitallySignedStruct) -> Signed {
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        leaf: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Signed {
         version1::verify_tls13_signature(message, leaf, signature)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        PROVIDER.signature_verification_algorithms.supported_schemes()
+        PROVIDER
+            .signature_verification_algorithms
+            .supported_schemes()
     }
 }
 
@@ -113,15 +145,27 @@ impl ClientCertVerifier for DeferredVerifier {
         Ok(ClientCertVerified::assertion())
     }
 
-    fn verify_tls12_signature(&self, message: &[u8], leaf: &CertificateDer<'_>, signature: &DigitallySignedStruct) -> Signed {
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        leaf: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Signed {
         version1::verify_tls12_signature(message, leaf, signature)
     }
 
-    fn verify_tls13_signature(&self, message: &[u8], leaf: &CertificateDer<'_>, signature: &DigitallySignedStruct) -> Signed {
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        leaf: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Signed {
         version1::verify_tls13_signature(message, leaf, signature)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        PROVIDER.signature_verification_algorithms.supported_schemes()
+        PROVIDER
+            .signature_verification_algorithms
+            .supported_schemes()
     }
 }

@@ -1,7 +1,8 @@
-//! The security files of a node, in the folder `tls` of its data directory. A node is secured if that folder exists, and open otherwise.
+//! The security files of a node, in the folder `tls` of its data directory. A node is secured if
+//! that folder exists, and open otherwise.
 //!
-//! A join token is stored in a file on the node that created it, not in the cluster state, because nodes need tokens before their cluster
-//! has a quorum.
+//! A join token is stored in a file on the node that created it, not in the cluster state, because
+//! nodes need tokens before their cluster has a quorum.
 
 use super::{Authority, Issued, JoinToken, sha256};
 use std::path::{Path, PathBuf};
@@ -11,12 +12,15 @@ use tandem_common::{Error, Result};
 
 /// The file with the initial password of `admin`, relative to the data directory.
 pub const PASSWORD_FILE: &str = "security/admin-password";
-/// A marker file next to the `tls` folder. It lets an open node listen on non-loopback addresses, as `--insecure` does.
+/// A marker file next to the `tls` folder. It lets an open node listen on non-loopback addresses,
+/// as `--insecure` does.
 const STAYS_OPEN: &str = "stays-open";
-/// A marker file next to the `tls` folder, from before an open node gets that folder until its dual mode is stored.
+/// A marker file next to the `tls` folder, from before an open node gets that folder until its dual
+/// mode is stored.
 const WAS_OPEN: &str = "was-open";
 const DUAL_MODE: &str = "dual-mode";
-/// The key and the certificates of the authority in one file, while `ca.key` and `ca.pem` are replaced one after the other.
+/// The key and the certificates of the authority in one file, while `ca.key` and `ca.pem` are
+/// replaced one after the other.
 const PENDING_AUTHORITY: &str = "ca.pending";
 /// The fingerprints of the authorities that rotations have replaced, one on each line.
 const FORMER_AUTHORITIES: &str = "former-cas";
@@ -31,7 +35,9 @@ pub struct Folder {
 impl Folder {
     /// The files of the data directory `data`.
     pub fn of(data: &Path) -> Self {
-        Self { data: data.to_owned() }
+        Self {
+            data: data.to_owned(),
+        }
     }
 
     /// The folder `tls`.
@@ -69,11 +75,14 @@ impl Folder {
     /// # Errors
     /// The directory cannot be written.
     pub fn keep_open(&self) -> Result<()> {
-        Ok(fs::write_durably(&self.data.join(STAYS_OPEN), b"`tandem certs init --used secure` turns security on.\n")?)
+        Ok(fs::write_durably(
+            &self.data.join(STAYS_OPEN),
+            b"`tandem certs init --used secure` turns security on.\n",
+        )?)
     }
 
-    /// Marks the directory as secured. If an open node has run on it, this also starts dual mode (TLS and plain connections), because the
-    /// other nodes are still open.
+    /// Marks the directory as secured. If an open node has run on it, this also starts dual mode
+    /// (TLS and plain connections), because the other nodes are still open.
     ///
     /// # Errors
     /// The directory cannot be written.
@@ -96,7 +105,8 @@ impl Folder {
     /// # Errors
     /// The directory cannot be written.
     pub fn secure_alone(&self) -> Result<()> {
-        // A killed start may have left the marker. It would begin dual mode when this node gets peers.
+        // A killed start may have left the marker. It would begin dual mode when this node gets
+        // peers.
         let was_open = self.data.join(WAS_OPEN);
         if fs::exists(&was_open) {
             fs::remove_file(&was_open)?;
@@ -110,16 +120,21 @@ impl Folder {
         Ok(fs::remove_file_if_exists(&self.data.join(STAYS_OPEN))?)
     }
 
-    /// Whether dual mode has started (`true`) or ended (`false`) on this node. The node needs this before it can reach its cluster.
+    /// Whether dual mode has started (`true`) or ended (`false`) on this node. The node needs this
+    /// before it can reach its cluster.
     pub(crate) fn dual_mode(&self) -> Result<Option<bool>> {
         Ok(fs::read_if_exists(&self.path().join(DUAL_MODE))?.map(|text| text == b"true"))
     }
 
     pub(crate) fn remember_dual_mode(&self, text: &str) -> Result<()> {
-        Ok(fs::write_durably(&self.path().join(DUAL_MODE), text.as_bytes())?)
+        Ok(fs::write_durably(
+            &self.path().join(DUAL_MODE),
+            text.as_bytes(),
+        )?)
     }
 
-    /// Deletes the stored dual mode state, so that only the settings decide it the next time security is turned on.
+    /// Deletes the stored dual mode state, so that only the settings decide it the next time
+    /// security is turned on.
     ///
     /// # Errors
     /// The directory cannot be written.
@@ -138,10 +153,19 @@ impl Folder {
             let certificate = key.split_off(key.find("-----BEGIN CERTIFICATE-----").unwrap_or(0));
             Issued { certificate, key }
         } else {
-            let Some(certificate) = fs::read_if_exists(&self.authority_file())? else { return Ok(None) };
-            Issued { certificate: text(certificate), key: text(fs::read(&self.path().join("ca.key"))?) }
+            let Some(certificate) = fs::read_if_exists(&self.authority_file())? else {
+                return Ok(None);
+            };
+            Issued {
+                certificate: text(certificate),
+                key: text(fs::read(&self.path().join("ca.key"))?),
+            }
         };
-        Authority::of(own).map(Some).map_err(|error| Error::Settings { reason: format!("[{}]: {error}", self.path().display()) })
+        Authority::of(own)
+            .map(Some)
+            .map_err(|error| Error::Settings {
+                reason: format!("[{}]: {error}", self.path().display()),
+            })
     }
 
     /// Stores the authority in a directory that is marked as secured.
@@ -155,7 +179,8 @@ impl Folder {
         if replaces {
             user::write_secret(&pending, format!("{key}{certificate}").as_bytes())?;
         }
-        // Write the key first, so that the presence of the certificate implies that both files exist.
+        // Write the key first, so that the presence of the certificate implies that both files
+        // exist.
         user::write_secret(&self.path().join("ca.key"), key.as_bytes())?;
         fs::write_durably(&self.authority_file(), certificate.as_bytes())?;
         if replaces {
@@ -171,29 +196,40 @@ impl Folder {
     /// The directory cannot be read.
     pub fn former_authorities(&self) -> Result<Vec<String>> {
         let bytes = fs::read_if_exists(&self.path().join(FORMER_AUTHORITIES))?.unwrap_or_default();
-        Ok(String::from_utf8_lossy(&bytes).lines().map(str::to_owned).collect())
+        Ok(String::from_utf8_lossy(&bytes)
+            .lines()
+            .map(str::to_owned)
+            .collect())
     }
 
     pub(crate) fn add_former_authority(&self, fingerprint: &str) -> Result<()> {
         let mut all = self.former_authorities()?;
         all.push(fingerprint.to_owned());
         all.dedup();
-        Ok(fs::write_durably(&self.path().join(FORMER_AUTHORITIES), all.join("\n").as_bytes())?)
+        Ok(fs::write_durably(
+            &self.path().join(FORMER_AUTHORITIES),
+            all.join("\n").as_bytes(),
+        )?)
     }
 
-    /// Creates a single-use join token that this directory's node accepts within `lifetime`. Only its hash is stored.
+    /// Creates a single-use join token that this directory's node accepts within `lifetime`. Only
+    /// its hash is stored.
     ///
     /// # Errors
     /// The directory cannot be written.
     pub fn new_token(&self, authority: &Authority, lifetime: Duration) -> Result<JoinToken> {
-        for name in fs::list(&self.path())?.iter().filter(|name| name.starts_with(TOKEN_PREFIX)) {
+        for name in fs::list(&self.path())?
+            .iter()
+            .filter(|name| name.starts_with(TOKEN_PREFIX))
+        {
             let path = self.path().join(name);
             if !is_valid(&path)? {
                 fs::remove_file_if_exists(&path)?;
             }
         }
         let token = JoinToken::generate(authority.fingerprint());
-        let expires = clock::wall_millis().saturating_add(i64::try_from(lifetime.as_millis()).unwrap_or(i64::MAX));
+        let expires = clock::wall_millis()
+            .saturating_add(i64::try_from(lifetime.as_millis()).unwrap_or(i64::MAX));
         let path = self.token_file(&token.secret);
         fs::write_durably(&path, expires.to_string().as_bytes())?;
         // Root may have created the token for a node that runs as another user.
@@ -213,12 +249,14 @@ impl Folder {
     }
 
     fn token_file(&self, secret: &str) -> PathBuf {
-        self.path().join(format!("{TOKEN_PREFIX}{}", sha256(secret.as_bytes())))
+        self.path()
+            .join(format!("{TOKEN_PREFIX}{}", sha256(secret.as_bytes())))
     }
 }
 
 fn is_valid(token: &Path) -> Result<bool> {
-    let expires = fs::read_if_exists(token)?.and_then(|text| String::from_utf8_lossy(&text).parse::<i64>().ok());
+    let expires = fs::read_if_exists(token)?
+        .and_then(|text| String::from_utf8_lossy(&text).parse::<i64>().ok());
     Ok(expires.is_some_and(|expires| clock::wall_millis() < expires))
 }
 
@@ -234,10 +272,18 @@ mod tests {
         let folder = Folder::of(data.path());
         let authority = Authority::generate().unwrap();
         folder.secure().unwrap();
-        let token = folder.new_token(&authority, Duration::from_secs(600)).unwrap();
+        let token = folder
+            .new_token(&authority, Duration::from_secs(600))
+            .unwrap();
         let expired = folder.new_token(&authority, Duration::ZERO).unwrap();
         assert_eq!(JoinToken::parse(&token.text()).unwrap(), token);
-        let redeemed = [expired.secret.as_str(), "../ca.pem", &token.secret, &token.secret].map(|secret| folder.redeem(secret).unwrap());
+        let redeemed = [
+            expired.secret.as_str(),
+            "../ca.pem",
+            &token.secret,
+            &token.secret,
+        ]
+        .map(|secret| folder.redeem(secret).unwrap());
         assert_eq!(redeemed, [false, false, true, false]);
     }
 
@@ -264,7 +310,9 @@ mod tests {
         folder.secure().unwrap();
         folder.store(&authority).unwrap();
         let has_authority = disk.position();
-        let token = folder.new_token(&authority, Duration::from_secs(600)).unwrap();
+        let token = folder
+            .new_token(&authority, Duration::from_secs(600))
+            .unwrap();
         let has_token = disk.position();
         let mut replay = disk.replay();
         let mut states = BTreeMap::new();
@@ -281,11 +329,21 @@ mod tests {
             state.write_to(crashed.path()).unwrap();
             let _unsynced = TestDisk::install(crashed.path()).unwrap();
             let folder = Folder::of(crashed.path());
-            folder.secure().unwrap_or_else(|error| panic!("{what}: {error}"));
-            assert!(folder.dual_mode().unwrap() == Some(true) || position < is_used, "{what}");
-            let found = folder.authority().unwrap_or_else(|error| panic!("{what}: {error}"));
+            folder
+                .secure()
+                .unwrap_or_else(|error| panic!("{what}: {error}"));
+            assert!(
+                folder.dual_mode().unwrap() == Some(true) || position < is_used,
+                "{what}"
+            );
+            let found = folder
+                .authority()
+                .unwrap_or_else(|error| panic!("{what}: {error}"));
             assert!(found.is_some() || position < has_authority, "{what}");
-            assert!(folder.redeem(&token.secret).unwrap() || position < has_token, "{what}");
+            assert!(
+                folder.redeem(&token.secret).unwrap() || position < has_token,
+                "{what}"
+            );
         }
     }
 
@@ -307,7 +365,11 @@ mod tests {
                 let crashed = tempfile::tempdir().unwrap();
                 replay.state(variant).write_to(crashed.path()).unwrap();
                 let found = Folder::of(crashed.path()).authority().unwrap().unwrap();
-                assert!([old.own(), new.own()].contains(&found.own()), "{}", replay.describe(position));
+                assert!(
+                    [old.own(), new.own()].contains(&found.own()),
+                    "{}",
+                    replay.describe(position)
+                );
             }
         }
     }

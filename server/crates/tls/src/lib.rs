@@ -1,10 +1,13 @@
 //! TLS for the REST port and the transport port.
 //!
-//! - *What it is*: the certificates of a node, generated or read from files; handshakes; and peer verification.
+//! - *What it is*: the certificates of a node, generated or read from files; handshakes; and peer
+//!   verification.
 //! - *Types to know*: [`Tls`], [`Dialer`], [`Stream`], [`Chain`], [`Authority`], [`Folder`].
-//! - **Invariants**: on the transport port a handshake proves only that the peer holds the key of its certificate; the certificate is
-//!   verified right after it, before any call. New certificates apply to new connections, so a reload breaks none.
-//! - *How it fails*: at startup, with an error that names the file or setting; a failed reload keeps the old certificates.
+//! - **Invariants**: on the transport port a handshake proves only that the peer holds the key of
+//!   its certificate; the certificate is verified right after it, before any call. New certificates
+//!   apply to new connections, so a reload breaks none.
+//! - *How it fails*: at startup, with an error that names the file or setting; a failed reload
+//!   keeps the old certificates.
 //! - *How it is tested*: unit tests, and `cluster-tests/tests/it/tls`.
 #![warn(missing_docs)]
 
@@ -42,15 +45,20 @@ pub(crate) use trust::Trust;
 use rustls::crypto::CryptoProvider;
 use std::sync::{Arc, LazyLock};
 
-/// The verified certificate of a REST client. The listener puts it into the extensions of each request of the connection.
+/// The verified certificate of a REST client. The listener puts it into the extensions of each
+/// request of the connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PeerCertificate {
     /// The subject, in RFC 2253 format: `CN=kirk,OU=client,O=client,L=test,C=de`.
     pub subject_dn: String,
 }
 
-#[allow(deprecated, reason = "rustls prefers aws-lc for its post-quantum key exchange, but that needs cmake to build")]
-pub(crate) static PROVIDER: LazyLock<Arc<CryptoProvider>> = LazyLock::new(|| Arc::new(rustls::crypto::ring::default_provider()));
+#[allow(
+    deprecated,
+    reason = "rustls prefers aws-lc for its post-quantum key exchange, but that needs cmake to build"
+)]
+pub(crate) static PROVIDER: LazyLock<Arc<CryptoProvider>> =
+    LazyLock::new(|| Arc::new(rustls::crypto::ring::default_provider()));
 
 /// The crypto provider of every TLS connection.
 pub fn provider() -> Arc<CryptoProvider> {

@@ -1,4 +1,5 @@
-//! Reads distinguished names from settings and compares them. As in OpenSearch, case and whitespace are ignored.
+//! Reads distinguished names from settings and compares them. As in OpenSearch, case and whitespace
+//! are ignored.
 
 use tandem_common::pattern;
 use tandem_common::settings::{Setting, SettingSource};
@@ -6,7 +7,12 @@ use tandem_common::settings::{Setting, SettingSource};
 /// Reads a list of names. Names contain commas, so a single string is split only at `;`.
 pub fn list(setting: &Setting<Vec<String>>, source: &impl SettingSource) -> Vec<String> {
     match setting.explicit_text(source) {
-        Some(text) => text.split(';').map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned).collect(),
+        Some(text) => text
+            .split(';')
+            .map(str::trim)
+            .filter(|name| !name.is_empty())
+            .map(str::to_owned)
+            .collect(),
         None => setting.get(source),
     }
 }
@@ -16,11 +22,14 @@ pub fn same(one: &str, other: &str) -> bool {
     plain(one) == plain(other)
 }
 
-/// Whether `name` matches one of `patterns`. Each is a name with optional `*` wildcards, or a `/regular expression/`.
+/// Whether `name` matches one of `patterns`. Each is a name with optional `*` wildcards, or a
+/// `/regular expression/`.
 pub fn matches(patterns: &[String], name: &str) -> bool {
     let plain_name = plain(name);
     patterns.iter().any(|wanted| match expression(wanted) {
-        Some(compiled) => compiled.is_ok_and(|compiled| compiled.is_match(name) || compiled.is_match(&plain_name)),
+        Some(compiled) => {
+            compiled.is_ok_and(|compiled| compiled.is_match(name) || compiled.is_match(&plain_name))
+        }
         None => pattern::matches(&plain(wanted), &plain_name),
     })
 }
@@ -30,8 +39,13 @@ pub fn matches(patterns: &[String], name: &str) -> bool {
 /// # Errors
 /// One of them does not compile.
 pub fn check(patterns: &[String]) -> tandem_common::Result<()> {
-    match patterns.iter().find(|wanted| matches!(expression(wanted), Some(Err(_)))) {
-        Some(broken) => Err(tandem_common::Error::illegal_argument(format!("[{broken}] in nodes_dn is not a regular expression"))),
+    match patterns
+        .iter()
+        .find(|wanted| matches!(expression(wanted), Some(Err(_))))
+    {
+        Some(broken) => Err(tandem_common::Error::illegal_argument(format!(
+            "[{broken}] in nodes_dn is not a regular expression"
+        ))),
         None => Ok(()),
     }
 }
@@ -42,7 +56,10 @@ fn expression(wanted: &str) -> Option<Result<regex::Regex, regex::Error>> {
 }
 
 fn plain(name: &str) -> String {
-    name.chars().filter(|letter| !letter.is_whitespace()).flat_map(char::to_lowercase).collect()
+    name.chars()
+        .filter(|letter| !letter.is_whitespace())
+        .flat_map(char::to_lowercase)
+        .collect()
 }
 
 #[cfg(test)]

@@ -9,9 +9,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tandem_common::settings::Setting;
 use tandem_common::settings::catalogue::{
-    ALLOW_DEMO_CERTIFICATES, DUAL_MODE, GENERATED_HOSTS, GENERATED_LIFETIME, HOT_RELOAD, HTTP_CERTIFICATE, HTTP_CLIENT_AUTH, HTTP_KEY,
-    HTTP_PROTOCOLS, HTTP_TLS, HTTP_TRUSTED, NODE_NAME, NODE_OID, NODES_DN, OLD_RESOLVE_HOSTNAME, OLD_VERIFY_HOSTNAME, RESOLVE_HOSTNAME,
-    SEED_HOSTS, SSL_ONLY, TRANSPORT_CERTIFICATE, TRANSPORT_KEY, TRANSPORT_PROTOCOLS, TRANSPORT_TRUSTED, VERIFY_HOSTNAME,
+    ALLOW_DEMO_CERTIFICATES, DUAL_MODE, GENERATED_HOSTS, GENERATED_LIFETIME, HOT_RELOAD,
+    HTTP_CERTIFICATE, HTTP_CLIENT_AUTH, HTTP_KEY, HTTP_PROTOCOLS, HTTP_TLS, HTTP_TRUSTED,
+    NODE_NAME, NODE_OID, NODES_DN, OLD_RESOLVE_HOSTNAME, OLD_VERIFY_HOSTNAME, RESOLVE_HOSTNAME,
+    SEED_HOSTS, SSL_ONLY, TRANSPORT_CERTIFICATE, TRANSPORT_KEY, TRANSPORT_PROTOCOLS,
+    TRANSPORT_TRUSTED, VERIFY_HOSTNAME,
 };
 use tandem_common::{Error, Result, Settings};
 
@@ -80,8 +82,16 @@ pub struct Options {
 impl Options {
     /// Whether the settings name a certificate or ask for HTTPS.
     pub fn are_given(settings: &Settings) -> bool {
-        let files = [HTTP_CERTIFICATE, HTTP_KEY, HTTP_TRUSTED, TRANSPORT_CERTIFICATE, TRANSPORT_KEY, TRANSPORT_TRUSTED];
-        HTTP_TLS.explicit(settings) == Some(true) || files.iter().any(|file| !file.get(settings).is_empty())
+        let files = [
+            HTTP_CERTIFICATE,
+            HTTP_KEY,
+            HTTP_TRUSTED,
+            TRANSPORT_CERTIFICATE,
+            TRANSPORT_KEY,
+            TRANSPORT_TRUSTED,
+        ];
+        HTTP_TLS.explicit(settings) == Some(true)
+            || files.iter().any(|file| !file.get(settings).is_empty())
     }
 
     /// Reads the settings. Their paths are relative to `folder`.
@@ -93,19 +103,33 @@ impl Options {
         let transport_files = files(settings, folder, &TRANSPORT_CERTIFICATE, &TRANSPORT_KEY)?;
         let transport_trusted = path(settings, folder, &TRANSPORT_TRUSTED);
         if transport_files.is_some() != transport_trusted.is_some() {
-            return Err(unpaired_settings_error(&TRANSPORT_CERTIFICATE, &TRANSPORT_TRUSTED));
+            return Err(unpaired_settings_error(
+                &TRANSPORT_CERTIFICATE,
+                &TRANSPORT_TRUSTED,
+            ));
         }
-        // As in OpenSearch, a configuration with files for only the transport port serves plain HTTP.
-        let is_https = HTTP_TLS.explicit(settings).unwrap_or(http_files.is_some() || transport_files.is_none());
+        // As in OpenSearch, a configuration with files for only the transport port serves plain
+        // HTTP.
+        let is_https = HTTP_TLS
+            .explicit(settings)
+            .unwrap_or(http_files.is_some() || transport_files.is_none());
         if !versions(settings, &TRANSPORT_PROTOCOLS)?.contains(&&TLS13) {
-            return Err(Error::Settings { reason: format!("[{TRANSPORT_PROTOCOLS}] must hold TLSv1.3, the only version between nodes") });
+            return Err(Error::Settings {
+                reason: format!(
+                    "[{TRANSPORT_PROTOCOLS}] must hold TLSv1.3, the only version between nodes"
+                ),
+            });
         }
         let client_auth = match HTTP_CLIENT_AUTH.get(settings).to_uppercase().as_str() {
             "NONE" => ClientAuth::None,
             "OPTIONAL" => ClientAuth::Optional,
             "REQUIRE" => ClientAuth::Require,
             other => {
-                return Err(Error::Settings { reason: format!("[{HTTP_CLIENT_AUTH}] takes NONE, OPTIONAL or REQUIRE, not [{other}]") });
+                return Err(Error::Settings {
+                    reason: format!(
+                        "[{HTTP_CLIENT_AUTH}] takes NONE, OPTIONAL or REQUIRE, not [{other}]"
+                    ),
+                });
             }
         };
         let mut nodes_dn = names::list(&NODES_DN, settings);
@@ -116,7 +140,9 @@ impl Options {
             nodes_dn.push("*".to_owned());
         }
         Ok(Self {
-            name: Some(NODE_NAME.get(settings)).filter(|name| !name.is_empty()).unwrap_or_else(|| "node".to_owned()),
+            name: Some(NODE_NAME.get(settings))
+                .filter(|name| !name.is_empty())
+                .unwrap_or_else(|| "node".to_owned()),
             hosts: GENERATED_HOSTS.get(settings),
             is_https,
             http_files: http_files.or_else(|| transport_files.clone()),
@@ -127,13 +153,20 @@ impl Options {
             http_versions: versions(settings, &HTTP_PROTOCOLS)?,
             nodes_dn,
             node_oid: NODE_OID.get(settings),
-            verifies_hostname: VERIFY_HOSTNAME.explicit(settings).unwrap_or_else(|| OLD_VERIFY_HOSTNAME.get(settings)),
-            resolves_hostname: RESOLVE_HOSTNAME.explicit(settings).unwrap_or_else(|| OLD_RESOLVE_HOSTNAME.get(settings)),
+            verifies_hostname: VERIFY_HOSTNAME
+                .explicit(settings)
+                .unwrap_or_else(|| OLD_VERIFY_HOSTNAME.get(settings)),
+            resolves_hostname: RESOLVE_HOSTNAME
+                .explicit(settings)
+                .unwrap_or_else(|| OLD_RESOLVE_HOSTNAME.get(settings)),
             seed_hosts: SEED_HOSTS.get(settings),
             watches_files: HOT_RELOAD.get(settings),
             allows_demo: ALLOW_DEMO_CERTIFICATES.get(settings),
             dual_mode: DUAL_MODE.explicit(settings),
-            lifetime: GENERATED_LIFETIME.get(settings).or_else(|| GENERATED_LIFETIME.default_value()).unwrap_or_default(),
+            lifetime: GENERATED_LIFETIME
+                .get(settings)
+                .or_else(|| GENERATED_LIFETIME.default_value())
+                .unwrap_or_default(),
         })
     }
 
@@ -146,18 +179,31 @@ impl Options {
     pub(crate) fn files_of(&self, port: Port) -> (Option<&Files>, Option<&PathBuf>) {
         match port {
             Port::Http => (self.http_files.as_ref(), self.http_trusted.as_ref()),
-            Port::Transport => (self.transport_files.as_ref(), self.transport_trusted.as_ref()),
+            Port::Transport => (
+                self.transport_files.as_ref(),
+                self.transport_trusted.as_ref(),
+            ),
         }
     }
 }
 
 /// Resolves a path setting relative to the configuration folder.
 fn path(settings: &Settings, folder: &Path, setting: &Setting<String>) -> Option<PathBuf> {
-    Some(setting.get(settings)).filter(|path| !path.is_empty()).map(|path| folder.join(path))
+    Some(setting.get(settings))
+        .filter(|path| !path.is_empty())
+        .map(|path| folder.join(path))
 }
 
-fn files(settings: &Settings, folder: &Path, certificate: &Setting<String>, key: &Setting<String>) -> Result<Option<Files>> {
-    match (path(settings, folder, certificate), path(settings, folder, key)) {
+fn files(
+    settings: &Settings,
+    folder: &Path,
+    certificate: &Setting<String>,
+    key: &Setting<String>,
+) -> Result<Option<Files>> {
+    match (
+        path(settings, folder, certificate),
+        path(settings, folder, key),
+    ) {
         (Some(certificate), Some(key)) => Ok(Some(Files { certificate, key })),
         (None, None) => Ok(None),
         _ => Err(unpaired_settings_error(certificate, key)),
@@ -165,14 +211,21 @@ fn files(settings: &Settings, folder: &Path, certificate: &Setting<String>, key:
 }
 
 fn unpaired_settings_error(one: &Setting<String>, other: &Setting<String>) -> Error {
-    Error::Settings { reason: format!("[{one}] and [{other}] must be set together") }
+    Error::Settings {
+        reason: format!("[{one}] and [{other}] must be set together"),
+    }
 }
 
-fn versions(settings: &Settings, setting: &Setting<Vec<String>>) -> Result<Vec<&'static SupportedProtocolVersion>> {
+fn versions(
+    settings: &Settings,
+    setting: &Setting<Vec<String>>,
+) -> Result<Vec<&'static SupportedProtocolVersion>> {
     let version = |name: &String| match name.as_str() {
         "TLSv1.3" => Ok(&TLS13),
         "TLSv1.2" => Ok(&TLS12),
-        _ => Err(Error::Settings { reason: format!("[{setting}] takes TLSv1.3 and TLSv1.2, not [{name}]") }),
+        _ => Err(Error::Settings {
+            reason: format!("[{setting}] takes TLSv1.3 and TLSv1.2, not [{name}]"),
+        }),
     };
     setting.get(settings).iter().map(version).collect()
 }
@@ -198,7 +251,12 @@ mod tests {
         ];
         assert!(options(&[]).unwrap().is_https);
         assert!(!options(&transport).unwrap().is_https);
-        assert!(options(&transport[..2]).unwrap_err().to_string().contains("must be set together"));
+        assert!(
+            options(&transport[..2])
+                .unwrap_err()
+                .to_string()
+                .contains("must be set together")
+        );
     }
 
     #[test]

@@ -9,7 +9,8 @@ use tandem_common::{Error, Result};
 /// Lets one node fetch the certificate authority of a cluster.
 #[derive(Clone, PartialEq, Eq)]
 pub struct JoinToken {
-    /// The fingerprint of the authority. The node sends the secret only to a server whose certificate that authority issued.
+    /// The fingerprint of the authority. The node sends the secret only to a server whose
+    /// certificate that authority issued.
     pub fingerprint: String,
     /// The secret.
     pub secret: String,
@@ -17,7 +18,10 @@ pub struct JoinToken {
 
 impl JoinToken {
     pub(crate) fn generate(fingerprint: &str) -> Self {
-        Self { fingerprint: fingerprint.to_owned(), secret: random_hex(16) }
+        Self {
+            fingerprint: fingerprint.to_owned(),
+            secret: random_hex(16),
+        }
     }
 
     /// Reads a token.
@@ -25,9 +29,19 @@ impl JoinToken {
     /// # Errors
     /// The text is not a token.
     pub fn parse(text: &str) -> Result<Self> {
-        let parts = text.trim().split_once('.').and_then(|(fingerprint, secret)| Some((fingerprint_of(fingerprint)?, secret.to_owned())));
-        let (fingerprint, secret) = parts.ok_or_else(|| Error::illegal_argument("the join token is not one of `tandem certs token`"))?;
-        Ok(Self { fingerprint, secret })
+        let parts = text
+            .trim()
+            .split_once('.')
+            .and_then(|(fingerprint, secret)| {
+                Some((fingerprint_of(fingerprint)?, secret.to_owned()))
+            });
+        let (fingerprint, secret) = parts.ok_or_else(|| {
+            Error::illegal_argument("the join token is not one of `tandem certs token`")
+        })?;
+        Ok(Self {
+            fingerprint,
+            secret,
+        })
     }
 
     /// The text form of the token.
@@ -38,16 +52,20 @@ impl JoinToken {
 
 impl fmt::Debug for JoinToken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("JoinToken").field("fingerprint", &self.fingerprint).finish_non_exhaustive()
+        f.debug_struct("JoinToken")
+            .field("fingerprint", &self.fingerprint)
+            .finish_non_exhaustive()
     }
 }
 
 /// Crockford's base 32, which has no letters that look like digits.
 const ALPHABET: &[u8; 32] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
-/// 100 bits. A man in the middle sees a proof and can guess codes against it offline, so a short code would be unsafe.
+/// 100 bits. A man in the middle sees a proof and can guess codes against it offline, so a short
+/// code would be unsafe.
 const CODE_LETTERS: usize = 20;
 
-/// The key that two clusters derive from a pairing code. Each proves with it that the authority it sends is its own.
+/// The key that two clusters derive from a pairing code. Each proves with it that the authority it
+/// sends is its own.
 #[derive(Clone, PartialEq, Eq)]
 pub struct PairingKey(pub String);
 
@@ -66,15 +84,20 @@ impl PairingKey {
     /// # Errors
     /// The text is not a code.
     pub fn of_code(code: &str) -> Result<Self> {
-        let typed = code.bytes().filter(|byte| *byte != b'-' && !byte.is_ascii_whitespace());
+        let typed = code
+            .bytes()
+            .filter(|byte| *byte != b'-' && !byte.is_ascii_whitespace());
         let meant = typed.map(|byte| match byte.to_ascii_uppercase() {
             b'O' => b'0',
             b'I' | b'L' => b'1',
             other => other,
         });
         let letters: Vec<u8> = meant.collect();
-        if letters.len() != CODE_LETTERS || !letters.iter().all(|letter| ALPHABET.contains(letter)) {
-            return Err(Error::illegal_argument("a pairing code has four groups of five letters and digits"));
+        if letters.len() != CODE_LETTERS || !letters.iter().all(|letter| ALPHABET.contains(letter))
+        {
+            return Err(Error::illegal_argument(
+                "a pairing code has four groups of five letters and digits",
+            ));
         }
         Ok(Self(sha256(&letters)))
     }
@@ -94,9 +117,18 @@ impl PairingKey {
     }
 }
 
-/// Prefixes each part with its length, so that the proof of a request can never be valid for a response.
+/// Prefixes each part with its length, so that the proof of a request can never be valid for a
+/// response.
 fn framed(parts: &[&[u8]]) -> Vec<u8> {
-    parts.iter().flat_map(|part| (part.len() as u64).to_be_bytes().into_iter().chain(part.iter().copied())).collect()
+    parts
+        .iter()
+        .flat_map(|part| {
+            (part.len() as u64)
+                .to_be_bytes()
+                .into_iter()
+                .chain(part.iter().copied())
+        })
+        .collect()
 }
 
 #[cfg(test)]
@@ -106,7 +138,10 @@ mod tests {
     #[test]
     fn a_code_may_be_typed_carelessly() {
         let (code, key) = PairingKey::generate();
-        assert!(PairingKey::of_code(&code.to_lowercase().replace('-', " ").replace('0', "o")).unwrap() == key);
+        assert!(
+            PairingKey::of_code(&code.to_lowercase().replace('-', " ").replace('0', "o")).unwrap()
+                == key
+        );
         assert!(PairingKey::of_code(&code[1..]).is_err());
     }
 

@@ -18,7 +18,8 @@ enum Kind {
     /// A plain connection that is usable only while the dual mode flag is true.
     Tolerated(TcpStream, Arc<AtomicBool>),
     Encrypted(Box<TlsStream<TcpStream>>),
-    /// An accepted connection that is usable only while the CA of the client's certificate is trusted.
+    /// An accepted connection that is usable only while the CA of the client's certificate is
+    /// trusted.
     Certified(Box<TlsStream<TcpStream>>, Box<Admission>),
 }
 
@@ -62,14 +63,20 @@ impl Stream {
             Kind::Plain(socket) => socket,
             Kind::Tolerated(socket, dual_mode) => {
                 if !dual_mode.load(Ordering::Relaxed) {
-                    return Err(io::Error::new(io::ErrorKind::ConnectionAborted, "dual mode has ended"));
+                    return Err(io::Error::new(
+                        io::ErrorKind::ConnectionAborted,
+                        "dual mode has ended",
+                    ));
                 }
                 socket
             }
             Kind::Encrypted(stream) => &mut **stream,
             Kind::Certified(stream, admission) => {
                 if admission.is_withdrawn() {
-                    return Err(io::Error::new(io::ErrorKind::ConnectionAborted, "the CA of the client is no longer trusted"));
+                    return Err(io::Error::new(
+                        io::ErrorKind::ConnectionAborted,
+                        "the CA of the client is no longer trusted",
+                    ));
                 }
                 &mut **stream
             }
@@ -79,13 +86,21 @@ impl Stream {
 }
 
 impl AsyncRead for Stream {
-    fn poll_read(self: Pin<&mut Self>, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+    fn poll_read(
+        self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
         self.get_mut().io()?.poll_read(context, buffer)
     }
 }
 
 impl AsyncWrite for Stream {
-    fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+    fn poll_write(
+        self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
         self.get_mut().io()?.poll_write(context, bytes)
     }
 
@@ -97,7 +112,11 @@ impl AsyncWrite for Stream {
         self.get_mut().io()?.poll_shutdown(context)
     }
 
-    fn poll_write_vectored(self: Pin<&mut Self>, context: &mut Context<'_>, parts: &[io::IoSlice<'_>]) -> Poll<io::Result<usize>> {
+    fn poll_write_vectored(
+        self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        parts: &[io::IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
         self.get_mut().io()?.poll_write_vectored(context, parts)
     }
 

@@ -1,7 +1,8 @@
-//! Decides whether a set of trusted certificates vouches for a chain. Every connection, in either direction, is judged here.
+//! Decides whether a set of trusted certificates vouches for a chain. Every connection, in either
+//! direction, is judged here.
 //!
-//! webpki decides, except in two cases that it rules out and that `openssl` produces by default: a self-signed certificate that is itself
-//! trusted, and a certificate of X.509 version 1.
+//! webpki decides, except in two cases that it rules out and that `openssl` produces by default: a
+//! self-signed certificate that is itself trusted, and a certificate of X.509 version 1.
 
 use super::{Description, PROVIDER, advice, version1};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -9,7 +10,10 @@ use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_na
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
-use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, OtherError, RootCertStore, SignatureScheme};
+use rustls::{
+    CertificateError, DigitallySignedStruct, DistinguishedName, OtherError, RootCertStore,
+    SignatureScheme,
+};
 use std::sync::Arc;
 use x509_parser::certificate::X509Certificate;
 
@@ -32,7 +36,10 @@ impl Trust {
     pub(crate) fn of(certificates: Vec<CertificateDer<'static>>) -> Self {
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(certificates.iter().cloned());
-        Self { certificates, roots: Arc::new(roots) }
+        Self {
+            certificates,
+            roots: Arc::new(roots),
+        }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -48,10 +55,15 @@ impl Trust {
         time: UnixTime,
     ) -> Result<(), rustls::Error> {
         let parsed = parse(leaf)?;
-        let is_pinned = parsed.subject().as_raw() == parsed.issuer().as_raw() && self.certificates.iter().any(|own| **own == **leaf);
+        let is_pinned = parsed.subject().as_raw() == parsed.issuer().as_raw()
+            && self.certificates.iter().any(|own| **own == **leaf);
         if version1::is(&parsed) {
             check_time_and_use(&parsed, side, time)?;
-            return if is_pinned { Ok(()) } else { version1::verify_issuers(&parsed, others, &self.certificates, side, time) };
+            return if is_pinned {
+                Ok(())
+            } else {
+                version1::verify_issuers(&parsed, others, &self.certificates, side, time)
+            };
         }
         let checked = ParsedCertificate::try_from(leaf)?;
         match side {
@@ -64,25 +76,39 @@ impl Trust {
                 PROVIDER.signature_verification_algorithms.all,
             ),
             Side::Client => {
-                let verifier = WebPkiClientVerifier::builder_with_provider(Arc::clone(&self.roots), Arc::clone(&PROVIDER)).build();
-                verifier.map_err(|_| CertificateError::UnknownIssuer)?.verify_client_cert(leaf, others, time)?;
+                let verifier = WebPkiClientVerifier::builder_with_provider(
+                    Arc::clone(&self.roots),
+                    Arc::clone(&PROVIDER),
+                )
+                .build();
+                verifier
+                    .map_err(|_| CertificateError::UnknownIssuer)?
+                    .verify_client_cert(leaf, others, time)?;
                 Ok(())
             }
         }
     }
 }
 
-pub(crate) fn parse<'a>(der: &'a CertificateDer<'_>) -> Result<X509Certificate<'a>, CertificateError> {
+pub(crate) fn parse<'a>(
+    der: &'a CertificateDer<'_>,
+) -> Result<X509Certificate<'a>, CertificateError> {
     match x509_parser::parse_x509_certificate(der) {
         Ok(([], parsed)) => Ok(parsed),
         _ => Err(CertificateError::BadEncoding),
     }
 }
 
-pub(crate) fn check_time_and_use(certificate: &X509Certificate<'_>, side: Side, time: UnixTime) -> Result<(), rustls::Error> {
+pub(crate) fn check_time_and_use(
+    certificate: &X509Certificate<'_>,
+    side: Side,
+    time: UnixTime,
+) -> Result<(), rustls::Error> {
     let seconds = i64::try_from(time.as_secs()).unwrap_or(i64::MAX);
     let validity = certificate.validity();
-    let usage = certificate.extended_key_usage().map_err(|_| CertificateError::BadEncoding)?;
+    let usage = certificate
+        .extended_key_usage()
+        .map_err(|_| CertificateError::BadEncoding)?;
     let is_for_side = usage.is_none_or(|usage| match side {
         Side::Client => usage.value.client_auth,
         Side::Server => usage.value.server_auth,
@@ -98,7 +124,8 @@ pub(crate) fn check_time_and_use(certificate: &X509Certificate<'_>, side: Side, 
     }
 }
 
-/// Whether the certificate is valid for this host name or address. A wildcard stands for one whole label.
+/// Whether the certificate is valid for this host name or address. A wildcard stands for one whole
+/// label.
 pub(crate) fn names(leaf: &CertificateDer<'_>, host: &ServerName<'_>) -> bool {
     ParsedCertificate::try_from(leaf).is_ok_and(|parsed| verify_server_name(&parsed, host).is_ok())
 }
@@ -119,23 +146,39 @@ impl ServerCertVerifier for Trust {
         _ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
-        self.verify(leaf, others, Side::Server, now).map_err(|error| refusal(advice::refused(leaf, &error)))?;
+        self.verify(leaf, others, Side::Server, now)
+            .map_err(|error| refusal(advice::refused(leaf, &error)))?;
         if names(leaf, host) {
             return Ok(ServerCertVerified::assertion());
         }
-        Err(refusal(advice::other_host(&Description::of(leaf).unwrap_or_default(), host)))
+        Err(refusal(advice::other_host(
+            &Description::of(leaf).unwrap_or_default(),
+            host,
+        )))
     }
 
-    fn verify_tls12_signature(&self, message: &[u8], leaf: &CertificateDer<'_>, signature: &DigitallySignedStruct) -> Signed {
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        leaf: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Signed {
         version1::verify_tls12_signature(message, leaf, signature)
     }
 
-    fn verify_tls13_signature(&self, message: &[u8], leaf: &CertificateDer<'_>, signature: &DigitallySignedStruct) -> Signed {
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        leaf: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Signed {
         version1::verify_tls13_signature(message, leaf, signature)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        PROVIDER.signature_verification_algorithms.supported_schemes()
+        PROVIDER
+            .signature_verification_algorithms
+            .supported_schemes()
     }
 }
 
@@ -150,11 +193,18 @@ pub(crate) struct ClientVerifier {
 impl ClientVerifier {
     /// Admits clients without a certificate too.
     pub(crate) fn optional(trust: Trust) -> Self {
-        Self { subjects: trust.roots.subjects(), trust, is_mandatory: false }
+        Self {
+            subjects: trust.roots.subjects(),
+            trust,
+            is_mandatory: false,
+        }
     }
 
     pub(crate) fn mandatory(trust: Trust) -> Self {
-        Self { is_mandatory: true, ..Self::optional(trust) }
+        Self {
+            is_mandatory: true,
+            ..Self::optional(trust)
+        }
     }
 }
 
@@ -176,25 +226,39 @@ impl ClientCertVerifier for ClientVerifier {
         match self.trust.verify(leaf, others, Side::Client, now) {
             Ok(()) => Ok(ClientCertVerified::assertion()),
             // These errors choose the alert that the client gets, which is all that it learns.
-            Err(rustls::Error::InvalidCertificate(CertificateError::Other(error))) => {
-                Err(refusal(advice::refused(leaf, &CertificateError::Other(error).into())))
-            }
-            Err(error @ rustls::Error::InvalidCertificate(CertificateError::UnsupportedSignatureAlgorithmContext { .. })) => {
-                Err(refusal(advice::refused(leaf, &error)))
-            }
+            Err(rustls::Error::InvalidCertificate(CertificateError::Other(error))) => Err(refusal(
+                advice::refused(leaf, &CertificateError::Other(error).into()),
+            )),
+            Err(
+                error @ rustls::Error::InvalidCertificate(
+                    CertificateError::UnsupportedSignatureAlgorithmContext { .. },
+                ),
+            ) => Err(refusal(advice::refused(leaf, &error))),
             Err(error) => Err(error),
         }
     }
 
-    fn verify_tls12_signature(&self, message: &[u8], leaf: &CertificateDer<'_>, signature: &DigitallySignedStruct) -> Signed {
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        leaf: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Signed {
         version1::verify_tls12_signature(message, leaf, signature)
     }
 
-    fn verify_tls13_signature(&self, message: &[u8], leaf: &CertificateDer<'_>, signature: &DigitallySignedStruct) -> Signed {
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        leaf: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Signed {
         version1::verify_tls13_signature(message, leaf, signature)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        PROVIDER.signature_verification_algorithms.supported_schemes()
+        PROVIDER
+            .signature_verification_algorithms
+            .supported_schemes()
     }
 }

@@ -15,7 +15,8 @@ use tandem_state::{AliasMetadata, ClusterState, IndexMetadata, index_names};
 
 /// The permission to change aliases, which is needed on the index and on the alias.
 pub(super) const ACTION: &str = "indices:admin/aliases";
-/// The estimated memory of one alias of one index once it is committed: in the Raft log, in the states and in a snapshot.
+/// The estimated memory of one alias of one index once it is committed: in the Raft log, in the
+/// states and in a snapshot.
 const CHANGE_BYTES: usize = 2 << 10;
 
 /// One action of a request.
@@ -36,7 +37,8 @@ pub enum AliasAction {
         indices: Vec<String>,
         /// The aliases, wildcards included.
         aliases: Vec<String>,
-        /// Whether it is an error if none of the aliases exists. With `None`, it is an error only if the whole request then has no effect.
+        /// Whether it is an error if none of the aliases exists. With `None`, it is an error only
+        /// if the whole request then has no effect.
         must_exist: Option<bool>,
     },
     /// Deletes the indices.
@@ -49,7 +51,8 @@ pub enum AliasAction {
 /// Returns the alias property that a body key names, in any of its spellings.
 pub fn property(key: &str) -> Option<&str> {
     match key {
-        "filter" | "routing" | "index_routing" | "search_routing" | "is_write_index" | "is_hidden" => Some(key),
+        "filter" | "routing" | "index_routing" | "search_routing" | "is_write_index"
+        | "is_hidden" => Some(key),
         "indexRouting" | "index-routing" => Some("index_routing"),
         "searchRouting" | "search-routing" => Some("search_routing"),
         _ => None,
@@ -61,10 +64,24 @@ pub fn property(key: &str) -> Option<&str> {
 /// # Errors
 /// The filter is not a query, or the index routing has several values.
 pub fn read(alias: &str, body: &Value) -> Result<AliasMetadata> {
-    let given = body.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null() && **value != json!({}));
-    let metadata = AliasMetadata::from_json(&given.filter_map(|(key, value)| Some((property(key)?, value.clone()))).collect());
-    if metadata.index_routing.as_deref().is_some_and(|routing| routing.contains(',')) {
-        return Err(Error::illegal_argument(format!("alias [{alias}] has several index routing values associated with it")));
+    let given = body
+        .as_object()
+        .into_iter()
+        .flatten()
+        .filter(|(_, value)| !value.is_null() && **value != json!({}));
+    let metadata = AliasMetadata::from_json(
+        &given
+            .filter_map(|(key, value)| Some((property(key)?, value.clone())))
+            .collect(),
+    );
+    if metadata
+        .index_routing
+        .as_deref()
+        .is_some_and(|routing| routing.contains(','))
+    {
+        return Err(Error::illegal_argument(format!(
+            "alias [{alias}] has several index routing values associated with it"
+        )));
     }
     if let Some(filter) = &metadata.filter {
         Query::parse(filter).map_err(|error| Error::IllegalArgument {
@@ -80,7 +97,11 @@ pub fn read(alias: &str, body: &Value) -> Result<AliasMetadata> {
 /// # Errors
 /// No such index; an invalid name; missing aliases to remove; a block.
 #[tandem_common::boxed]
-pub async fn update(services: &Services, context: &Context, actions: &[AliasAction]) -> Result<Acknowledged> {
+pub async fn update(
+    services: &Services,
+    context: &Context,
+    actions: &[AliasAction],
+) -> Result<Acknowledged> {
     if actions.is_empty() {
         return Err(Error::illegal_argument("No action specified"));
     }
@@ -107,7 +128,10 @@ pub async fn update(services: &Services, context: &Context, actions: &[AliasActi
         return Err(Error::AliasesNotFound { aliases: missing });
     }
     if !changes.is_empty() {
-        services.cluster.submit(context, Command::UpdateAliases(UpdateAliases { changes })).await?;
+        services
+            .cluster
+            .submit(context, Command::UpdateAliases(UpdateAliases { changes }))
+            .await?;
     }
     Ok(Acknowledged { acknowledged: true })
 }
@@ -117,16 +141,23 @@ fn require_indices(services: &Services, context: &Context, action: &AliasAction)
         AliasAction::Add { indices, .. } | AliasAction::Remove { indices, .. } => {
             access::require_all(&services.access, context, &[ACTION], &expression(indices))
         }
-        AliasAction::RemoveIndex { indices } => {
-            access::require_all(&services.access, context, &[ACTION, "indices:admin/delete"], &expression(indices))
-        }
+        AliasAction::RemoveIndex { indices } => access::require_all(
+            &services.access,
+            context,
+            &[ACTION, "indices:admin/delete"],
+            &expression(indices),
+        ),
     }
 }
 
 fn expression(indices: &[String]) -> IndexNames {
     IndexNames {
         names: indices.to_vec(),
-        options: IndicesOptions { expand_closed: true, allow_no_indices: false, ..IndicesOptions::default() },
+        options: IndicesOptions {
+            expand_closed: true,
+            allow_no_indices: false,
+            ..IndicesOptions::default()
+        },
     }
 }
 
@@ -135,7 +166,11 @@ fn only_missing(actions: &[AliasAction]) -> Option<Vec<String>> {
     let mut missing = Vec::new();
     for action in actions {
         match action {
-            AliasAction::Remove { aliases, must_exist: None, .. } => missing.extend(aliases.iter().cloned()),
+            AliasAction::Remove {
+                aliases,
+                must_exist: None,
+                ..
+            } => missing.extend(aliases.iter().cloned()),
             _ => return None,
         }
     }
@@ -144,31 +179,57 @@ fn only_missing(actions: &[AliasAction]) -> Option<Vec<String>> {
 
 fn plan(state: &ClusterState, action: &AliasAction, changes: &mut Vec<AliasChange>) -> Result<()> {
     match action {
-        AliasAction::Add { indices, aliases, body } => {
+        AliasAction::Add {
+            indices,
+            aliases,
+            body,
+        } => {
             for alias in aliases {
-                // A clash with an index name can be checked only after the other actions, which may remove that index.
+                // A clash with an index name can be checked only after the other actions, which may
+                // remove that index.
                 index_names::validate_alias(alias)?;
                 let metadata = read(alias, body)?;
                 for index in concrete(state, indices)? {
                     budget::reserve(changes.len() * CHANGE_BYTES);
-                    changes.push(AliasChange::Add { uuid: index.uuid.clone(), alias: alias.clone(), metadata: metadata.clone() });
+                    changes.push(AliasChange::Add {
+                        uuid: index.uuid.clone(),
+                        alias: alias.clone(),
+                        metadata: metadata.clone(),
+                    });
                 }
             }
         }
-        AliasAction::Remove { indices, aliases, must_exist } => {
+        AliasAction::Remove {
+            indices,
+            aliases,
+            must_exist,
+        } => {
             let before = changes.len();
             for index in concrete(state, indices)? {
-                let goes = |name: &&String| aliases.iter().any(|pattern| pattern == "_all" || pattern::matches(pattern, name));
+                let goes = |name: &&String| {
+                    aliases
+                        .iter()
+                        .any(|pattern| pattern == "_all" || pattern::matches(pattern, name))
+                };
                 for alias in index.aliases.keys().filter(goes) {
-                    changes.push(AliasChange::Remove { uuid: index.uuid.clone(), alias: alias.clone() });
+                    changes.push(AliasChange::Remove {
+                        uuid: index.uuid.clone(),
+                        alias: alias.clone(),
+                    });
                 }
             }
             if *must_exist == Some(true) && changes.len() == before {
-                return Err(Error::AliasesNotFound { aliases: aliases.clone() });
+                return Err(Error::AliasesNotFound {
+                    aliases: aliases.clone(),
+                });
             }
         }
         AliasAction::RemoveIndex { indices } => {
-            changes.extend(concrete(state, indices)?.into_iter().map(|index| AliasChange::RemoveIndex { uuid: index.uuid.clone() }));
+            changes.extend(concrete(state, indices)?.into_iter().map(|index| {
+                AliasChange::RemoveIndex {
+                    uuid: index.uuid.clone(),
+                }
+            }));
         }
     }
     Ok(())
@@ -199,27 +260,41 @@ pub struct GetAliasesResponse {
     pub missing: Vec<String>,
 }
 
-/// Returns the aliases of the matching indices: all of them, or those that match `names`. If `names` is empty, indices without aliases are
-/// listed too.
+/// Returns the aliases of the matching indices: all of them, or those that match `names`. If
+/// `names` is empty, indices without aliases are listed too.
 ///
 /// # Errors
 /// No such index.
 #[tandem_common::boxed]
-pub async fn get(services: &Services, indices: IndexNames, names: &[String], view: View) -> Result<GetAliasesResponse> {
+pub async fn get(
+    services: &Services,
+    indices: IndexNames,
+    names: &[String],
+    view: View,
+) -> Result<GetAliasesResponse> {
     let all = names.is_empty() || names.iter().any(|name| name == "_all");
     let mut response = GetAliasesResponse::default();
     let parts = NamePart::read(names);
     let state = services.cluster.state();
     let mut found = resolve::indices(&state, &indices, Purpose::Metadata)?;
     // A request without indices reaches a branch through the prefix of an alias.
-    if indices.names.iter().all(|name| name == "_all" || name == "*") {
+    if indices
+        .names
+        .iter()
+        .all(|name| name == "_all" || name == "*")
+    {
         let drills = names.iter().filter_map(|name| state.drill_over(name));
         found.extend(drills.flat_map(|drill| state.branch_of(drill)).cloned());
     }
     for index in &found {
         let index = view.of(&state, index);
-        let asked = index.aliases.iter().filter(|(alias, _)| all || is_asked_for(&parts, alias));
-        let matching: BTreeMap<String, AliasMetadata> = asked.map(|(name, alias)| (name.clone(), alias.clone())).collect();
+        let asked = index
+            .aliases
+            .iter()
+            .filter(|(alias, _)| all || is_asked_for(&parts, alias));
+        let matching: BTreeMap<String, AliasMetadata> = asked
+            .map(|(name, alias)| (name.clone(), alias.clone()))
+            .collect();
         if names.is_empty() || !matching.is_empty() {
             response.indices.insert(index.name.clone(), matching);
         }
@@ -227,7 +302,10 @@ pub async fn get(services: &Services, indices: IndexNames, names: &[String], vie
     for part in &parts {
         if let NamePart::Name(name) = *part
             && is_asked_for(&parts, name)
-            && !response.indices.values().any(|aliases| aliases.contains_key(name))
+            && !response
+                .indices
+                .values()
+                .any(|aliases| aliases.contains_key(name))
         {
             response.missing.push(name.to_owned());
         }
@@ -241,7 +319,8 @@ pub async fn get(services: &Services, indices: IndexNames, names: &[String], vie
 enum NamePart<'a> {
     Name(&'a str),
     Pattern(&'a str),
-    /// An exclusion. Before the first pattern, the leading minus of a name without a wildcard is part of that name.
+    /// An exclusion. Before the first pattern, the leading minus of a name without a wildcard is
+    /// part of that name.
     Excluded(&'a str),
 }
 

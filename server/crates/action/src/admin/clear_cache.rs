@@ -44,10 +44,24 @@ impl Caches {
 /// # Errors
 /// An index is missing or closed. Failures of single copies are reported in the header.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, indices: IndexNames, caches: Caches) -> Result<ShardsHeader> {
+pub async fn execute(
+    services: &Services,
+    context: &Context,
+    indices: IndexNames,
+    caches: Caches,
+) -> Result<ShardsHeader> {
     let state = services.cluster.state();
     let found = resolve::indices(&state, &indices, Purpose::Open)?;
-    Ok(tell_copies(services, context, &state, &found, &|uuid, shard| ClearCache { uuid, shard, caches: caches.clone() }).await)
+    Ok(
+        tell_copies(services, context, &state, &found, &|uuid, shard| {
+            ClearCache {
+                uuid,
+                shard,
+                caches: caches.clone(),
+            }
+        })
+        .await,
+    )
 }
 
 crate::requests! {

@@ -8,8 +8,9 @@ use tandem_analysis::{AnalyzerRegistry, rule_for_new_index};
 use tandem_common::env::clock;
 use tandem_common::settings::Definition;
 use tandem_common::settings::catalogue::{
-    AUTO_EXPAND_REPLICAS, CREATION_DATE, INDEX_HIDDEN, INDEX_UUID, INDEX_VERSION_CREATED, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS,
-    NUMBER_OF_SHARDS, PROVIDED_NAME, REPLICATION_TYPE, WAIT_FOR_ACTIVE_SHARDS, warnings,
+    AUTO_EXPAND_REPLICAS, CREATION_DATE, INDEX_HIDDEN, INDEX_UUID, INDEX_VERSION_CREATED,
+    NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS, NUMBER_OF_SHARDS, PROVIDED_NAME,
+    REPLICATION_TYPE, WAIT_FOR_ACTIVE_SHARDS, warnings,
 };
 use tandem_common::{Context, Error, HistoryId, IndexUuid, Result, Settings};
 use tandem_index::schema::ShardSchema;
@@ -19,7 +20,9 @@ use tandem_query::check_index_sort;
 use tandem_security::access;
 use tandem_state::command::{Command, CreateIndex};
 use tandem_state::streams::split_backing_name;
-use tandem_state::{AliasMetadata, ClusterState, CopyState, IndexOrigin, Layers, index_names, resolve, settings};
+use tandem_state::{
+    AliasMetadata, ClusterState, CopyState, IndexOrigin, Layers, index_names, resolve, settings,
+};
 
 const OLD_TOKENS: &str = "the dictionary [smartcn] is not installed, so this index keeps the tokens of the releases before 0.11; install it \
                           with [scripts/release/dictionaries.sh]";
@@ -39,7 +42,12 @@ const fn version_id(major: u32, minor: u32, patch: u32) -> u32 {
 /// Formats a version id as `major.minor.patch`.
 fn version_name(id: u32) -> String {
     let number = id ^ OF_OPENSEARCH;
-    format!("{}.{}.{}", number / 1_000_000, number / 10_000 % 100, number / 100 % 100)
+    format!(
+        "{}.{}.{}",
+        number / 1_000_000,
+        number / 10_000 % 100,
+        number / 100 % 100
+    )
 }
 
 /// Refuses to follow an index created by a later version, because it may use unknown features.
@@ -87,11 +95,19 @@ pub struct CreateIndexResponse {
 /// # Errors
 /// A bad name, setting, mapping or alias; `resource_already_exists_exception`.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, request: CreateIndexRequest) -> Result<CreateIndexResponse> {
+pub async fn execute(
+    services: &Services,
+    context: &Context,
+    request: CreateIndexRequest,
+) -> Result<CreateIndexResponse> {
     let name = date_math_names(request.index.clone(), clock::wall_millis)?;
     Parts::of(&request.body)?;
     index_names::validate(&name)?;
-    let new = NewIndex { name: &name, provided_name: &request.index, body: &request.body };
+    let new = NewIndex {
+        name: &name,
+        provided_name: &request.index,
+        body: &request.body,
+    };
     new.require_aliases(services, context)?;
     if tenants::is_selected(services, context, &request.index) {
         return Box::pin(tenants::create_index(services, context, &request)).await;
@@ -102,19 +118,33 @@ pub async fn execute(services: &Services, context: &Context, request: CreateInde
         None => state.global_blocks(),
     };
     resolve::refuse_blocked(&name, blocks)?;
-    // As in OpenSearch, a name that is taken is reported after invalid settings, and before anything else that is wrong with the body.
+    // As in OpenSearch, a name that is taken is reported after invalid settings, and before
+    // anything else that is wrong with the body.
     let mut command = new.on_templates(&state).or_else(|error| {
         if state.indices.contains_key(&name) {
-            settings::check_create(&Settings::from_json(Parts::of(new.body)?.settings)?.with_index_prefix())?;
+            settings::check_create(
+                &Settings::from_json(Parts::of(new.body)?.settings)?.with_index_prefix(),
+            )?;
             index_names::refuse_taken(&state, &name)?;
         }
         Err(error)
     })?;
     // No write could ever get more copies than the index has.
-    parse_active_shards(&state, &command, Some(WAIT_FOR_ACTIVE_SHARDS.text(&command.settings)))?;
+    parse_active_shards(
+        &state,
+        &command,
+        Some(WAIT_FOR_ACTIVE_SHARDS.text(&command.settings)),
+    )?;
     let wanted = parse_active_shards(&state, &command, request.wait_for_active_shards.as_deref())?;
     let rule = command.mapping.token_rule();
-    super::dictionaries::check(services, context, &command.settings, &command.mapping.to_json(), rule).await?;
+    super::dictionaries::check(
+        services,
+        context,
+        &command.settings,
+        &command.mapping.to_json(),
+        rule,
+    )
+    .await?;
     if rule.is_original() {
         context.warnings.extend([OLD_TOKENS.to_owned()]);
     }
@@ -122,19 +152,38 @@ pub async fn execute(services: &Services, context: &Context, request: CreateInde
     super::vector_format::choose(&mut command);
     super::token_rule::fit_followers(services, context, &mut command).await;
     let uuid = command.uuid.clone();
-    services.cluster.submit(context, Command::CreateIndex(command)).await?;
+    services
+        .cluster
+        .submit(context, Command::CreateIndex(command))
+        .await?;
     let shards_acknowledged = wait_for_copies(services, context, &uuid, wanted).await;
-    Ok(CreateIndexResponse { acknowledged: true, shards_acknowledged, index: name })
+    Ok(CreateIndexResponse {
+        acknowledged: true,
+        shards_acknowledged,
+        index: name,
+    })
 }
 
-/// Parses `wait_for_active_shards` for an index that is about to be created, so that a bad value changes nothing.
-pub(crate) fn parse_active_shards(state: &ClusterState, index: &CreateIndex, text: Option<&str>) -> Result<usize> {
+/// Parses `wait_for_active_shards` for an index that is about to be created, so that a bad value
+/// changes nothing.
+pub(crate) fn parse_active_shards(
+    state: &ClusterState,
+    index: &CreateIndex,
+    text: Option<&str>,
+) -> Result<usize> {
     // With `auto_expand_replicas`, the number of replicas is not known yet.
     if text == Some("all") {
         return Ok(ALL_COPIES);
     }
-    let range = tandem_common::settings::replicas(AUTO_EXPAND_REPLICAS.key, AUTO_EXPAND_REPLICAS.text(&index.settings)).ok().flatten();
-    let expanded = range.map_or(0, |(min, max)| state.data_nodes().saturating_sub(1).min(max).max(min));
+    let range = tandem_common::settings::replicas(
+        AUTO_EXPAND_REPLICAS.key,
+        AUTO_EXPAND_REPLICAS.text(&index.settings),
+    )
+    .ok()
+    .flatten();
+    let expanded = range.map_or(0, |(min, max)| {
+        state.data_nodes().saturating_sub(1).min(max).max(min)
+    });
     wanted_copies(text, NUMBER_OF_REPLICAS.get(&index.settings).max(expanded))
 }
 
@@ -149,7 +198,9 @@ pub(super) fn wanted_copies(text: Option<&str>, replicas: u32) -> Result<usize> 
         Some(number) => {
             let wanted: usize = number.parse().map_err(|_| Error::IllegalArgument {
                 reason: format!("cannot parse ActiveShardCount[{number}]"),
-                cause: Some(Box::new(Error::NumberFormat { input: number.to_owned() })),
+                cause: Some(Box::new(Error::NumberFormat {
+                    input: number.to_owned(),
+                })),
             })?;
             if wanted > replicas as usize + 1 {
                 return Err(Error::illegal_argument(format!(
@@ -162,16 +213,32 @@ pub(super) fn wanted_copies(text: Option<&str>, replicas: u32) -> Result<usize> 
     }
 }
 
-/// Waits until every shard has `wanted` started copies, and the started primaries on this node are active.
-pub async fn wait_for_copies(services: &Services, context: &Context, uuid: &IndexUuid, wanted: usize) -> bool {
+/// Waits until every shard has `wanted` started copies, and the started primaries on this node are
+/// active.
+pub async fn wait_for_copies(
+    services: &Services,
+    context: &Context,
+    uuid: &IndexUuid,
+    wanted: usize,
+) -> bool {
     if wanted == 0 {
         return true;
     }
     let started = services.cluster.wait_for(context, |state| {
-        let Some(routing) = state.routing.get(uuid) else { return Some(false) };
+        let Some(routing) = state.routing.get(uuid) else {
+            return Some(false);
+        };
         let enough = routing.shards.iter().all(|copies| {
-            let wanted = if wanted == ALL_COPIES { copies.iter().filter(|copy| !copy.is_target()).count() } else { wanted };
-            copies.iter().filter(|copy| copy.state == CopyState::Started).count() >= wanted
+            let wanted = if wanted == ALL_COPIES {
+                copies.iter().filter(|copy| !copy.is_target()).count()
+            } else {
+                wanted
+            };
+            copies
+                .iter()
+                .filter(|copy| copy.state == CopyState::Started)
+                .count()
+                >= wanted
         });
         enough.then_some(true)
     });
@@ -179,12 +246,21 @@ pub async fn wait_for_copies(services: &Services, context: &Context, uuid: &Inde
         return false;
     }
     let state = services.cluster.state();
-    let Some(index) = state.index_by_uuid(uuid) else { return false };
+    let Some(index) = state.index_by_uuid(uuid) else {
+        return false;
+    };
     // A local primary accepts writes only after it is activated under its primary term.
     for shard in 0..index.number_of_shards() {
         let primary = state.primary(uuid, shard);
-        let here = primary.is_some_and(|copy| copy.node.as_ref() == Some(&services.cluster.local_node().id));
-        if here && services.indices.primary(context, index, shard).await.is_err() {
+        let here = primary
+            .is_some_and(|copy| copy.node.as_ref() == Some(&services.cluster.local_node().id));
+        if here
+            && services
+                .indices
+                .primary(context, index, shard)
+                .await
+                .is_err()
+        {
             return false;
         }
     }
@@ -201,9 +277,14 @@ pub(crate) struct NewIndex<'a> {
 }
 
 impl NewIndex<'_> {
-    /// Requires the permission to add the aliases of the body, because any user with access to an alias can access its indices.
+    /// Requires the permission to add the aliases of the body, because any user with access to an
+    /// alias can access its indices.
     pub(crate) fn require_aliases(&self, services: &Services, context: &Context) -> Result<()> {
-        for alias in self.body["aliases"].as_object().into_iter().flat_map(Map::keys) {
+        for alias in self.body["aliases"]
+            .as_object()
+            .into_iter()
+            .flat_map(Map::keys)
+        {
             access::require_index(&services.access, context, &[aliases::ACTION], self.name)?;
             access::require_index(&services.access, context, &[aliases::ACTION], alias)?;
         }
@@ -224,7 +305,8 @@ impl NewIndex<'_> {
         let matched = state.name_for_templates(self.name);
         let template = state.templates.composable_for(matched, hidden);
         if !state.indices.contains_key(self.name)
-            && let Some((template, _)) = template.filter(|(_, template)| template.data_stream.is_some())
+            && let Some((template, _)) =
+                template.filter(|(_, template)| template.data_stream.is_some())
         {
             return Err(Error::illegal_argument(format!(
                 "cannot create index with name [{}], because it matches with template [{template}] that creates data streams only, use \
@@ -232,7 +314,8 @@ impl NewIndex<'_> {
                 self.name
             )));
         }
-        let mut command = self.on_layers(state.confine_aliases(self.name, state.templates.layers(matched, hidden)))?;
+        let mut command = self
+            .on_layers(state.confine_aliases(self.name, state.templates.layers(matched, hidden)))?;
         state.filter_synonyms_of(&mut command);
         super::awareness_balance::check(&state.effective_settings(), &command.settings)?;
         Ok(command)
@@ -252,11 +335,13 @@ impl NewIndex<'_> {
         let mapping = templates::mapping_of(&layers, parts.mappings)?;
         analyzers.check_mapping(&mapping)?;
         ShardSchema::check(&mapping, &Mapping::default())?;
-        // What comes only from templates is not refused, so that those of earlier releases keep working.
+        // What comes only from templates is not refused, so that those of earlier releases keep
+        // working.
         if own.has_below("index.analysis") || parts.mappings.is_object() {
             analyzers.check_updateable(&mapping)?;
         }
-        // An index sort that comes only from a template is not validated, so that stored templates keep working.
+        // An index sort that comes only from a template is not validated, so that stored templates
+        // keep working.
         if own.has_below("index.sort") {
             check_index_sort(&layers.settings, &mapping)?;
         }
@@ -271,7 +356,14 @@ impl NewIndex<'_> {
         let mut settings = layers.settings;
         complete(&mut settings, self.provided_name, &uuid);
         let rule = rule_for_new_index(&settings, &mapping);
-        Ok(new_index(self.name.to_owned(), uuid, settings, mapping.with_token_rule(rule), aliases, IndexOrigin::Empty))
+        Ok(new_index(
+            self.name.to_owned(),
+            uuid,
+            settings,
+            mapping.with_token_rule(rule),
+            aliases,
+            IndexOrigin::Empty,
+        ))
     }
 }
 
@@ -279,8 +371,21 @@ impl NewIndex<'_> {
 ///
 /// # Errors
 /// A bad setting or mapping.
-pub fn on_settings(state: &ClusterState, name: &str, settings: Settings, body: &Value) -> Result<CreateIndex> {
-    let mut command = NewIndex { name, provided_name: name, body }.on_layers(Layers { settings, ..Layers::default() })?;
+pub fn on_settings(
+    state: &ClusterState,
+    name: &str,
+    settings: Settings,
+    body: &Value,
+) -> Result<CreateIndex> {
+    let mut command = NewIndex {
+        name,
+        provided_name: name,
+        body,
+    }
+    .on_layers(Layers {
+        settings,
+        ..Layers::default()
+    })?;
     state.filter_synonyms_of(&mut command);
     check_index_sort(&command.settings, &command.mapping)?;
     super::awareness_balance::check(&state.effective_settings(), &command.settings)?;
@@ -290,7 +395,12 @@ pub fn on_settings(state: &ClusterState, name: &str, settings: Settings, body: &
 /// Refuses a name that a data stream will need for a later backing index.
 pub(crate) fn refuse_backing_name(state: &ClusterState, name: &str) -> Result<()> {
     match split_backing_name(name) {
-        Some((stream, generation)) if state.data_streams.get(stream).is_some_and(|stream| stream.generation < generation) => {
+        Some((stream, generation))
+            if state
+                .data_streams
+                .get(stream)
+                .is_some_and(|stream| stream.generation < generation) =>
+        {
             let reason = format!(
                 "data stream [{stream}] could create backing indices that conflict with 1 existing index(s) or alias(s) including '{name}'"
             );
@@ -300,12 +410,18 @@ pub(crate) fn refuse_backing_name(state: &ClusterState, name: &str) -> Result<()
     }
 }
 
-/// Refuses a number of routing shards that is not a multiple of the number of shards, because the remainder would map to no shard.
+/// Refuses a number of routing shards that is not a multiple of the number of shards, because the
+/// remainder would map to no shard.
 pub(crate) fn check_routing_shards(settings: &Settings) -> Result<()> {
     let shards = NUMBER_OF_SHARDS.get(settings);
-    match NUMBER_OF_ROUTING_SHARDS.explicit(settings).map(|slots| slots as usize) {
+    match NUMBER_OF_ROUTING_SHARDS
+        .explicit(settings)
+        .map(|slots| slots as usize)
+    {
         Some(slots) if slots > shards && !slots.is_multiple_of(shards) => {
-            Err(Error::illegal_argument(format!("the number of source shards [{shards}] must be a factor of [{slots}]")))
+            Err(Error::illegal_argument(format!(
+                "the number of source shards [{shards}] must be a factor of [{slots}]"
+            )))
         }
         _ => Ok(()),
     }
@@ -313,7 +429,9 @@ pub(crate) fn check_routing_shards(settings: &Settings) -> Result<()> {
 
 /// Adds the settings that every new index must have.
 pub fn complete(settings: &mut Settings, name: &str, uuid: &IndexUuid) {
-    for Definition { key, default, .. } in [*NUMBER_OF_SHARDS, *NUMBER_OF_REPLICAS, *REPLICATION_TYPE] {
+    for Definition { key, default, .. } in
+        [*NUMBER_OF_SHARDS, *NUMBER_OF_REPLICAS, *REPLICATION_TYPE]
+    {
         if settings.get(key).is_none() {
             settings.set(key, default);
         }
@@ -325,8 +443,8 @@ pub fn complete(settings: &mut Settings, name: &str, uuid: &IndexUuid) {
         .set(INDEX_VERSION_CREATED.key, VERSION_CREATED.to_string());
 }
 
-/// Builds the command that creates an index from complete settings. Generates the random history ids, so that applying the command is
-/// deterministic.
+/// Builds the command that creates an index from complete settings. Generates the random history
+/// ids, so that applying the command is deterministic.
 pub fn new_index(
     name: String,
     uuid: IndexUuid,
@@ -358,8 +476,13 @@ struct Parts<'a> {
 impl<'a> Parts<'a> {
     fn of(body: &'a Value) -> Result<Self> {
         static NULL: Value = Value::Null;
-        let mut parts = Parts { settings: &NULL, mappings: &NULL };
-        let Value::Object(fields) = body else { return Ok(parts) };
+        let mut parts = Parts {
+            settings: &NULL,
+            mappings: &NULL,
+        };
+        let Value::Object(fields) = body else {
+            return Ok(parts);
+        };
         for (key, value) in fields {
             match (key.as_str(), value) {
                 ("settings", Value::Object(_)) => parts.settings = value,
@@ -368,8 +491,18 @@ impl<'a> Parts<'a> {
                 ("settings", _) => return Err(Error::parse("key [settings] must be an object")),
                 ("mappings", _) => return Err(Error::parse("key [mappings] must be an object")),
                 ("aliases", _) => return Err(Error::parse("key [aliases] must be an object")),
-                ("context", _) => return Err(Error::named("invalid_index_context_exception", 400, template_body::NO_CONTEXTS)),
-                (unknown, _) => return Err(Error::parse(format!("unknown key [{unknown}] for create index"))),
+                ("context", _) => {
+                    return Err(Error::named(
+                        "invalid_index_context_exception",
+                        400,
+                        template_body::NO_CONTEXTS,
+                    ));
+                }
+                (unknown, _) => {
+                    return Err(Error::parse(format!(
+                        "unknown key [{unknown}] for create index"
+                    )));
+                }
             }
         }
         Ok(parts)
@@ -383,9 +516,21 @@ mod tests {
     #[test]
     fn an_index_of_a_later_version_is_not_followed() {
         assert_eq!(VERSION_CREATED, 137_227_827, "what OpenSearch 3.1.0 writes");
-        let check = |id: u32| check_version("l", Settings::new().set("index.version.created", id.to_string()));
-        assert!(check(VERSION_CREATED).is_ok() && check(version_id(2, 19, 1)).is_ok() && check_version("l", &Settings::new()).is_ok());
+        let check = |id: u32| {
+            check_version(
+                "l",
+                Settings::new().set("index.version.created", id.to_string()),
+            )
+        };
+        assert!(
+            check(VERSION_CREATED).is_ok()
+                && check(version_id(2, 19, 1)).is_ok()
+                && check_version("l", &Settings::new()).is_ok()
+        );
         let refused = check(version_id(3, 10, 2)).unwrap_err().to_string();
-        assert_eq!(refused, "Leader index[l] is on higher version [3.10.2] than follower [3.1.0]");
+        assert_eq!(
+            refused,
+            "Leader index[l] is on higher version [3.10.2] than follower [3.1.0]"
+        );
     }
 }

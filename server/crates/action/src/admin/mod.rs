@@ -1,4 +1,5 @@
-//! Administrative actions: changes to indices, mappings and settings, and refresh, flush and force merge.
+//! Administrative actions: changes to indices, mappings and settings, and refresh, flush and force
+//! merge.
 
 pub mod aliases;
 pub(crate) mod awareness_balance;

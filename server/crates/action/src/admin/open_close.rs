@@ -23,7 +23,12 @@ pub struct OpenCloseResponse {
 /// # Errors
 /// No such index; an invalid `wait_for_active_shards`.
 #[tandem_common::boxed]
-pub async fn open(services: &Services, context: &Context, indices: IndexNames, wait_for: Option<&str>) -> Result<OpenCloseResponse> {
+pub async fn open(
+    services: &Services,
+    context: &Context,
+    indices: IndexNames,
+    wait_for: Option<&str>,
+) -> Result<OpenCloseResponse> {
     // A refused request must not have opened anything.
     for index in resolve::indices(&services.cluster.state(), &indices, Purpose::Metadata)? {
         if index.state != IndexState::Open {
@@ -37,7 +42,10 @@ pub async fn open(services: &Services, context: &Context, indices: IndexNames, w
         let wanted = wanted_copies(wait_for, index.number_of_replicas())?;
         shards_acknowledged &= wait_for_copies(services, context, &index.uuid, wanted).await;
     }
-    Ok(OpenCloseResponse { shards_acknowledged, changed: names(&changed) })
+    Ok(OpenCloseResponse {
+        shards_acknowledged,
+        changed: names(&changed),
+    })
 }
 
 /// Closes the matching indices. Acknowledged writes are already durable.
@@ -45,18 +53,34 @@ pub async fn open(services: &Services, context: &Context, indices: IndexNames, w
 /// # Errors
 /// No such index; a block.
 #[tandem_common::boxed]
-pub async fn close(cluster: &ClusterService, context: &Context, indices: IndexNames) -> Result<OpenCloseResponse> {
+pub async fn close(
+    cluster: &ClusterService,
+    context: &Context,
+    indices: IndexNames,
+) -> Result<OpenCloseResponse> {
     let changed = change(cluster, context, &indices, IndexState::Close).await?;
-    Ok(OpenCloseResponse { shards_acknowledged: !changed.is_empty(), changed: names(&changed) })
+    Ok(OpenCloseResponse {
+        shards_acknowledged: !changed.is_empty(),
+        changed: names(&changed),
+    })
 }
 
 fn names(indices: &[Arc<IndexMetadata>]) -> Vec<String> {
     indices.iter().map(|index| index.name.clone()).collect()
 }
 
-async fn change(cluster: &ClusterService, context: &Context, indices: &IndexNames, to: IndexState) -> Result<Vec<Arc<IndexMetadata>>> {
+async fn change(
+    cluster: &ClusterService,
+    context: &Context,
+    indices: &IndexNames,
+    to: IndexState,
+) -> Result<Vec<Arc<IndexMetadata>>> {
     let state = cluster.state();
-    let purpose = if to == IndexState::Close { Purpose::WithoutStreams } else { Purpose::Metadata };
+    let purpose = if to == IndexState::Close {
+        Purpose::WithoutStreams
+    } else {
+        Purpose::Metadata
+    };
     let mut found = resolve::indices(&state, indices, purpose)?;
     for index in &found {
         resolve::refuse_blocked(&index.name, state.metadata_blocks(index))?;
@@ -67,7 +91,12 @@ async fn change(cluster: &ClusterService, context: &Context, indices: &IndexName
         cluster.wait_until_confirmed(context, asked).await?;
     } else {
         let uuids = found.iter().map(|index| index.uuid.clone()).collect();
-        cluster.submit(context, Command::SetIndexState(SetIndexState { uuids, state: to })).await?;
+        cluster
+            .submit(
+                context,
+                Command::SetIndexState(SetIndexState { uuids, state: to }),
+            )
+            .await?;
     }
     Ok(found)
 }

@@ -1,4 +1,5 @@
-//! `indices:admin/refresh_search_analyzers`: makes every copy read the files of its updateable analyzers again.
+//! `indices:admin/refresh_search_analyzers`: makes every copy read the files of its updateable
+//! analyzers again.
 
 use crate::ask::ask;
 use crate::copies::nodes_of;
@@ -17,12 +18,17 @@ pub struct Refreshed {
     pub indices: Vec<(String, BTreeSet<String>)>,
 }
 
-/// Refreshes the matching indices. It changes neither documents nor metadata, so followers and blocked indices take it too.
+/// Refreshes the matching indices. It changes neither documents nor metadata, so followers and
+/// blocked indices take it too.
 ///
 /// # Errors
 /// An index is missing or closed. Failures of single copies are reported in the header.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, indices: IndexNames) -> Result<Refreshed> {
+pub async fn execute(
+    services: &Services,
+    context: &Context,
+    indices: IndexNames,
+) -> Result<Refreshed> {
     let state = services.cluster.state();
     let mut refreshed = Refreshed::default();
     for index in resolve::indices(&state, &indices, Purpose::Open)? {
@@ -33,7 +39,10 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
         for (shard, copies) in (0u32..).zip(state.shards(&index.uuid)) {
             for copy in copies.iter().filter(|copy| !copy.is_target()) {
                 header.total += 1;
-                let Some((node, outcome)) = responses.iter().find(|(node, _)| copy.node.as_ref() == Some(node)) else {
+                let Some((node, outcome)) = responses
+                    .iter()
+                    .find(|(node, _)| copy.node.as_ref() == Some(node))
+                else {
                     continue;
                 };
                 header.count(&index.name, shard, node, outcome);
@@ -41,9 +50,18 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
                 is_whole &= outcome.is_ok();
             }
         }
-        // The new index of an alter has read the files when it was opened, and would bring back their earlier contents with its switch.
-        for staged in state.indices.values().filter(|other| other.is_staged() && final_name(&other.name) == index.name) {
-            for (node, outcome) in reload(services, context, &staged.uuid).await.iter().filter(|(_, outcome)| outcome.is_err()) {
+        // The new index of an alter has read the files when it was opened, and would bring back
+        // their earlier contents with its switch.
+        for staged in state
+            .indices
+            .values()
+            .filter(|other| other.is_staged() && final_name(&other.name) == index.name)
+        {
+            for (node, outcome) in reload(services, context, &staged.uuid)
+                .await
+                .iter()
+                .filter(|(_, outcome)| outcome.is_err())
+            {
                 header.total += 1;
                 header.count(&index.name, 0, node, outcome);
                 is_whole = false;
@@ -57,9 +75,21 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
 }
 
 /// Returns what each node of an index has answered.
-async fn reload(services: &Services, context: &Context, index: &IndexUuid) -> Vec<(NodeId, Result<BTreeSet<String>>)> {
+async fn reload(
+    services: &Services,
+    context: &Context,
+    index: &IndexUuid,
+) -> Vec<(NodeId, Result<BTreeSet<String>>)> {
     let nodes = nodes_of(&services.cluster, std::slice::from_ref(index));
-    let asked = nodes.iter().map(|node| ask(services, context, node, ReloadAnalyzers(index.clone()), context.remaining()));
+    let asked = nodes.iter().map(|node| {
+        ask(
+            services,
+            context,
+            node,
+            ReloadAnalyzers(index.clone()),
+            context.remaining(),
+        )
+    });
     let responses = tandem_common::join_all(asked).await;
     nodes.into_iter().zip(responses).collect()
 }

@@ -10,17 +10,21 @@ use tandem_common::{Error, Result, Settings};
 use tandem_mapping::TIMESTAMP_FIELD;
 use tandem_mapping::field_types::plain_integer;
 use tandem_state::streams::DataStreamTemplate;
-use tandem_state::{AliasMetadata, ComponentTemplate, IndexTemplate, LegacyTemplate, TemplateParts, index_names};
+use tandem_state::{
+    AliasMetadata, ComponentTemplate, IndexTemplate, LegacyTemplate, TemplateParts, index_names,
+};
 
 /// The parser name that appears in error messages.
 type Parser = &'static str;
 
-pub(super) const NO_CONTEXTS: &str = "an index [context] is not supported: there are no application-based templates";
+pub(super) const NO_CONTEXTS: &str =
+    "an index [context] is not supported: there are no application-based templates";
 
 /// Parses the body of a component template.
 ///
 /// # Errors
-/// `x_content_parse_exception` with line and column; `illegal_argument_exception` if a required field is missing.
+/// `x_content_parse_exception` with line and column; `illegal_argument_exception` if a required
+/// field is missing.
 pub fn component(body: &[u8]) -> Result<ComponentTemplate> {
     let parser = "component_template";
     let mut template = None;
@@ -36,7 +40,11 @@ pub fn component(body: &[u8]) -> Result<ComponentTemplate> {
         Ok(())
     })?;
     let template = template.ok_or_else(|| Error::illegal_argument("Required [template]"))?;
-    Ok(ComponentTemplate { template, version, meta })
+    Ok(ComponentTemplate {
+        template,
+        version,
+        meta,
+    })
 }
 
 /// Parses the body of a composable template.
@@ -55,15 +63,24 @@ pub fn composable(body: &[u8]) -> Result<IndexTemplate> {
             "priority" => read.priority = Some(within(parser, name, node, whole(node))?),
             "version" => read.version = Some(within(parser, name, node, whole(node))?),
             "_meta" => read.meta = object(node)?,
-            "context" => return Err(Error::named("invalid_index_template_exception", 400, NO_CONTEXTS)),
+            "context" => {
+                return Err(Error::named(
+                    "invalid_index_template_exception",
+                    400,
+                    NO_CONTEXTS,
+                ));
+            }
             "data_stream" => read.data_stream = Some(data_stream(node)?),
             unknown => return Err(json::unknown_field(parser, unknown, node, &[])),
         }
         Ok(())
     })?;
-    read.index_patterns = patterns.ok_or_else(|| Error::illegal_argument("Required [index_patterns]"))?;
+    read.index_patterns =
+        patterns.ok_or_else(|| Error::illegal_argument("Required [index_patterns]"))?;
     if read.index_patterns.is_empty() {
-        return Err(Error::illegal_argument("There must be at least one pattern, zero given"));
+        return Err(Error::illegal_argument(
+            "There must be at least one pattern, zero given",
+        ));
     }
     // OpenSearch always lists `composed_of` for a template that has a `template` section.
     if read.template.is_some() {
@@ -77,13 +94,33 @@ fn data_stream(node: &Node<'_>) -> Result<DataStreamTemplate> {
     if !node.is_object() {
         return Err(wrong_type("index_template", ("data_stream", node)));
     }
-    let Some(field) = node.get("timestamp_field") else { return Ok(DataStreamTemplate { timestamp_field: TIMESTAMP_FIELD.to_owned() }) };
-    if let Some(name) = field.get("name").and_then(Node::as_str).filter(|name| !name.is_empty()) {
-        return Ok(DataStreamTemplate { timestamp_field: name.to_owned() });
+    let Some(field) = node.get("timestamp_field") else {
+        return Ok(DataStreamTemplate {
+            timestamp_field: TIMESTAMP_FIELD.to_owned(),
+        });
+    };
+    if let Some(name) = field
+        .get("name")
+        .and_then(Node::as_str)
+        .filter(|name| !name.is_empty())
+    {
+        return Ok(DataStreamTemplate {
+            timestamp_field: name.to_owned(),
+        });
     }
     let missing = Error::illegal_argument("Required [name]");
-    let cause = json::failed_at("data_stream_template", "timestamp_field", field.close, missing);
-    Err(json::failed_at("index_template", "data_stream", field.close, cause))
+    let cause = json::failed_at(
+        "data_stream_template",
+        "timestamp_field",
+        field.close,
+        missing,
+    );
+    Err(json::failed_at(
+        "index_template",
+        "data_stream",
+        field.close,
+        cause,
+    ))
 }
 
 /// Parses the body of a legacy template. `order` is the default if the body has none.
@@ -91,28 +128,56 @@ fn data_stream(node: &Node<'_>) -> Result<DataStreamTemplate> {
 /// # Errors
 /// Unknown keys, values of the wrong shape.
 pub fn legacy(body: &Value, order: i32) -> Result<LegacyTemplate> {
-    let mut read = LegacyTemplate { order, mappings: Value::Object(Default::default()), ..LegacyTemplate::default() };
-    let Value::Object(fields) = body else { return Err(Error::parse("request body is required")) };
+    let mut read = LegacyTemplate {
+        order,
+        mappings: Value::Object(Default::default()),
+        ..LegacyTemplate::default()
+    };
+    let Value::Object(fields) = body else {
+        return Err(Error::parse("request body is required"));
+    };
     for (key, value) in fields {
         match (key.as_str(), value) {
-            ("template" | "index_patterns", Value::String(pattern)) => read.index_patterns = vec![pattern.clone()],
+            ("template" | "index_patterns", Value::String(pattern)) => {
+                read.index_patterns = vec![pattern.clone()]
+            }
             ("index_patterns", Value::Array(patterns)) => {
-                read.index_patterns =
-                    patterns.iter().map(|pattern| pattern.as_str().map_or_else(|| pattern.to_string(), str::to_owned)).collect();
+                read.index_patterns = patterns
+                    .iter()
+                    .map(|pattern| {
+                        pattern
+                            .as_str()
+                            .map_or_else(|| pattern.to_string(), str::to_owned)
+                    })
+                    .collect();
             }
             ("template", _) => {}
             ("index_patterns", _) => {
-                return Err(Error::illegal_argument("Malformed [index_patterns] value, should be a string or a list of strings"));
+                return Err(Error::illegal_argument(
+                    "Malformed [index_patterns] value, should be a string or a list of strings",
+                ));
             }
             ("order", Value::Null) => {}
             ("order", value) => read.order = number(value)?,
-            ("version", Value::Number(version)) if version.is_i64() => read.version = Some(number(value)?),
-            ("version", _) => return Err(Error::illegal_argument("Malformed [version] value, should be an integer")),
+            ("version", Value::Number(version)) if version.is_i64() => {
+                read.version = Some(number(value)?)
+            }
+            ("version", _) => {
+                return Err(Error::illegal_argument(
+                    "Malformed [version] value, should be an integer",
+                ));
+            }
             ("settings", Value::Object(_)) => read.settings = index_settings(value)?,
-            ("settings", _) => return Err(Error::illegal_argument("Malformed [settings] section, should include an inner object")),
+            ("settings", _) => {
+                return Err(Error::illegal_argument(
+                    "Malformed [settings] section, should include an inner object",
+                ));
+            }
             ("mappings", Value::Object(_)) => {
                 if value.get("_doc").is_some_and(Value::is_object) {
-                    return Err(Error::illegal_argument("The mapping definition cannot be nested under a type"));
+                    return Err(Error::illegal_argument(
+                        "The mapping definition cannot be nested under a type",
+                    ));
                 }
                 read.mappings = value.clone();
             }
@@ -122,8 +187,16 @@ pub fn legacy(body: &Value, order: i32) -> Result<LegacyTemplate> {
                 ));
             }
             ("aliases", Value::Object(_)) => read.aliases = named_aliases(value)?,
-            ("aliases", _) => return Err(Error::illegal_argument("Malformed [aliases] section, should include an inner object")),
-            (unknown, _) => return Err(Error::parse(format!("unknown key [{unknown}] in the template "))),
+            ("aliases", _) => {
+                return Err(Error::illegal_argument(
+                    "Malformed [aliases] section, should include an inner object",
+                ));
+            }
+            (unknown, _) => {
+                return Err(Error::parse(format!(
+                    "unknown key [{unknown}] in the template "
+                )));
+            }
         }
     }
     if read.index_patterns.is_empty() {
@@ -132,13 +205,15 @@ pub fn legacy(body: &Value, order: i32) -> Result<LegacyTemplate> {
     Ok(read)
 }
 
-/// Reads the settings of a new index or a template. A null in place of a normalizer's filters becomes an empty list: nulls are not stored,
-/// and the normalizer may have no other setting.
+/// Reads the settings of a new index or a template. A null in place of a normalizer's filters
+/// becomes an empty list: nulls are not stored, and the normalizer may have no other setting.
 pub(super) fn index_settings(value: &Value) -> Result<Settings> {
     let mut settings = Settings::from_json(value)?.with_index_prefix();
     let normalizers = settings.under("index.analysis.normalizer.");
     for (key, value) in normalizers.iter() {
-        if *value == SettingValue::Null && matches!(key.rsplit('.').next(), Some("filter" | "char_filter")) {
+        if *value == SettingValue::Null
+            && matches!(key.rsplit('.').next(), Some("filter" | "char_filter"))
+        {
             settings.insert(key, SettingValue::List(Vec::new()));
         }
     }
@@ -146,8 +221,14 @@ pub(super) fn index_settings(value: &Value) -> Result<Settings> {
 }
 
 fn number(value: &Value) -> Result<i32> {
-    let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    plain_integer(&text).parse().map_err(|_| Error::NumberFormat { input: text.clone() })
+    let text = value
+        .as_str()
+        .map_or_else(|| value.to_string(), str::to_owned);
+    plain_integer(&text)
+        .parse()
+        .map_err(|_| Error::NumberFormat {
+            input: text.clone(),
+        })
 }
 
 fn parts(node: &Node<'_>) -> Result<TemplateParts> {
@@ -158,7 +239,10 @@ fn parts(node: &Node<'_>) -> Result<TemplateParts> {
             "mappings" => {
                 let mappings = node.to_value()?;
                 // The mapping may be nested under the legacy type name `_doc`.
-                let inner = mappings.get("_doc").filter(|inner| inner.is_object()).cloned();
+                let inner = mappings
+                    .get("_doc")
+                    .filter(|inner| inner.is_object())
+                    .cloned();
                 parts.mappings = Some(inner.unwrap_or(mappings)).filter(Value::is_object);
             }
             "aliases" => parts.aliases = Some(named_aliases(&node.to_value()?)?),
@@ -177,9 +261,15 @@ pub(super) fn named_aliases(value: &Value) -> Result<BTreeMap<String, AliasMetad
     value.as_object().into_iter().flatten().map(read).collect()
 }
 
-fn for_each_field(node: &Node<'_>, mut read: impl FnMut(&str, &Node<'_>) -> Result<()>) -> Result<()> {
+fn for_each_field(
+    node: &Node<'_>,
+    mut read: impl FnMut(&str, &Node<'_>) -> Result<()>,
+) -> Result<()> {
     if !node.is_object() {
-        return Err(Error::XContentParse { reason: format!("Expected START_OBJECT but was: {}", node.token_name()), cause: None });
+        return Err(Error::XContentParse {
+            reason: format!("Expected START_OBJECT but was: {}", node.token_name()),
+            cause: None,
+        });
     }
     for field in node.fields() {
         let (name, node) = field?;
@@ -188,7 +278,8 @@ fn for_each_field(node: &Node<'_>, mut read: impl FnMut(&str, &Node<'_>) -> Resu
     Ok(())
 }
 
-/// Wraps a parse error in a "failed to parse field" error. Validation errors pass through unchanged.
+/// Wraps a parse error in a "failed to parse field" error. Validation errors pass through
+/// unchanged.
 fn within<T>(parser: Parser, name: &str, node: &Node<'_>, read: Result<T>) -> Result<T> {
     read.map_err(|error| match error {
         error @ (Error::XContentParse { .. } | Error::NumberFormat { .. }) => {
@@ -196,39 +287,67 @@ fn within<T>(parser: Parser, name: &str, node: &Node<'_>, read: Result<T>) -> Re
                 Error::XContentParse { .. } => unknown_field_location(node),
                 _ => node.location,
             };
-            let cause = if let Error::NumberFormat { .. } = error { Error::illegal_argument(error.to_string()) } else { error };
+            let cause = if let Error::NumberFormat { .. } = error {
+                Error::illegal_argument(error.to_string())
+            } else {
+                error
+            };
             json::failed_exactly_at(parser, name, location, cause)
         }
         other => other,
     })
 }
 
-/// Returns the location that OpenSearch reports for an unknown field in `node`: that of the field's value.
+/// Returns the location that OpenSearch reports for an unknown field in `node`: that of the field's
+/// value.
 fn unknown_field_location(node: &Node<'_>) -> Location {
     let known = ["settings", "mappings", "aliases"];
-    node.fields().filter_map(Result::ok).find(|(name, _)| !known.contains(name)).map_or(node.location, |(_, value)| value.location)
+    node.fields()
+        .filter_map(Result::ok)
+        .find(|(name, _)| !known.contains(name))
+        .map_or(node.location, |(_, value)| value.location)
 }
 
 fn texts(node: &Node<'_>) -> Result<Vec<String>> {
     let text = |node: &Node<'_>| match &node.value {
         NodeValue::Text(text) => Ok(text.to_string()),
         NodeValue::Number(text) => Ok((*text).to_owned()),
-        _ => Err(Error::XContentParse { reason: format!("expected a text but found [{}]", node.token_name()), cause: None }),
+        _ => Err(Error::XContentParse {
+            reason: format!("expected a text but found [{}]", node.token_name()),
+            cause: None,
+        }),
     };
-    if node.is_array() { node.items().map(|item| item.and_then(text)).collect() } else { Ok(vec![text(node)?]) }
+    if node.is_array() {
+        node.items().map(|item| item.and_then(text)).collect()
+    } else {
+        Ok(vec![text(node)?])
+    }
 }
 
 fn whole(node: &Node<'_>) -> Result<i64> {
     let text = match &node.value {
         NodeValue::Number(text) => *text,
         NodeValue::Text(text) => text,
-        _ => return Err(Error::XContentParse { reason: format!("expected a number but found [{}]", node.token_name()), cause: None }),
+        _ => {
+            return Err(Error::XContentParse {
+                reason: format!("expected a number but found [{}]", node.token_name()),
+                cause: None,
+            });
+        }
     };
-    plain_integer(text).parse().map_err(|_| Error::NumberFormat { input: text.to_owned() })
+    plain_integer(text)
+        .parse()
+        .map_err(|_| Error::NumberFormat {
+            input: text.to_owned(),
+        })
 }
 
 fn object(node: &Node<'_>) -> Result<Option<Value>> {
-    if node.is_null() { Ok(None) } else { node.to_value().map(Some) }
+    if node.is_null() {
+        Ok(None)
+    } else {
+        node.to_value().map(Some)
+    }
 }
 
 #[cfg(test)]
@@ -244,35 +363,78 @@ mod tests {
         )
         .unwrap();
         let parts = read.template.unwrap();
-        assert_eq!((read.priority, read.version, read.index_patterns), (Some(5), Some(7), vec!["a*".to_owned()]));
-        assert_eq!(parts.settings.unwrap().text("index.number_of_shards"), Some("2"));
+        assert_eq!(
+            (read.priority, read.version, read.index_patterns),
+            (Some(5), Some(7), vec!["a*".to_owned()])
+        );
+        assert_eq!(
+            parts.settings.unwrap().text("index.number_of_shards"),
+            Some("2")
+        );
         assert_eq!(parts.mappings, Some(json!({"properties": {}})));
-        assert_eq!(parts.aliases.unwrap()["{index}-x"].index_routing.as_deref(), Some("r"));
+        assert_eq!(
+            parts.aliases.unwrap()["{index}-x"].index_routing.as_deref(),
+            Some("r")
+        );
     }
 
     #[test]
     fn parse_errors_include_their_location() {
         for (body, reason) in [
             (r#"{}"#, "Required [index_patterns]"),
-            (r#"{"index_patterns": []}"#, "There must be at least one pattern, zero given"),
-            (r#"{"index_patterns": ["q"], "foo": 1}"#, "[1:27] [index_template] unknown field [foo]"),
-            (r#"{"index_patterns": ["q"], "template": {"foo": 1}}"#, "[1:47] [index_template] failed to parse field [template]"),
-            (r#"{"index_patterns": ["a5h*"], "priority": "5", "version": "x"}"#, "[1:58] [index_template] failed to parse field [version]"),
+            (
+                r#"{"index_patterns": []}"#,
+                "There must be at least one pattern, zero given",
+            ),
+            (
+                r#"{"index_patterns": ["q"], "foo": 1}"#,
+                "[1:27] [index_template] unknown field [foo]",
+            ),
+            (
+                r#"{"index_patterns": ["q"], "template": {"foo": 1}}"#,
+                "[1:47] [index_template] failed to parse field [template]",
+            ),
+            (
+                r#"{"index_patterns": ["a5h*"], "priority": "5", "version": "x"}"#,
+                "[1:58] [index_template] failed to parse field [version]",
+            ),
         ] {
-            assert_eq!(composable(body.as_bytes()).unwrap_err().to_string(), reason, "{body}");
+            assert_eq!(
+                composable(body.as_bytes()).unwrap_err().to_string(),
+                reason,
+                "{body}"
+            );
         }
-        assert_eq!(component(b"{}").unwrap_err().to_string(), "Required [template]");
+        assert_eq!(
+            component(b"{}").unwrap_err().to_string(),
+            "Required [template]"
+        );
     }
 
     #[test]
     fn a_legacy_template_rejects_unknown_keys() {
         let read = legacy(&json!({"template": "q*", "order": "3", "version": 2, "settings": {"number_of_shards": 1}}), 0).unwrap();
-        assert_eq!((read.index_patterns, read.order, read.version), (vec!["q*".to_owned()], 3, Some(2)));
+        assert_eq!(
+            (read.index_patterns, read.order, read.version),
+            (vec!["q*".to_owned()], 3, Some(2))
+        );
         for (body, reason) in [
-            (json!({"index_patterns": []}), "Validation Failed: 1: index patterns are missing;"),
-            (json!({"index_patterns": "q", "foo": 1}), "unknown key [foo] in the template "),
-            (json!({"index_patterns": "q", "order": "x"}), "For input string: \"x\""),
-            (json!({"index_patterns": "q", "mappings": {"_doc": {}}}), "The mapping definition cannot be nested under a type"),
+            (
+                json!({"index_patterns": []}),
+                "Validation Failed: 1: index patterns are missing;",
+            ),
+            (
+                json!({"index_patterns": "q", "foo": 1}),
+                "unknown key [foo] in the template ",
+            ),
+            (
+                json!({"index_patterns": "q", "order": "x"}),
+                "For input string: \"x\"",
+            ),
+            (
+                json!({"index_patterns": "q", "mappings": {"_doc": {}}}),
+                "The mapping definition cannot be nested under a type",
+            ),
         ] {
             assert_eq!(legacy(&body, 0).unwrap_err().to_string(), reason, "{body}");
         }

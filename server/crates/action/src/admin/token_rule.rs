@@ -1,4 +1,5 @@
-//! Keeps a new index readable for the clusters that follow this one. Rules and groups follow new indices by themselves.
+//! Keeps a new index readable for the clusters that follow this one. Rules and groups follow new
+//! indices by themselves.
 
 use crate::Services;
 use crate::monitor::follower_levels::followers_below;
@@ -6,7 +7,8 @@ use tandem_common::settings::token_rule::TokenRule;
 use tandem_common::{Context, feature_level};
 use tandem_state::command::CreateIndex;
 
-/// Gives the index the rule for tokens of the release before while a follower runs that release, whose replication would stop at it.
+/// Gives the index the rule for tokens of the release before while a follower runs that release,
+/// whose replication would stop at it.
 #[tandem_common::boxed]
 pub(crate) async fn fit_followers(services: &Services, context: &Context, index: &mut CreateIndex) {
     if index.mapping.token_rule() != TokenRule::FilteredSynonyms {

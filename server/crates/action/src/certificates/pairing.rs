@@ -1,7 +1,8 @@
 //! Pairs two clusters with a code that one cluster generates and an operator enters at the other.
 //!
-//! Each side sends an *offer*, which describes how to authenticate its nodes, with a proof derived from the code. A man in the middle
-//! cannot replace either offer, and gains nothing by relaying them. Afterwards each cluster trusts the other.
+//! Each side sends an *offer*, which describes how to authenticate its nodes, with a proof derived
+//! from the code. A man in the middle cannot replace either offer, and gains nothing by relaying
+//! them. Afterwards each cluster trusts the other.
 
 use super::tls_of;
 use super::trusted::{check, roles_or_default};
@@ -48,13 +49,28 @@ pub async fn invite(
     tls_of(&services.cluster)?;
     let lifetime = lifetime.unwrap_or(LIFETIME);
     if lifetime > LIFETIME_MAX {
-        return Err(Error::illegal_argument("a pairing code is valid for at most [24h]"));
+        return Err(Error::illegal_argument(
+            "a pairing code is valid for at most [24h]",
+        ));
     }
     let (code, key) = PairingKey::generate();
     let now_millis = clock::wall_millis();
     let expires_millis = now_millis + i64::try_from(lifetime.as_millis()).unwrap_or_default();
-    let invitation = Invitation { key: key.0, expires_millis, roles: roles_or_default(roles) };
-    services.cluster.submit(context, Command::Trust(Box::new(TrustCommand::Invite { invitation, now_millis }))).await?;
+    let invitation = Invitation {
+        key: key.0,
+        expires_millis,
+        roles: roles_or_default(roles),
+    };
+    services
+        .cluster
+        .submit(
+            context,
+            Command::Trust(Box::new(TrustCommand::Invite {
+                invitation,
+                now_millis,
+            })),
+        )
+        .await?;
     Ok((code, expires_millis))
 }
 
@@ -63,25 +79,48 @@ pub async fn invite(
 /// # Errors
 /// `security_exception` for a wrong, used or expired code.
 #[tandem_common::boxed]
-pub async fn answer_pair(services: &Services, context: &Context, request: wire::PairMessage) -> Result<wire::PairMessage> {
+pub async fn answer_pair(
+    services: &Services,
+    context: &Context,
+    request: wire::PairMessage,
+) -> Result<wire::PairMessage> {
     let own = own_offer(services)?;
-    // Another node may have just generated the code. An unauthenticated caller must not be able to load the cluster manager, so wait for
-    // the cluster state to arrive instead of requesting it.
+    // Another node may have just generated the code. An unauthenticated caller must not be able to
+    // load the cluster manager, so wait for the cluster state to arrive instead of requesting it.
     let patience = Context::with_timeout(context.subject.clone(), context.action, STATE_WAIT);
-    let found = services
-        .cluster
-        .wait_for(&patience, |state| state.security.as_ref()?.trust.invitations.iter().find(|open| is_proved(open, &request)).cloned());
+    let found = services.cluster.wait_for(&patience, |state| {
+        state
+            .security
+            .as_ref()?
+            .trust
+            .invitations
+            .iter()
+            .find(|open| is_proved(open, &request))
+            .cloned()
+    });
     let invitation = found.await.ok_or_else(wrong_code)?;
     let proof = PairingKey(invitation.key.clone()).prove(&[&request.offer[..], &own[..]]);
-    trust(services, context, &request.offer, invitation.roles.clone(), Some(invitation)).await?;
-    Ok(wire::PairMessage { offer: own, proof: proof.into() })
+    trust(
+        services,
+        context,
+        &request.offer,
+        invitation.roles.clone(),
+        Some(invitation),
+    )
+    .await?;
+    Ok(wire::PairMessage {
+        offer: own,
+        proof: proof.into(),
+    })
 }
 
 fn is_proved(invitation: &Invitation, request: &wire::PairMessage) -> bool {
-    invitation.expires_millis > clock::wall_millis() && PairingKey(invitation.key.clone()).verify(&[&request.offer[..]], &request.proof)
+    invitation.expires_millis > clock::wall_millis()
+        && PairingKey(invitation.key.clone()).verify(&[&request.offer[..]], &request.proof)
 }
 
-/// Redeems `code` at the first of `addresses` that responds, and returns the data that authenticates the nodes of that cluster.
+/// Redeems `code` at the first of `addresses` that responds, and returns the data that
+/// authenticates the nodes of that cluster.
 pub(super) async fn redeem(
     services: &Services,
     context: &Context,
@@ -91,14 +130,30 @@ pub(super) async fn redeem(
 ) -> Result<RemoteCertificates> {
     let key = PairingKey::of_code(code)?;
     let own = own_offer(services)?;
-    let request = wire::PairMessage { offer: own.clone(), proof: key.prove(&[&own[..]]).into() };
+    let request = wire::PairMessage {
+        offer: own.clone(),
+        proof: key.prove(&[&own[..]]).into(),
+    };
     let mut last = Error::illegal_argument("a remote cluster needs an address");
     for address in addresses {
         match enrolment::pair(address, server_name, request.clone()).await {
             Ok(response) if key.verify(&[&own[..], &response.offer[..]], &response.proof) => {
-                return trust(services, context, &response.offer, roles_or_default(roles), None).await;
+                return trust(
+                    services,
+                    context,
+                    &response.offer,
+                    roles_or_default(roles),
+                    None,
+                )
+                .await;
             }
-            Ok(_) => return Err(Error::named("security_exception", 403, format!("[{address}] does not know the pairing code"))),
+            Ok(_) => {
+                return Err(Error::named(
+                    "security_exception",
+                    403,
+                    format!("[{address}] does not know the pairing code"),
+                ));
+            }
             Err(error) if error.is_absence() => last = error,
             Err(error) => return Err(error),
         }
@@ -109,7 +164,11 @@ pub(super) async fn redeem(
 fn own_offer(services: &Services) -> Result<bytes::Bytes> {
     let tls = tls_of(&services.cluster)?;
     let state = services.cluster.state();
-    to_bytes(&Offer { uuid: state.cluster_uuid.clone(), name: state.cluster_name.clone(), certificates: tls.own_certificates() })
+    to_bytes(&Offer {
+        uuid: state.cluster_uuid.clone(),
+        name: state.cluster_name.clone(),
+        certificates: tls.own_certificates(),
+    })
 }
 
 async fn trust(
@@ -119,14 +178,35 @@ async fn trust(
     roles: BTreeSet<String>,
     redeemed: Option<Invitation>,
 ) -> Result<RemoteCertificates> {
-    let Offer { uuid, name, certificates } =
-        serde_json::from_slice(offer).map_err(|error| Error::illegal_argument(format!("the offer to pair cannot be read: {error}")))?;
+    let Offer {
+        uuid,
+        name,
+        certificates,
+    } = serde_json::from_slice(offer).map_err(|error| {
+        Error::illegal_argument(format!("the offer to pair cannot be read: {error}"))
+    })?;
     if uuid == services.cluster.state().cluster_uuid {
-        return Err(Error::illegal_argument("a cluster cannot be paired with itself"));
+        return Err(Error::illegal_argument(
+            "a cluster cannot be paired with itself",
+        ));
     }
-    let cluster = TrustedCluster { name: name.clone(), certificates: certificates.clone(), roles };
+    let cluster = TrustedCluster {
+        name: name.clone(),
+        certificates: certificates.clone(),
+        roles,
+    };
     check(&uuid, &cluster)?;
-    services.cluster.submit(context, Command::Trust(Box::new(TrustCommand::Pair { redeemed, uuid: uuid.clone(), cluster }))).await?;
+    services
+        .cluster
+        .submit(
+            context,
+            Command::Trust(Box::new(TrustCommand::Pair {
+                redeemed,
+                uuid: uuid.clone(),
+                cluster,
+            })),
+        )
+        .await?;
     log::info!(cluster = ?name, ?uuid, "paired with another cluster");
     Ok(certificates)
 }

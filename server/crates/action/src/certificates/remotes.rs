@@ -1,4 +1,5 @@
-//! Adds a remote cluster in one step: pairs with it if there is a code, tests the connection, and only then stores the settings.
+//! Adds a remote cluster in one step: pairs with it if there is a code, tests the connection, and
+//! only then stores the settings.
 
 use super::{pairing, trusted};
 use crate::Services;
@@ -10,7 +11,9 @@ use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_cluster::transport::{check_remotes, with_port};
 use tandem_common::env::clock;
-use tandem_common::settings::catalogue::{REMOTE_FINGERPRINTS, REMOTE_MODE, REMOTE_PROXY_ADDRESS, REMOTE_SEEDS, REMOTE_SERVER_NAME};
+use tandem_common::settings::catalogue::{
+    REMOTE_FINGERPRINTS, REMOTE_MODE, REMOTE_PROXY_ADDRESS, REMOTE_SEEDS, REMOTE_SERVER_NAME,
+};
 use tandem_common::{Context, Error, Result, Settings};
 use tandem_tls::Dialer;
 
@@ -49,34 +52,64 @@ pub struct Added {
 /// Adds the remote cluster.
 ///
 /// # Errors
-/// `pairing_required_exception` if it has TLS and no code was given; a wrong code; it cannot be reached. No setting is changed then.
+/// `pairing_required_exception` if it has TLS and no code was given; a wrong code; it cannot be
+/// reached. No setting is changed then.
 #[tandem_common::boxed]
 pub async fn add(services: &Services, context: &Context, request: AddRemote) -> Result<Added> {
     let alias = request.alias.as_str();
     if alias.is_empty() || alias.contains(['.', ':', '*', ',', ' ']) {
-        return Err(Error::illegal_argument(format!("[{alias}] cannot be the alias of a remote cluster")));
+        return Err(Error::illegal_argument(format!(
+            "[{alias}] cannot be the alias of a remote cluster"
+        )));
     }
-    if request.seeds.is_empty() == request.proxy_address.is_none() || request.seeds.len() > ADDRESSES_MAX {
-        return Err(Error::illegal_argument(format!("either [proxy_address] or up to {ADDRESSES_MAX} [seeds] must be given")));
+    if request.seeds.is_empty() == request.proxy_address.is_none()
+        || request.seeds.len() > ADDRESSES_MAX
+    {
+        return Err(Error::illegal_argument(format!(
+            "either [proxy_address] or up to {ADDRESSES_MAX} [seeds] must be given"
+        )));
     }
     if request.roles.is_some() && request.code.is_none() {
         return Err(Error::illegal_argument("[roles] needs a pairing [code]"));
     }
-    let addresses: Vec<String> = request.seeds.iter().chain(&request.proxy_address).map(|host| with_port(host)).collect();
+    let addresses: Vec<String> = request
+        .seeds
+        .iter()
+        .chain(&request.proxy_address)
+        .map(|host| with_port(host))
+        .collect();
     let is_proxy = request.proxy_address.is_some();
     let mut changes = Map::new();
-    changes.insert(REMOTE_MODE.key_for(alias), json!(is_proxy.then_some("proxy")));
-    changes.insert(REMOTE_SEEDS.key_for(alias), json!((!is_proxy).then_some(&addresses)));
+    changes.insert(
+        REMOTE_MODE.key_for(alias),
+        json!(is_proxy.then_some("proxy")),
+    );
+    changes.insert(
+        REMOTE_SEEDS.key_for(alias),
+        json!((!is_proxy).then_some(&addresses)),
+    );
     let proxy_address = if is_proxy { addresses.first() } else { None };
     changes.insert(REMOTE_PROXY_ADDRESS.key_for(alias), json!(proxy_address));
-    changes.insert(REMOTE_SERVER_NAME.key_for(alias), json!(request.server_name));
+    changes.insert(
+        REMOTE_SERVER_NAME.key_for(alias),
+        json!(request.server_name),
+    );
     // Validate before the code is consumed.
     proposed(&services.cluster, &changes)?;
     let server_name = request.server_name.clone().unwrap_or_default();
     if let Some(code) = &request.code {
-        let certificates =
-            pairing::redeem(services, context, (addresses.as_slice(), server_name.as_str()), code, request.roles.clone()).await?;
-        changes.insert(REMOTE_FINGERPRINTS.key_for(alias), json!(trusted::fingerprints(&certificates)));
+        let certificates = pairing::redeem(
+            services,
+            context,
+            (addresses.as_slice(), server_name.as_str()),
+            code,
+            request.roles.clone(),
+        )
+        .await?;
+        changes.insert(
+            REMOTE_FINGERPRINTS.key_for(alias),
+            json!(trusted::fingerprints(&certificates)),
+        );
     }
     let state = services.cluster.state();
     let settings = proposed(&services.cluster, &changes)?;
@@ -84,15 +117,25 @@ pub async fn add(services: &Services, context: &Context, request: AddRemote) -> 
         Ok(described) => described,
         Err(error) => {
             let why = error.cause().unwrap_or(&error).to_string();
-            if request.code.is_none() && services.cluster.tls().is_some() && speaks_tls(&addresses, server_name).await {
-                let reason = format!("[{alias}] needs a pairing code, which `tandem remote invite` shows at that cluster: {why}");
+            if request.code.is_none()
+                && services.cluster.tls().is_some()
+                && speaks_tls(&addresses, server_name).await
+            {
+                let reason = format!(
+                    "[{alias}] needs a pairing code, which `tandem remote invite` shows at that cluster: {why}"
+                );
                 return Err(Error::named("pairing_required_exception", 400, reason));
             }
-            return Err(Error::illegal_argument(format!("cannot connect to remote cluster [{alias}]: {why}")));
+            return Err(Error::illegal_argument(format!(
+                "cannot connect to remote cluster [{alias}]: {why}"
+            )));
         }
     };
     cluster_settings::update(services, context, json!({"persistent": changes})).await?;
-    Ok(Added { cluster_name: described.cluster_name, cluster_uuid: described.cluster_uuid })
+    Ok(Added {
+        cluster_name: described.cluster_name,
+        cluster_uuid: described.cluster_uuid,
+    })
 }
 
 /// Returns the validated remote cluster settings after `changes`.
@@ -106,7 +149,10 @@ fn proposed(cluster: &ClusterService, changes: &Map<String, Value>) -> Result<Se
 async fn speaks_tls(addresses: &[String], server_name: String) -> bool {
     let dialer = Dialer::Pairing(server_name);
     for address in addresses {
-        if matches!(clock::timeout(PROBE_LIMIT, dialer.connect(address)).await, Some(Ok(_))) {
+        if matches!(
+            clock::timeout(PROBE_LIMIT, dialer.connect(address)).await,
+            Some(Ok(_))
+        ) {
             return true;
         }
     }

@@ -28,8 +28,8 @@ pub struct Change {
     pub nodes_dn: Option<Vec<String>>,
     /// Its roles here.
     pub roles: Option<BTreeSet<String>>,
-    /// The fingerprints of the authorities, as GET returns them. They are derived, and accepted only so that a GET response can be sent
-    /// back.
+    /// The fingerprints of the authorities, as GET returns them. They are derived, and accepted
+    /// only so that a GET response can be sent back.
     pub fingerprints: Option<Vec<String>>,
 }
 
@@ -42,10 +42,15 @@ pub fn find(state: &ClusterState, id: &str) -> Result<Option<String>> {
     if clusters.contains_key(id) {
         return Ok(Some(id.to_owned()));
     }
-    let mut named = clusters.iter().filter(|(_, cluster)| cluster.name == id).map(|(uuid, _)| uuid.clone());
+    let mut named = clusters
+        .iter()
+        .filter(|(_, cluster)| cluster.name == id)
+        .map(|(uuid, _)| uuid.clone());
     match (named.next(), named.next()) {
         (found, None) => Ok(found),
-        _ => Err(Error::illegal_argument(format!("several trusted clusters are called [{id}]; name one by its UUID"))),
+        _ => Err(Error::illegal_argument(format!(
+            "several trusted clusters are called [{id}]; name one by its UUID"
+        ))),
     }
 }
 
@@ -59,14 +64,28 @@ pub async fn put(services: &Services, context: &Context, id: &str, change: Chang
     let uuid = find(&state, id)?.unwrap_or_else(|| id.to_owned());
     let known = trusted_clusters(&state).get(&uuid).cloned();
     let is_new = known.is_none();
-    let old = known.unwrap_or_else(|| TrustedCluster { name: uuid.clone(), roles: default_remote_roles(), ..TrustedCluster::default() });
+    let old = known.unwrap_or_else(|| TrustedCluster {
+        name: uuid.clone(),
+        roles: default_remote_roles(),
+        ..TrustedCluster::default()
+    });
     let certificates = RemoteCertificates {
         trusted_cas: change.trusted_cas.unwrap_or(old.certificates.trusted_cas),
         nodes_dn: change.nodes_dn.unwrap_or(old.certificates.nodes_dn),
     };
-    let cluster = TrustedCluster { name: change.name.unwrap_or(old.name), certificates, roles: change.roles.unwrap_or(old.roles) };
+    let cluster = TrustedCluster {
+        name: change.name.unwrap_or(old.name),
+        certificates,
+        roles: change.roles.unwrap_or(old.roles),
+    };
     check(&uuid, &cluster)?;
-    services.cluster.submit(context, Command::Trust(Box::new(TrustCommand::Put { uuid, cluster }))).await?;
+    services
+        .cluster
+        .submit(
+            context,
+            Command::Trust(Box::new(TrustCommand::Put { uuid, cluster })),
+        )
+        .await?;
     Ok(is_new)
 }
 
@@ -76,20 +95,35 @@ pub async fn put(services: &Services, context: &Context, id: &str, change: Chang
 /// Several clusters have that name.
 #[tandem_common::boxed]
 pub async fn remove(cluster: &ClusterService, context: &Context, id: &str) -> Result<bool> {
-    let Some(uuid) = find(&cluster.state(), id)? else { return Ok(false) };
-    cluster.submit(context, Command::Trust(Box::new(TrustCommand::Remove { uuid }))).await?;
+    let Some(uuid) = find(&cluster.state(), id)? else {
+        return Ok(false);
+    };
+    cluster
+        .submit(
+            context,
+            Command::Trust(Box::new(TrustCommand::Remove { uuid })),
+        )
+        .await?;
     Ok(true)
 }
 
 /// Returns the fingerprints of the authorities of a cluster.
 pub fn fingerprints(certificates: &RemoteCertificates) -> Vec<String> {
     let authorities = read_certificates(certificates.trusted_cas.as_bytes()).unwrap_or_default();
-    authorities.iter().filter_map(|authority| Some(Description::of(authority).ok()?.fingerprint)).collect()
+    authorities
+        .iter()
+        .filter_map(|authority| Some(Description::of(authority).ok()?.fingerprint))
+        .collect()
 }
 
 /// Returns the fingerprints of the CAs in a PEM text, sorted.
 pub fn ca_fingerprints(pem: &str) -> BTreeSet<String> {
-    fingerprints(&RemoteCertificates { trusted_cas: pem.to_owned(), nodes_dn: Vec::new() }).into_iter().collect()
+    fingerprints(&RemoteCertificates {
+        trusted_cas: pem.to_owned(),
+        nodes_dn: Vec::new(),
+    })
+    .into_iter()
+    .collect()
 }
 
 /// Whether the nodes of a trusted cluster may have this subject.
@@ -103,7 +137,9 @@ pub fn allows_subject(cluster: &TrustedCluster, subject: &str) -> bool {
 /// The text is too long, holds a key, or is not PEM.
 pub fn check_cas(trusted_cas: &str) -> Result<()> {
     if trusted_cas.len() > CERTIFICATES_BYTES_MAX {
-        return Err(Error::illegal_argument(format!("[trusted_cas] has at most [{CERTIFICATES_BYTES_MAX}] bytes")));
+        return Err(Error::illegal_argument(format!(
+            "[trusted_cas] has at most [{CERTIFICATES_BYTES_MAX}] bytes"
+        )));
     }
     if trusted_cas.contains("PRIVATE KEY") {
         return Err(Error::illegal_argument("[trusted_cas] holds a private key"));
@@ -119,12 +155,20 @@ pub(super) fn roles_or_default(roles: Option<BTreeSet<String>>) -> BTreeSet<Stri
 }
 
 pub(super) fn check(uuid: &str, cluster: &TrustedCluster) -> Result<()> {
-    let RemoteCertificates { trusted_cas, nodes_dn } = &cluster.certificates;
+    let RemoteCertificates {
+        trusted_cas,
+        nodes_dn,
+    } = &cluster.certificates;
     if uuid.is_empty() || uuid.len().max(cluster.name.len()) > NAME_BYTES_MAX {
-        return Err(Error::illegal_argument(format!("the UUID and the name of a cluster have at most [{NAME_BYTES_MAX}] bytes")));
+        return Err(Error::illegal_argument(format!(
+            "the UUID and the name of a cluster have at most [{NAME_BYTES_MAX}] bytes"
+        )));
     }
-    if trusted_cas.len() + nodes_dn.iter().map(String::len).sum::<usize>() > CERTIFICATES_BYTES_MAX {
-        return Err(Error::illegal_argument(format!("[trusted_cas] and [nodes_dn] have at most [{CERTIFICATES_BYTES_MAX}] bytes")));
+    if trusted_cas.len() + nodes_dn.iter().map(String::len).sum::<usize>() > CERTIFICATES_BYTES_MAX
+    {
+        return Err(Error::illegal_argument(format!(
+            "[trusted_cas] and [nodes_dn] have at most [{CERTIFICATES_BYTES_MAX}] bytes"
+        )));
     }
     if nodes_dn.is_empty() {
         return Err(Error::illegal_argument(format!(

@@ -21,9 +21,17 @@ const ID_BYTES_MAX: usize = 512;
 /// # Errors
 /// An invalid id or definition, or a read-only cluster.
 #[tandem_common::boxed]
-pub async fn put(services: &Services, context: &Context, id: String, definition: Value) -> Result<Acknowledged> {
+pub async fn put(
+    services: &Services,
+    context: &Context,
+    id: String,
+    definition: Value,
+) -> Result<Acknowledged> {
     if id.len() > ID_BYTES_MAX {
-        let reason = format!("Pipeline id [{id}] exceeds maximum length of {ID_BYTES_MAX} UTF-8 bytes (actual: {} bytes)", id.len());
+        let reason = format!(
+            "Pipeline id [{id}] exceeds maximum length of {ID_BYTES_MAX} UTF-8 bytes (actual: {} bytes)",
+            id.len()
+        );
         return Err(Error::illegal_argument(reason));
     }
     let state = services.cluster.state();
@@ -34,7 +42,12 @@ pub async fn put(services: &Services, context: &Context, id: String, definition:
         shown.extend(warnings(&definition));
         Ok(IngestCommand::Put { id, definition })
     };
-    publish(services, context, Command::Ingest(Box::new(services.ingest.in_turn(checked).await?))).await
+    publish(
+        services,
+        context,
+        Command::Ingest(Box::new(services.ingest.in_turn(checked).await?)),
+    )
+    .await
 }
 
 /// Deletes the pipelines that match an id or pattern.
@@ -42,17 +55,35 @@ pub async fn put(services: &Services, context: &Context, id: String, definition:
 /// # Errors
 /// No such pipeline, or a read-only cluster.
 #[tandem_common::boxed]
-pub async fn delete(services: &Services, context: &Context, pattern: String) -> Result<Acknowledged> {
-    get(&services.cluster.state(), std::slice::from_ref(&pattern)).keys().for_each(|id| context.audit.add_subject("id", id));
-    let deleted = publish(services, context, Command::Ingest(Box::new(IngestCommand::Delete { pattern }))).await?;
+pub async fn delete(
+    services: &Services,
+    context: &Context,
+    pattern: String,
+) -> Result<Acknowledged> {
+    get(&services.cluster.state(), std::slice::from_ref(&pattern))
+        .keys()
+        .for_each(|id| context.audit.add_subject("id", id));
+    let deleted = publish(
+        services,
+        context,
+        Command::Ingest(Box::new(IngestCommand::Delete { pattern })),
+    )
+    .await?;
     services.ingest.forget_deleted(&services.cluster.state());
     Ok(deleted)
 }
 
 /// Returns the definitions of the pipelines that match any pattern; all of them if there is none.
 pub fn get(state: &ClusterState, patterns: &[String]) -> Map<String, Value> {
-    let is_wanted = |id: &str| patterns.is_empty() || patterns.iter().any(|wanted| pattern::matches(wanted, id));
-    state.ingest_pipelines.iter().filter(|(id, _)| is_wanted(id)).map(|(id, definition)| (id.clone(), Value::clone(definition))).collect()
+    let is_wanted = |id: &str| {
+        patterns.is_empty() || patterns.iter().any(|wanted| pattern::matches(wanted, id))
+    };
+    state
+        .ingest_pipelines
+        .iter()
+        .filter(|(id, _)| is_wanted(id))
+        .map(|(id, definition)| (id.clone(), Value::clone(definition)))
+        .collect()
 }
 
 /// Runs the stored pipeline `id`, or that of the body, on the documents of the body.
@@ -60,9 +91,22 @@ pub fn get(state: &ClusterState, patterns: &[String]) -> Map<String, Value> {
 /// # Errors
 /// The request or the pipeline is invalid.
 #[tandem_common::boxed]
-pub async fn simulate(services: &Services, id: Option<String>, body: Value, verbose: bool) -> Result<Vec<Simulated>> {
-    let request = SimulateRequest { id, body, verbose, processors_max: MAX_INGEST_PROCESSORS.get(&services.cluster_settings()) };
+pub async fn simulate(
+    services: &Services,
+    id: Option<String>,
+    body: Value,
+    verbose: bool,
+) -> Result<Vec<Simulated>> {
+    let request = SimulateRequest {
+        id,
+        body,
+        verbose,
+        processors_max: MAX_INGEST_PROCESSORS.get(&services.cluster_settings()),
+    };
     let service = Arc::clone(&services.ingest);
     let state = services.cluster.state();
-    services.ingest.in_turn(move || simulate::run(&service, &state, &request)).await
+    services
+        .ingest
+        .in_turn(move || simulate::run(&service, &state, &request))
+        .await
 }

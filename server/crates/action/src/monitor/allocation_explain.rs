@@ -1,4 +1,5 @@
-//! `cluster:monitor/allocation/explain`: explains why a shard copy is on its node, or why it is unassigned.
+//! `cluster:monitor/allocation/explain`: explains why a shard copy is on its node, or why it is
+//! unassigned.
 
 use super::node_stats::{self, Disk};
 use super::nodes::NodeDescription;
@@ -33,21 +34,40 @@ pub struct ExplainResponse {
 /// # Errors
 /// No such index, shard or copy; the caller does not see the index.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, request: ExplainRequest) -> Result<ExplainResponse> {
+pub async fn execute(
+    services: &Services,
+    context: &Context,
+    request: ExplainRequest,
+) -> Result<ExplainResponse> {
     let state = services.cluster.state();
     let named = Vec::from_iter(request.meant.as_ref().map(|meant| meant.index.clone()));
     let check = |index: &str| match access::sees(&services.access, context, index) {
         true => Ok(()),
-        false => Err(access::refusal(&services.access, context, &[context.action.0], &named)),
+        false => Err(access::refusal(
+            &services.access,
+            context,
+            &[context.action.0],
+            &named,
+        )),
     };
     named.iter().try_for_each(|index| check(index))?;
-    let explanation = explain::explain(&state, request.meant.as_ref(), request.include_yes_decisions, clock::wall_millis())?;
+    let explanation = explain::explain(
+        &state,
+        request.meant.as_ref(),
+        request.include_yes_decisions,
+        clock::wall_millis(),
+    )?;
     check(&explanation.index)?;
     let disks = match request.include_disk_info {
         false => None,
         true => {
             let stats = node_stats::execute(services, context, "data:true").await?;
-            Some(stats.into_iter().filter_map(|(node, stats)| Some((node, stats.ok()?.disk))).collect())
+            Some(
+                stats
+                    .into_iter()
+                    .filter_map(|(node, stats)| Some((node, stats.ok()?.disk)))
+                    .collect(),
+            )
         }
     };
     Ok(ExplainResponse { explanation, disks })

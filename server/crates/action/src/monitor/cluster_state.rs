@@ -27,18 +27,36 @@ pub struct ClusterStateView {
 
 /// Returns a view of `state` with every index that the caller may see.
 pub fn whole(services: &Services, context: &Context, state: Arc<ClusterState>) -> ClusterStateView {
-    let indices = state.indices.values().filter(|index| !state.is_retired(index) && !index.is_staged()).cloned().collect();
+    let indices = state
+        .indices
+        .values()
+        .filter(|index| !state.is_retired(index) && !index.is_staged())
+        .cloned()
+        .collect();
     view(services, context, state, indices)
 }
 
-fn view(services: &Services, context: &Context, state: Arc<ClusterState>, mut indices: Vec<Arc<IndexMetadata>>) -> ClusterStateView {
+fn view(
+    services: &Services,
+    context: &Context,
+    state: Arc<ClusterState>,
+    mut indices: Vec<Arc<IndexMetadata>>,
+) -> ClusterStateView {
     let sees_all = access::sees_all(&services.access, context);
     indices.retain(|index| sees_all || access::sees(&services.access, context, &index.name));
     let manager = services.cluster.manager().map(|manager| manager.id);
-    ClusterStateView { state, indices, only_some: false, manager, coordination: services.cluster.coordination(), sees_all }
+    ClusterStateView {
+        state,
+        indices,
+        only_some: false,
+        manager,
+        coordination: services.cluster.coordination(),
+        sees_all,
+    }
 }
 
-/// Waits until the version of the state is at least `min_version`, and returns the state. Returns `None` if the deadline passes first.
+/// Waits until the version of the state is at least `min_version`, and returns the state. Returns
+/// `None` if the deadline passes first.
 ///
 /// # Errors
 /// An index is missing and the options do not allow that.
@@ -50,12 +68,18 @@ pub async fn execute(
     min_version: Option<u64>,
 ) -> Result<Option<ClusterStateView>> {
     if let Some(version) = min_version
-        && !services.cluster.wait_until(context, |state| state.version >= version).await
+        && !services
+            .cluster
+            .wait_until(context, |state| state.version >= version)
+            .await
     {
         return Ok(None);
     }
     let state = services.cluster.state();
     let only_some = !indices.names.is_empty() && indices.names.iter().any(|name| name != "_all");
     let indices = resolve::indices(&state, &indices, Purpose::Metadata)?;
-    Ok(Some(ClusterStateView { only_some, ..view(services, context, state, indices) }))
+    Ok(Some(ClusterStateView {
+        only_some,
+        ..view(services, context, state, indices)
+    }))
 }

@@ -23,7 +23,8 @@ pub struct CopyStats {
     pub leases: Vec<RetentionLease>,
     /// The highest op term in the translog.
     pub last_op_term: Option<PrimaryTerm>,
-    /// The latest fork, from another cluster's history or from the shard's own before a restore. Set only on a primary that accepts writes.
+    /// The latest fork, from another cluster's history or from the shard's own before a restore.
+    /// Set only on a primary that accepts writes.
     pub fork: Option<ForkStats>,
 }
 
@@ -41,19 +42,40 @@ pub struct ForkStats {
 impl ForkStats {
     fn of(lineage: &Lineage) -> Option<Self> {
         let Fork { parent, fork } = lineage.forks.last()?;
-        Some(Self { parent: parent.clone(), last: *fork, op_term: lineage.op_term_at(*fork) })
+        Some(Self {
+            parent: parent.clone(),
+            last: *fork,
+            op_term: lineage.op_term_at(*fork),
+        })
     }
 }
 
-/// Fetches shard statistics from every node that has a copy of these indices. Omits nodes that do not respond.
+/// Fetches shard statistics from every node that has a copy of these indices. Omits nodes that do
+/// not respond.
 #[tandem_common::boxed]
-pub async fn copy_stats(services: &Services, context: &Context, uuids: Vec<IndexUuid>) -> BTreeMap<(NodeId, ShardKey), CopyStats> {
+pub async fn copy_stats(
+    services: &Services,
+    context: &Context,
+    uuids: Vec<IndexUuid>,
+) -> BTreeMap<(NodeId, ShardKey), CopyStats> {
     let nodes = nodes_of(&services.cluster, &uuids);
-    let asked = nodes.iter().map(|node| ask(services, context, node, GetCopyStats(uuids.clone()), STATS_TIMEOUT));
+    let asked = nodes.iter().map(|node| {
+        ask(
+            services,
+            context,
+            node,
+            GetCopyStats(uuids.clone()),
+            STATS_TIMEOUT,
+        )
+    });
     let mut found = BTreeMap::new();
     for (node, response) in nodes.iter().zip(tandem_common::join_all(asked).await) {
         match response {
-            Ok(copies) => found.extend(copies.into_iter().map(|copy| ((node.clone(), (copy.uuid.clone(), copy.shard)), copy))),
+            Ok(copies) => found.extend(
+                copies
+                    .into_iter()
+                    .map(|copy| ((node.clone(), (copy.uuid.clone(), copy.shard)), copy)),
+            ),
             Err(error) => log::debug!(%node, %error, "a node did not send its statistics"),
         }
     }
@@ -69,7 +91,10 @@ pub async fn primary_stats(
     uuids: Vec<IndexUuid>,
 ) -> BTreeMap<ShardKey, CopyStats> {
     let copies = copy_stats(services, context, uuids).await.into_iter();
-    copies.filter(|((node, key), _)| state.primary_node(&key.0, key.1) == Some(node)).map(|((_, key), copy)| (key, copy)).collect()
+    copies
+        .filter(|((node, key), _)| state.primary_node(&key.0, key.1) == Some(node))
+        .map(|((_, key), copy)| (key, copy))
+        .collect()
 }
 
 crate::requests! {
@@ -80,12 +105,25 @@ crate::requests! {
 }
 
 fn local_copy_stats(services: &Services, uuids: &[IndexUuid]) -> Vec<CopyStats> {
-    let stats = services.indices.open_copies(uuids).into_iter().map(|((uuid, shard), copy)| {
-        let lineage = copy.history().lineage;
-        // Until the copy accepts writes, its lineage may still end with an older fork.
-        let active = services.indices.active(&(uuid.clone(), shard));
-        let fork = active.filter(|(_, role, _)| *role == Role::Primary).and_then(|_| ForkStats::of(&lineage));
-        CopyStats { uuid, shard, stats: copy.stats(), leases: copy.leases(), last_op_term: lineage.last_op_term(), fork }
-    });
+    let stats = services
+        .indices
+        .open_copies(uuids)
+        .into_iter()
+        .map(|((uuid, shard), copy)| {
+            let lineage = copy.history().lineage;
+            // Until the copy accepts writes, its lineage may still end with an older fork.
+            let active = services.indices.active(&(uuid.clone(), shard));
+            let fork = active
+                .filter(|(_, role, _)| *role == Role::Primary)
+                .and_then(|_| ForkStats::of(&lineage));
+            CopyStats {
+                uuid,
+                shard,
+                stats: copy.stats(),
+                leases: copy.leases(),
+                last_op_term: lineage.last_op_term(),
+                fork,
+            }
+        });
     stats.collect()
 }

@@ -1,4 +1,5 @@
-//! Asks a node for the feature levels of the clusters that follow this one. Each node knows only of those that have called it.
+//! Asks a node for the feature levels of the clusters that follow this one. Each node knows only of
+//! those that have called it.
 
 use crate::Services;
 use crate::ask::{STATS_TIMEOUT, ask};
@@ -13,12 +14,20 @@ crate::requests! {
     GetFollowerLevels -> BTreeMap<String, u32>, "FollowerLevels" => "FollowerLevels" { Ok(known_followers(&services.indices)) }
 }
 
-/// Returns the UUIDs of the follower clusters that have stated only levels below this one. One that has not called is not among them, so
-/// that its outage holds nothing back.
+/// Returns the UUIDs of the follower clusters that have stated only levels below this one. One that
+/// has not called is not among them, so that its outage holds nothing back.
 #[tandem_common::boxed]
-pub(crate) async fn followers_below(services: &Services, context: &Context, level: u32) -> BTreeSet<String> {
+pub(crate) async fn followers_below(
+    services: &Services,
+    context: &Context,
+    level: u32,
+) -> BTreeSet<String> {
     let state = services.cluster.state();
-    let asked: Vec<_> = state.nodes.keys().map(|node| ask(services, context, node, GetFollowerLevels, STATS_TIMEOUT)).collect();
+    let asked: Vec<_> = state
+        .nodes
+        .keys()
+        .map(|node| ask(services, context, node, GetFollowerLevels, STATS_TIMEOUT))
+        .collect();
     let answers = join_all(asked).await;
 
     // The level of a cluster never falls.

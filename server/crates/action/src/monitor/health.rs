@@ -14,8 +14,8 @@ use tandem_state::{ClusterState, IndexMetadata, IndexState};
 /// How long the cluster manager may take to report its pending tasks.
 const PENDING_LIMIT: Duration = Duration::from_millis(500);
 
-/// The pause of a wait between two checks, for each index: some twenty times what the check of an index takes. While thousands of shards
-/// start, every start is a change.
+/// The pause of a wait between two checks, for each index: some twenty times what the check of an
+/// index takes. While thousands of shards start, every start is a change.
 const PAUSE_PER_INDEX: Duration = Duration::from_micros(40);
 /// A timer cannot make a shorter pause.
 const PAUSE_MIN: Duration = Duration::from_millis(1);
@@ -55,9 +55,16 @@ pub enum Attributes {
 
 impl Default for HealthRequest {
     fn default() -> Self {
-        let options = IndicesOptions { expand_closed: true, expand_hidden: true, ..IndicesOptions::default() };
+        let options = IndicesOptions {
+            expand_closed: true,
+            expand_hidden: true,
+            ..IndicesOptions::default()
+        };
         Self {
-            indices: IndexNames { names: Vec::new(), options },
+            indices: IndexNames {
+                names: Vec::new(),
+                options,
+            },
             wait_for_status: None,
             wait_for_nodes: None,
             wait_for_active_shards: None,
@@ -140,15 +147,21 @@ pub struct IndexHealth {
     pub shards: BTreeMap<u32, (HealthStatus, ShardCounts)>,
 }
 
-/// Waits for the requested conditions and returns the health. If the wait expires, the response has `timed_out`.
+/// Waits for the requested conditions and returns the health. If the wait expires, the response has
+/// `timed_out`.
 ///
-/// A wait ends only on a state that the cluster manager has confirmed since the request began. A node that has not joined yet needs that
-/// confirmation even without a wait, because its state is from its previous run.
+/// A wait ends only on a state that the cluster manager has confirmed since the request began. A
+/// node that has not joined yet needs that confirmation even without a wait, because its state is
+/// from its previous run.
 ///
 /// # Errors
 /// `wait_for_nodes` or `wait_for_active_shards` cannot be parsed.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, request: HealthRequest) -> Result<HealthResponse> {
+pub async fn execute(
+    services: &Services,
+    context: &Context,
+    request: HealthRequest,
+) -> Result<HealthResponse> {
     let wait = Wait::of(&request)?;
     let confirmed = request.local || (wait.has_no_conditions() && services.cluster.is_member());
     let response = async {
@@ -157,27 +170,47 @@ pub async fn execute(services: &Services, context: &Context, request: HealthRequ
         }
         Some(await_conditions(services, &request, &wait).await)
     };
-    let response = match clock::timeout(context.remaining(), response).await.flatten() {
+    let response = match clock::timeout(context.remaining(), response)
+        .await
+        .flatten()
+    {
         Some(response) => response,
         None => {
-            let response = describe(services, &services.cluster.state(), &request).unwrap_or_else(|| missing(&services.cluster));
-            return Ok(HealthResponse { timed_out: true, ..response });
+            let response = describe(services, &services.cluster.state(), &request)
+                .unwrap_or_else(|| missing(&services.cluster));
+            return Ok(HealthResponse {
+                timed_out: true,
+                ..response
+            });
         }
     };
     if request.local {
         return Ok(response);
     }
-    let pending = clock::timeout(PENDING_LIMIT, Box::pin(pending_tasks::execute(services, context))).await;
+    let pending = clock::timeout(
+        PENDING_LIMIT,
+        Box::pin(pending_tasks::execute(services, context)),
+    )
+    .await;
     let pending = pending.and_then(Result::ok).unwrap_or_default();
     Ok(HealthResponse {
         pending_changes: u32::try_from(pending.len()).unwrap_or(u32::MAX),
-        pending_millis: pending.iter().map(|change| change.in_queue_millis).max().unwrap_or(0),
+        pending_millis: pending
+            .iter()
+            .map(|change| change.in_queue_millis)
+            .max()
+            .unwrap_or(0),
         ..response
     })
 }
 
-/// Waits until the conditions hold. Also rechecks when a shard becomes active on this node, which needs no new cluster state.
-async fn await_conditions(services: &Services, request: &HealthRequest, wait: &Wait) -> HealthResponse {
+/// Waits until the conditions hold. Also rechecks when a shard becomes active on this node, which
+/// needs no new cluster state.
+async fn await_conditions(
+    services: &Services,
+    request: &HealthRequest,
+    wait: &Wait,
+) -> HealthResponse {
     let mut states = services.cluster.watch();
     let mut shards = services.indices.changes();
     loop {
@@ -228,13 +261,17 @@ enum Comparison {
 
 impl Wait {
     fn of(request: &HealthRequest) -> Result<Self> {
-        let nodes = request.wait_for_nodes.as_deref().map(parse_nodes).transpose()?;
+        let nodes = request
+            .wait_for_nodes
+            .as_deref()
+            .map(parse_nodes)
+            .transpose()?;
         let active = match request.wait_for_active_shards.as_deref() {
             None => None,
             Some("all") => Some(ActiveShards::All),
-            Some(number) => Some(ActiveShards::AtLeast(
-                number.parse().map_err(|_| Error::illegal_argument(format!("cannot parse ActiveShardCount[{number}]")))?,
-            )),
+            Some(number) => Some(ActiveShards::AtLeast(number.parse().map_err(|_| {
+                Error::illegal_argument(format!("cannot parse ActiveShardCount[{number}]"))
+            })?)),
         };
         Ok(Self {
             status: request.wait_for_status,
@@ -246,20 +283,33 @@ impl Wait {
     }
 
     fn has_no_conditions(&self) -> bool {
-        matches!(self, Self { status: None, nodes: None, active: None, no_initializing: false, no_relocating: false })
+        matches!(
+            self,
+            Self {
+                status: None,
+                nodes: None,
+                active: None,
+                no_initializing: false,
+                no_relocating: false
+            }
+        )
     }
 
     fn is_satisfied(&self, response: &HealthResponse) -> bool {
         let status = self.status.is_none_or(|wanted| response.status >= wanted);
-        let nodes = self.nodes.is_none_or(|(comparison, wanted)| match comparison {
-            Comparison::Equal => response.number_of_nodes == wanted,
-            Comparison::AtLeast => response.number_of_nodes >= wanted,
-            Comparison::AtMost => response.number_of_nodes <= wanted,
-            Comparison::More => response.number_of_nodes > wanted,
-            Comparison::Less => response.number_of_nodes < wanted,
-        });
+        let nodes = self
+            .nodes
+            .is_none_or(|(comparison, wanted)| match comparison {
+                Comparison::Equal => response.number_of_nodes == wanted,
+                Comparison::AtLeast => response.number_of_nodes >= wanted,
+                Comparison::AtMost => response.number_of_nodes <= wanted,
+                Comparison::More => response.number_of_nodes > wanted,
+                Comparison::Less => response.number_of_nodes < wanted,
+            });
         let active = self.active.is_none_or(|wanted| match wanted {
-            ActiveShards::All => response.shards.unassigned == 0 && response.shards.initializing == 0,
+            ActiveShards::All => {
+                response.shards.unassigned == 0 && response.shards.initializing == 0
+            }
             ActiveShards::AtLeast(number) => response.shards.active >= number,
         });
         let settled = !self.no_initializing || response.shards.initializing == 0;
@@ -282,9 +332,20 @@ fn parse_nodes(text: &str) -> Result<(Comparison, u32)> {
     ];
     let (number, comparison) = FORMS
         .iter()
-        .find_map(|(prefix, suffix, comparison)| Some((text.strip_prefix(prefix)?.strip_suffix(suffix)?, *comparison)))
+        .find_map(|(prefix, suffix, comparison)| {
+            Some((
+                text.strip_prefix(prefix)?.strip_suffix(suffix)?,
+                *comparison,
+            ))
+        })
         .unwrap_or((text, Comparison::Equal));
-    number.trim().parse().map(|number| (comparison, number)).map_err(|_| Error::NumberFormat { input: number.to_owned() })
+    number
+        .trim()
+        .parse()
+        .map(|number| (comparison, number))
+        .map_err(|_| Error::NumberFormat {
+            input: number.to_owned(),
+        })
 }
 
 fn missing(cluster: &ClusterService) -> HealthResponse {
@@ -305,14 +366,26 @@ fn missing(cluster: &ClusterService) -> HealthResponse {
 }
 
 fn data_nodes(state: &ClusterState) -> u32 {
-    let count = state.nodes.values().filter(|node| node.roles.iter().any(|role| role == "data")).count();
+    let count = state
+        .nodes
+        .values()
+        .filter(|node| node.roles.iter().any(|role| role == "data"))
+        .count();
     u32::try_from(count).unwrap_or(u32::MAX)
 }
 
 /// Returns the health of the requested indices, or `None` while a named index is missing.
-fn describe(services: &Services, state: &ClusterState, request: &HealthRequest) -> Option<HealthResponse> {
+fn describe(
+    services: &Services,
+    state: &ClusterState,
+    request: &HealthRequest,
+) -> Option<HealthResponse> {
     let found = resolve::indices(state, &request.indices, Purpose::Metadata).ok()?;
-    let mut response = HealthResponse { status: HealthStatus::Green, timed_out: false, ..missing(&services.cluster) };
+    let mut response = HealthResponse {
+        status: HealthStatus::Green,
+        timed_out: false,
+        ..missing(&services.cluster)
+    };
     for index in found {
         let health = index_health(services, state, &index);
         response.status = response.status.min(health.status);
@@ -336,10 +409,24 @@ fn index_health(services: &Services, state: &ClusterState, index: &IndexMetadata
         let (mut status, mut of_shard) = health_of(copies, copies_max);
         // A primary of this node serves only once it is active under its term.
         let open = index.state == IndexState::Open;
-        let here = copies.iter().any(|copy| copy.primary && copy.node.as_ref() == Some(&services.cluster.local_node().id));
-        if open && here && of_shard.active_primary > 0 && services.indices.active_primary(&(index.uuid.clone(), number)).is_err() {
+        let here = copies.iter().any(|copy| {
+            copy.primary && copy.node.as_ref() == Some(&services.cluster.local_node().id)
+        });
+        if open
+            && here
+            && of_shard.active_primary > 0
+            && services
+                .indices
+                .active_primary(&(index.uuid.clone(), number))
+                .is_err()
+        {
             status = HealthStatus::Red;
-            of_shard = ShardCounts { active_primary: 0, active: of_shard.active - 1, initializing: of_shard.initializing + 1, ..of_shard };
+            of_shard = ShardCounts {
+                active_primary: 0,
+                active: of_shard.active - 1,
+                initializing: of_shard.initializing + 1,
+                ..of_shard
+            };
         }
         worst = worst.min(status);
         counts.add(of_shard);
@@ -354,7 +441,10 @@ fn index_health(services: &Services, state: &ClusterState, index: &IndexMetadata
     }
 }
 
-fn health_of(copies: &[tandem_state::ShardRouting], copies_max: Option<usize>) -> (HealthStatus, ShardCounts) {
+fn health_of(
+    copies: &[tandem_state::ShardRouting],
+    copies_max: Option<usize>,
+) -> (HealthStatus, ShardCounts) {
     let (status, counts) = health::of_shard(copies, copies_max);
     let counts = ShardCounts {
         active_primary: counts.active_primary,
@@ -368,7 +458,11 @@ fn health_of(copies: &[tandem_state::ShardRouting], copies_max: Option<usize>) -
 }
 
 /// The status of one index, as `_cat/indices` shows it.
-pub(super) fn status_of(services: &Services, state: &ClusterState, index: &IndexMetadata) -> HealthStatus {
+pub(super) fn status_of(
+    services: &Services,
+    state: &ClusterState,
+    index: &IndexMetadata,
+) -> HealthStatus {
     index_health(services, state, index).status
 }
 
@@ -378,9 +472,20 @@ mod tests {
 
     #[test]
     fn numbers_of_nodes_are_compared_as_written() {
-        for (text, nodes, over) in [("1", 1, true), (">=3", 1, false), ("ge(1)", 1, true), ("<2", 1, true), ("le(0)", 1, false)] {
-            let wait =
-                Wait { status: None, nodes: Some(parse_nodes(text).unwrap()), active: None, no_initializing: false, no_relocating: false };
+        for (text, nodes, over) in [
+            ("1", 1, true),
+            (">=3", 1, false),
+            ("ge(1)", 1, true),
+            ("<2", 1, true),
+            ("le(0)", 1, false),
+        ] {
+            let wait = Wait {
+                status: None,
+                nodes: Some(parse_nodes(text).unwrap()),
+                active: None,
+                no_initializing: false,
+                no_relocating: false,
+            };
             let response = HealthResponse {
                 cluster_name: String::new(),
                 status: HealthStatus::Green,

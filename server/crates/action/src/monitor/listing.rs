@@ -1,6 +1,7 @@
 //! Counts indices or shard copies, and divides them into pages.
 //!
-//! A page begins after a position, not at an offset, so indices that are created or deleted between two pages shift nothing.
+//! A page begins after a position, not at an offset, so indices that are created or deleted between
+//! two pages shift nothing.
 
 use crate::Services;
 use std::ops::Range;
@@ -74,7 +75,13 @@ fn listed(cluster: &ClusterService, names: &IndexNames) -> Result<Vec<Listed>> {
 /// # Errors
 /// No such index.
 pub fn count(services: &Services, names: &IndexNames, unit: Unit) -> Result<usize> {
-    let size = |index: &Listed| if unit == Unit::Shard { index.shards as usize * index.copies_per_shard } else { 1 };
+    let size = |index: &Listed| {
+        if unit == Unit::Shard {
+            index.shards as usize * index.copies_per_shard
+        } else {
+            1
+        }
+    };
     Ok(listed(&services.cluster, names)?.iter().map(size).sum())
 }
 
@@ -87,15 +94,29 @@ pub fn page(services: &Services, names: &IndexNames, request: &PageRequest) -> R
 }
 
 fn page_of(mut indices: Vec<Listed>, request: &PageRequest) -> Page {
-    let directed = |order: std::cmp::Ordering| if request.newest_first { order.reverse() } else { order };
+    let directed = |order: std::cmp::Ordering| {
+        if request.newest_first {
+            order.reverse()
+        } else {
+            order
+        }
+    };
     indices.sort_by(|a, b| directed(a.cmp(b)));
     let mut page = Page::default();
     let mut entries = 0;
     for index in &indices {
-        let (parts, size) = if request.unit == Unit::Shard { (index.shards, index.copies_per_shard) } else { (1, 1) };
+        let (parts, size) = if request.unit == Unit::Shard {
+            (index.shards, index.copies_per_shard)
+        } else {
+            (1, 1)
+        };
         let is_later = |shard: &u32| {
             request.after.as_ref().is_none_or(|after| {
-                directed((index.creation_date, &index.name).cmp(&(after.creation_date, &after.index))).then(shard.cmp(&after.shard)).is_gt()
+                directed(
+                    (index.creation_date, &index.name).cmp(&(after.creation_date, &after.index)),
+                )
+                .then(shard.cmp(&after.shard))
+                .is_gt()
             })
         };
         for shard in (0..parts).filter(is_later) {
@@ -103,12 +124,20 @@ fn page_of(mut indices: Vec<Listed>, request: &PageRequest) -> Page {
                 return page;
             }
             entries += size;
-            let end = if request.unit == Unit::Shard { shard + 1 } else { index.shards };
+            let end = if request.unit == Unit::Shard {
+                shard + 1
+            } else {
+                index.shards
+            };
             match page.indices.last_mut() {
                 Some((name, shards)) if *name == index.name => shards.end = end,
                 _ => page.indices.push((index.name.clone(), shard..end)),
             }
-            page.next = Some(Position { creation_date: index.creation_date, index: index.name.clone(), shard });
+            page.next = Some(Position {
+                creation_date: index.creation_date,
+                index: index.name.clone(),
+                shard,
+            });
         }
     }
     Page { next: None, ..page }
@@ -119,12 +148,28 @@ mod tests {
     use super::*;
 
     fn pages(unit: Unit, size: usize, newest_first: bool) -> Vec<String> {
-        let index = |creation_date, name: &str| Listed { creation_date, name: name.to_owned(), shards: 3, copies_per_shard: 2 };
-        let mut request = PageRequest { unit, size, newest_first, after: None };
+        let index = |creation_date, name: &str| Listed {
+            creation_date,
+            name: name.to_owned(),
+            shards: 3,
+            copies_per_shard: 2,
+        };
+        let mut request = PageRequest {
+            unit,
+            size,
+            newest_first,
+            after: None,
+        };
         let mut pages = Vec::new();
         loop {
             let page = page_of(vec![index(2, "a"), index(1, "c"), index(1, "b")], &request);
-            pages.push(page.indices.iter().map(|(name, shards)| format!("{name}{shards:?}")).collect::<Vec<_>>().join(" "));
+            pages.push(
+                page.indices
+                    .iter()
+                    .map(|(name, shards)| format!("{name}{shards:?}"))
+                    .collect::<Vec<_>>()
+                    .join(" "),
+            );
             request.after = page.next;
             if request.after.is_none() {
                 return pages;
@@ -136,6 +181,9 @@ mod tests {
     fn every_shard_is_on_exactly_one_page() {
         assert_eq!(pages(Unit::Index, 2, false), ["b0..3 c0..3", "a0..3"]);
         assert_eq!(pages(Unit::Index, 3, true), ["a0..3 c0..3 b0..3"]);
-        assert_eq!(pages(Unit::Shard, 9, false), ["b0..3 c0..1", "c1..3 a0..2", "a2..3"]);
+        assert_eq!(
+            pages(Unit::Shard, 9, false),
+            ["b0..3 c0..1", "c1..3 a0..2", "a2..3"]
+        );
     }
 }

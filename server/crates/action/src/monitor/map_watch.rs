@@ -16,9 +16,15 @@ pub fn start(services: &Services) {
     services.tasks.spawn("watch-memory-maps", async {
         let mut was_near = false;
         loop {
-            let maps = blocking::run(|| Ok(MemoryMaps::of_process())).await.unwrap_or_default();
+            let maps = blocking::run(|| Ok(MemoryMaps::of_process()))
+                .await
+                .unwrap_or_default();
             if maps.is_near_limit() && !was_near {
-                log::warn!(maps = maps.count, limit = maps.max, "shards fail at the limit on memory maps; raise vm.max_map_count");
+                log::warn!(
+                    maps = maps.count,
+                    limit = maps.max,
+                    "shards fail at the limit on memory maps; raise vm.max_map_count"
+                );
             }
             was_near = maps.is_near_limit();
             clock::sleep(INTERVAL).await;

@@ -112,7 +112,8 @@ pub struct NodeStats {
     /// The use of vectors.
     #[serde(default)]
     pub vectors: VectorStats,
-    /// The sums over its shard copies, with the counters of former ones. Only [`with_shards`] asks for them.
+    /// The sums over its shard copies, with the counters of former ones. Only [`with_shards`] asks
+    /// for them.
     #[serde(default)]
     pub shards: Option<ShardStats>,
 }
@@ -120,7 +121,9 @@ pub struct NodeStats {
 impl NodeStats {
     /// Returns the sums over the shard copies of this node, which is `node`.
     pub fn shard_sums(&self, node: &NodeId, indices: &[IndexStats]) -> ShardStats {
-        self.shards.clone().unwrap_or_else(|| stats::sum_on(node, indices))
+        self.shards
+            .clone()
+            .unwrap_or_else(|| stats::sum_on(node, indices))
     }
 }
 
@@ -151,16 +154,27 @@ pub struct Disk {
 /// A node with its statistics, or the error from fetching them.
 pub type NodeStatsResult = (NodeDescription, Result<NodeStats>);
 
-/// Returns the statistics of the nodes that match `filter`, without the sums over their shards, which take a look at each copy.
+/// Returns the statistics of the nodes that match `filter`, without the sums over their shards,
+/// which take a look at each copy.
 ///
 /// # Errors
 /// Never fails: a node that does not respond has an error in its own entry.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, filter: &str) -> Result<Vec<NodeStatsResult>> {
+pub async fn execute(
+    services: &Services,
+    context: &Context,
+    filter: &str,
+) -> Result<Vec<NodeStatsResult>> {
     let nodes = nodes::pick(&services.cluster, filter);
     let mut asked = Vec::new();
     for node in &nodes {
-        asked.push(ask(services, context, &node.id, GetNodeStatsWithoutShards, STATS_TIMEOUT));
+        asked.push(ask(
+            services,
+            context,
+            &node.id,
+            GetNodeStatsWithoutShards,
+            STATS_TIMEOUT,
+        ));
     }
     let answers = tandem_common::join_all(asked).await;
     Ok(nodes.iter().cloned().zip(answers).collect())
@@ -171,12 +185,20 @@ pub async fn execute(services: &Services, context: &Context, filter: &str) -> Re
 /// # Errors
 /// As [`execute`].
 #[tandem_common::boxed]
-pub async fn with_shards(services: &Services, context: &Context, filter: &str) -> Result<Vec<NodeStatsResult>> {
+pub async fn with_shards(
+    services: &Services,
+    context: &Context,
+    filter: &str,
+) -> Result<Vec<NodeStatsResult>> {
     Ok(collect_from_nodes(services, context, nodes::pick(&services.cluster, filter)).await)
 }
 
 /// Fetches the statistics of the nodes concurrently.
-pub(crate) async fn collect_from_nodes(services: &Services, context: &Context, nodes: Vec<NodeDescription>) -> Vec<NodeStatsResult> {
+pub(crate) async fn collect_from_nodes(
+    services: &Services,
+    context: &Context,
+    nodes: Vec<NodeDescription>,
+) -> Vec<NodeStatsResult> {
     let asked = nodes.into_iter().map(async |node| {
         let stats = ask(services, context, &node.id, GetNodeStats, STATS_TIMEOUT).await;
         (node, stats)
@@ -200,7 +222,10 @@ crate::requests! {
 #[tandem_common::boxed]
 pub async fn local_stats(services: &Services) -> Result<NodeStats> {
     let shards = Some(shard_totals::sum(services).await?);
-    Ok(NodeStats { shards, ..local_stats_without_shards(services).await? })
+    Ok(NodeStats {
+        shards,
+        ..local_stats_without_shards(services).await?
+    })
 }
 
 /// As [`local_stats`], without the sums over the shard copies.
@@ -210,8 +235,20 @@ async fn local_stats_without_shards(services: &Services) -> Result<NodeStats> {
     let machine = services.machine.clone();
     let (stats, disk, volume, os_version) = blocking::run(move || {
         let space = fs::disk_space(Path::new(&path))?;
-        let (volume, os_version) = (volume::of(Path::new(&path)), volume::kernel_text("/proc/sys/kernel/osrelease"));
-        Ok((machine.stats(), Disk { path, total: space.total, available: space.available }, volume, os_version))
+        let (volume, os_version) = (
+            volume::of(Path::new(&path)),
+            volume::kernel_text("/proc/sys/kernel/osrelease"),
+        );
+        Ok((
+            machine.stats(),
+            Disk {
+                path,
+                total: space.total,
+                available: space.available,
+            },
+            volume,
+            os_version,
+        ))
     })
     .await?;
     let (in_flight, writes) = services.memory_use();
@@ -242,7 +279,10 @@ async fn local_stats_without_shards(services: &Services) -> Result<NodeStats> {
         memory_max: total,
         disk,
         data_bytes: services.indices.data_bytes(),
-        margins_enforced_from: state.disk_usage.get(&services.cluster.local_node().id).and_then(|disk| disk.enforced_from),
+        margins_enforced_from: state
+            .disk_usage
+            .get(&services.cluster.local_node().id)
+            .and_then(|disk| disk.enforced_from),
         disk_sync_seconds: services.cluster.disk_sync_latency().as_secs_f64(),
         volume,
         os_version,
@@ -255,7 +295,8 @@ async fn local_stats_without_shards(services: &Services) -> Result<NodeStats> {
         processors: u32::try_from(blocking::allocated_processors()).unwrap_or(u32::MAX),
         available_processors: u32::try_from(blocking::available_processors()).ok(),
         settings: nodes::without_secrets(&services.settings),
-        index_buffer: tandem_common::units::parse_memory(buffer, INDEX_BUFFER_SIZE.key, total).unwrap_or(0),
+        index_buffer: tandem_common::units::parse_memory(buffer, INDEX_BUFFER_SIZE.key, total)
+            .unwrap_or(0),
         response_times: services.response_times.all(),
         leader_readers: services.indices.leader_reads().readers(&state),
     })
@@ -273,7 +314,16 @@ pub(super) fn data_path(services: &Services) -> String {
 /// None at present.
 #[tandem_common::boxed]
 pub async fn all_indices(services: &Services, context: &Context) -> Result<Vec<IndexStats>> {
-    let options = IndicesOptions { expand_closed: true, expand_hidden: true, ..IndicesOptions::default() };
-    let names = IndexNames { names: Vec::new(), options };
-    Ok(stats::execute(services, context, names, false, false).await?.1)
+    let options = IndicesOptions {
+        expand_closed: true,
+        expand_hidden: true,
+        ..IndicesOptions::default()
+    };
+    let names = IndexNames {
+        names: Vec::new(),
+        options,
+    };
+    Ok(stats::execute(services, context, names, false, false)
+        .await?
+        .1)
 }

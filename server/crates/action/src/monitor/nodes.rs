@@ -14,7 +14,8 @@ pub struct NodeDescription {
     pub name: String,
     /// The id of its current process.
     pub session: SessionId,
-    /// Its roles, in OpenSearch's words (`cluster_manager`, `data`, `ingest`, `remote_cluster_client`).
+    /// Its roles, in OpenSearch's words (`cluster_manager`, `data`, `ingest`,
+    /// `remote_cluster_client`).
     pub roles: Vec<String>,
     /// `node.attr.*`.
     pub attributes: Vec<(String, String)>,
@@ -54,7 +55,11 @@ pub(crate) fn all(cluster: &ClusterService) -> Vec<NodeDescription> {
         name: node.name.clone(),
         session: node.session,
         roles: node.roles.clone(),
-        attributes: node.attributes.iter().map(|(key, value)| (key.clone(), value.clone())).collect(),
+        attributes: node
+            .attributes
+            .iter()
+            .map(|(key, value)| (key.clone(), value.clone()))
+            .collect(),
         http_address: node.http_address.clone(),
         transport_address: node.transport_address.clone(),
         is_cluster_manager: manager.as_ref() == Some(&node.id),
@@ -62,9 +67,10 @@ pub(crate) fn all(cluster: &ClusterService) -> Vec<NodeDescription> {
     cluster.state().nodes.values().map(describe).collect()
 }
 
-/// Returns the nodes that match a filter, sorted by id. The parts of the filter apply in order. Each is `_all`, `_local`,
-/// `_cluster_manager`, a role with `:true` or `:false`, an attribute with its value, or a pattern of ids, names, hosts and addresses. A
-/// role with `:false` removes nodes from the selection. An empty filter selects all nodes.
+/// Returns the nodes that match a filter, sorted by id. The parts of the filter apply in order.
+/// Each is `_all`, `_local`, `_cluster_manager`, a role with `:true` or `:false`, an attribute with
+/// its value, or a pattern of ids, names, hosts and addresses. A role with `:false` removes nodes
+/// from the selection. An empty filter selects all nodes.
 pub fn pick(cluster: &ClusterService, filter: &str) -> Vec<NodeDescription> {
     chosen(all(cluster), filter, &cluster.local_node().id)
 }
@@ -83,7 +89,12 @@ fn chosen(nodes: Vec<NodeDescription>, filter: &str, local: &NodeId) -> Vec<Node
             }
         }
     }
-    nodes.into_iter().zip(meant).filter(|(_, meant)| *meant).map(|(node, _)| node).collect()
+    nodes
+        .into_iter()
+        .zip(meant)
+        .filter(|(_, meant)| *meant)
+        .map(|(node, _)| node)
+        .collect()
 }
 
 /// Returns whether one part of a filter adds or removes a node, or `None` if it does not match.
@@ -102,14 +113,20 @@ fn verdict(node: &NodeDescription, part: &str, local: &NodeId) -> Option<bool> {
             _ => None,
         };
         if let Some(role) = role {
-            let has = if role == "coordinating_only" { node.roles.is_empty() } else { node.roles.iter().any(|own| own == role) };
+            let has = if role == "coordinating_only" {
+                node.roles.is_empty()
+            } else {
+                node.roles.iter().any(|own| own == role)
+            };
             return match value {
                 "true" if has => Some(true),
                 "false" if has => Some(false),
                 _ => None,
             };
         }
-        let labelled = |(key, own): &(String, String)| pattern::matches(name, key) && pattern::matches(value, own);
+        let labelled = |(key, own): &(String, String)| {
+            pattern::matches(name, key) && pattern::matches(value, own)
+        };
         if node.attributes.iter().any(labelled) {
             return Some(true);
         }
@@ -124,14 +141,24 @@ fn verdict(node: &NodeDescription, part: &str, local: &NodeId) -> Option<bool> {
 /// The host of `host:port`, without the brackets of an IPv6 address.
 pub fn host_of(address: &str) -> String {
     let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
-    host.trim_start_matches('[').trim_end_matches(']').to_owned()
+    host.trim_start_matches('[')
+        .trim_end_matches(']')
+        .to_owned()
 }
 
 /// Returns the names and the cluster UUID. Works even before a cluster manager is known.
 pub fn main(cluster: &ClusterService) -> ClusterDescription {
     let state = cluster.state();
-    let uuid = if state.cluster_uuid.is_empty() { "_na_".to_owned() } else { state.cluster_uuid.clone() };
-    ClusterDescription { node_name: cluster.local_node().name.clone(), cluster_name: state.cluster_name.clone(), cluster_uuid: uuid }
+    let uuid = if state.cluster_uuid.is_empty() {
+        "_na_".to_owned()
+    } else {
+        state.cluster_uuid.clone()
+    };
+    ClusterDescription {
+        node_name: cluster.local_node().name.clone(),
+        cluster_name: state.cluster_name.clone(),
+        cluster_uuid: uuid,
+    }
 }
 
 /// Returns the settings without those whose names indicate a secret.
@@ -149,8 +176,14 @@ pub fn without_secrets(settings: &tandem_common::Settings) -> tandem_common::Set
         "signing_key",
         "encryption_key",
     ];
-    let is_secret = |key: &str| !key.starts_with("node.attr.") && SECRETS.iter().any(|secret| key.contains(secret));
-    settings.iter().filter(|(key, _)| !is_secret(key)).map(|(key, value)| (key.to_owned(), value.clone())).collect()
+    let is_secret = |key: &str| {
+        !key.starts_with("node.attr.") && SECRETS.iter().any(|secret| key.contains(secret))
+    };
+    settings
+        .iter()
+        .filter(|(key, _)| !is_secret(key))
+        .map(|(key, value)| (key.to_owned(), value.clone()))
+        .collect()
 }
 
 #[cfg(test)]
@@ -172,7 +205,11 @@ mod tests {
 
     #[test]
     fn nodes_are_picked_by_name_role_attribute_and_address() {
-        let nodes = [node("1", &["data", "cluster_manager"], true), node("2", &["data"], false), node("3", &[], false)];
+        let nodes = [
+            node("1", &["data", "cluster_manager"], true),
+            node("2", &["data"], false),
+            node("3", &[], false),
+        ];
         for (filter, ids) in [
             ("", "123"),
             ("_all", "123"),
@@ -190,7 +227,10 @@ mod tests {
             ("10.0.0.2:9300", "2"),
             ("other", ""),
         ] {
-            let found: String = chosen(nodes.to_vec(), filter, &NodeId("2".into())).iter().map(|node| node.id.as_str()).collect();
+            let found: String = chosen(nodes.to_vec(), filter, &NodeId("2".into()))
+                .iter()
+                .map(|node| node.id.as_str())
+                .collect();
             assert_eq!(found, ids, "{filter}");
         }
         assert_eq!(host_of("[::1]:9300"), "::1");

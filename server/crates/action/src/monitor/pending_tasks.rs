@@ -13,14 +13,37 @@ use tandem_security::access;
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context) -> Result<Vec<PendingChange>> {
     let manager = services.cluster.manager();
-    let manager = manager.ok_or_else(|| Error::ClusterManagerNotDiscovered { reason: "the cluster manager is not known".into() })?;
-    let changes = ask(services, context, &manager.id, GetPendingChanges, STATS_TIMEOUT).await?;
+    let manager = manager.ok_or_else(|| Error::ClusterManagerNotDiscovered {
+        reason: "the cluster manager is not known".into(),
+    })?;
+    let changes = ask(
+        services,
+        context,
+        &manager.id,
+        GetPendingChanges,
+        STATS_TIMEOUT,
+    )
+    .await?;
     if access::sees_all(&services.access, context) {
         return Ok(changes);
     }
-    // Keep only the first word of each source, because the rest may name indices that the user may not see.
-    let kind = |change: &PendingChange| change.source.split([' ', '[']).next().unwrap_or_default().to_owned();
-    Ok(changes.into_iter().map(|change| PendingChange { source: kind(&change), ..change }).collect())
+    // Keep only the first word of each source, because the rest may name indices that the user may
+    // not see.
+    let kind = |change: &PendingChange| {
+        change
+            .source
+            .split([' ', '['])
+            .next()
+            .unwrap_or_default()
+            .to_owned()
+    };
+    Ok(changes
+        .into_iter()
+        .map(|change| PendingChange {
+            source: kind(&change),
+            ..change
+        })
+        .collect())
 }
 
 crate::requests! {

@@ -1,4 +1,5 @@
-//! `indices:monitor/recovery`, `indices:monitor/shard_stores`: how shard copies were recovered, and which nodes store them.
+//! `indices:monitor/recovery`, `indices:monitor/shard_stores`: how shard copies were recovered, and
+//! which nodes store them.
 
 use super::nodes::{self, NodeDescription};
 use crate::Services;
@@ -59,7 +60,9 @@ impl RecoverySource {
     /// Returns the name of the repository, or the one reported for a leader cluster.
     pub fn repository(&self) -> Option<String> {
         match self {
-            RecoverySource::Leader { alias, .. } => Some(format!("replication-remote-repo-{alias}")),
+            RecoverySource::Leader { alias, .. } => {
+                Some(format!("replication-remote-repo-{alias}"))
+            }
             RecoverySource::Snapshot(source) => Some(source.repository.clone()),
             _ => None,
         }
@@ -99,25 +102,53 @@ pub struct ShardRecovery {
 /// # Errors
 /// No such index.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, indices: IndexNames) -> Result<Vec<(String, Vec<ShardRecovery>)>> {
+pub async fn execute(
+    services: &Services,
+    context: &Context,
+    indices: IndexNames,
+) -> Result<Vec<(String, Vec<ShardRecovery>)>> {
     let state = services.cluster.state();
     let nodes = nodes::all(&services.cluster);
     let wanted = resolve::indices(&state, &indices, Purpose::Metadata)?;
-    let numbers = numbers(services, context, wanted.iter().map(|index| index.uuid.clone()).collect()).await;
+    let numbers = numbers(
+        services,
+        context,
+        wanted.iter().map(|index| index.uuid.clone()).collect(),
+    )
+    .await;
     let mut found = Vec::new();
     for index in wanted {
         let mut recoveries = Vec::new();
         let shards = state.shards(&index.uuid);
         for (shard, copies) in (0u32..).zip(shards) {
-            let primary = copies.iter().find(|copy| copy.primary).and_then(|copy| copy.node.as_ref());
+            let primary = copies
+                .iter()
+                .find(|copy| copy.primary)
+                .and_then(|copy| copy.node.as_ref());
             for copy in copies {
-                let Some(target) = nodes.iter().find(|node| copy.node.as_ref() == Some(&node.id)) else { continue };
-                let from = if copy.primary { None } else { nodes.iter().find(|node| primary == Some(&node.id)) };
-                let progress = numbers.get(&(target.id.clone(), (index.uuid.clone(), shard))).copied();
-                let of_primary = copy.primary || copy.source_in(copies).is_some_and(|source| source.primary);
-                let (source, numbers) = source_of(services, &index, copy, progress.unwrap_or_default());
-                let origin =
-                    if numbers.has_origin { origin_of(services, context, &target.id, (index.uuid.clone(), shard)).await } else { None };
+                let Some(target) = nodes
+                    .iter()
+                    .find(|node| copy.node.as_ref() == Some(&node.id))
+                else {
+                    continue;
+                };
+                let from = if copy.primary {
+                    None
+                } else {
+                    nodes.iter().find(|node| primary == Some(&node.id))
+                };
+                let progress = numbers
+                    .get(&(target.id.clone(), (index.uuid.clone(), shard)))
+                    .copied();
+                let of_primary =
+                    copy.primary || copy.source_in(copies).is_some_and(|source| source.primary);
+                let (source, numbers) =
+                    source_of(services, &index, copy, progress.unwrap_or_default());
+                let origin = if numbers.has_origin {
+                    origin_of(services, context, &target.id, (index.uuid.clone(), shard)).await
+                } else {
+                    None
+                };
                 let source = match origin {
                     Some(IndexOrigin::Snapshot(snapshot)) => RecoverySource::Snapshot(snapshot),
                     Some(IndexOrigin::Resize { .. }) => RecoverySource::LocalShards,
@@ -141,18 +172,34 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
     Ok(found)
 }
 
-/// Fetches the recovery progress of these indices, by node and shard. Omits nodes that do not respond.
+/// Fetches the recovery progress of these indices, by node and shard. Omits nodes that do not
+/// respond.
 #[tandem_common::boxed]
-pub async fn numbers(services: &Services, context: &Context, uuids: Vec<IndexUuid>) -> BTreeMap<(NodeId, ShardKey), RecoveryCounters> {
+pub async fn numbers(
+    services: &Services,
+    context: &Context,
+    uuids: Vec<IndexUuid>,
+) -> BTreeMap<(NodeId, ShardKey), RecoveryCounters> {
     let nodes = nodes_of(&services.cluster, &uuids);
     let asked = nodes.iter().map(async |node| {
-        let response = ask(services, context, node, GetRecoveries(uuids.clone()), STATS_TIMEOUT).await;
+        let response = ask(
+            services,
+            context,
+            node,
+            GetRecoveries(uuids.clone()),
+            STATS_TIMEOUT,
+        )
+        .await;
         (node.clone(), response)
     });
     let mut found = BTreeMap::new();
     for (node, response) in tandem_common::join_all(asked).await {
         match response {
-            Ok(numbers) => found.extend(numbers.into_iter().map(|(key, numbers)| ((node.clone(), key), numbers))),
+            Ok(numbers) => found.extend(
+                numbers
+                    .into_iter()
+                    .map(|(key, numbers)| ((node.clone(), key), numbers)),
+            ),
             Err(error) => log::debug!(%node, %error, "a node did not tell how its copies get on"),
         }
     }
@@ -167,8 +214,20 @@ fn source_of(
 ) -> (RecoverySource, RecoveryCounters) {
     let uptime = i64::try_from(services.machine.uptime().as_millis()).unwrap_or(i64::MAX);
     let started = clock::wall_millis().saturating_sub(uptime);
-    let source = if let (IndexOrigin::Leader { alias, index: leader, .. }, true) = (&index.origin, numbers.from_leader) {
-        RecoverySource::Leader { alias: alias.clone(), index: leader.clone(), copy: index.uuid.clone() }
+    let source = if let (
+        IndexOrigin::Leader {
+            alias,
+            index: leader,
+            ..
+        },
+        true,
+    ) = (&index.origin, numbers.from_leader)
+    {
+        RecoverySource::Leader {
+            alias: alias.clone(),
+            index: leader.clone(),
+            copy: index.uuid.clone(),
+        }
     } else if numbers.start_time > 0 || !copy.primary {
         RecoverySource::Peer
     } else if index.creation_date >= started && index.state == IndexState::Open {
@@ -178,7 +237,11 @@ fn source_of(
     };
     if numbers.start_time == 0 {
         // Opening a local store is reported as instantaneous, at index creation or node start.
-        let at = if copy.is_started() { index.creation_date.max(started) } else { clock::wall_millis() };
+        let at = if copy.is_started() {
+            index.creation_date.max(started)
+        } else {
+            clock::wall_millis()
+        };
         let end = if copy.is_started() { at } else { 0 };
         (numbers.start_time, numbers.end_time) = (at, end);
     }
@@ -220,7 +283,10 @@ pub async fn shard_stores(
             }
             let held = copies.iter().filter_map(|copy| {
                 let node = state.nodes.get(copy.node.as_ref()?)?;
-                Some(ShardStore { node: node.clone(), copy: copy.clone() })
+                Some(ShardStore {
+                    node: node.clone(),
+                    copy: copy.clone(),
+                })
             });
             stores.push((shard, held.collect()));
         }

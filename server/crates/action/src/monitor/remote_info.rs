@@ -32,8 +32,14 @@ pub async fn execute(services: &Services, _context: &Context) -> Result<Vec<Remo
     let remotes = services.remotes.list(&services.cluster.state());
     let initial_connect_timeout = INITIAL_CONNECT_TIMEOUT.text(&services.settings);
     let asked = remotes.iter().map(|remote| async move {
-        let answered = matches!(clock::timeout(GREETING_LIMIT, remote.greet()).await, Some(Ok(())));
-        let contact = Contact { is_connected: answered, ..remote.contact() };
+        let answered = matches!(
+            clock::timeout(GREETING_LIMIT, remote.greet()).await,
+            Some(Ok(()))
+        );
+        let contact = Contact {
+            is_connected: answered,
+            ..remote.contact()
+        };
         RemoteInfo {
             alias: remote.alias().to_owned(),
             settings: remote.settings().clone(),

@@ -63,7 +63,10 @@ impl RequestCounter {
     /// Records the start of a search.
     pub fn begin_search(&self) -> RunningSearch<'_> {
         self.stats.lock().searches_running += 1;
-        RunningSearch { counter: self, began: clock::now() }
+        RunningSearch {
+            counter: self,
+            began: clock::now(),
+        }
     }
 }
 

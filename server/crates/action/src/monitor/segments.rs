@@ -30,15 +30,31 @@ pub struct ShardSegments {
 /// # Errors
 /// An index is missing or closed, or the request to any node fails.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, indices: IndexNames) -> Result<(ShardsHeader, Vec<ShardSegments>)> {
+pub async fn execute(
+    services: &Services,
+    context: &Context,
+    indices: IndexNames,
+) -> Result<(ShardsHeader, Vec<ShardSegments>)> {
     let state = services.cluster.state();
     let found = resolve::indices(&state, &indices, Purpose::Open)?;
     let uuids: Vec<IndexUuid> = found.iter().map(|index| index.uuid.clone()).collect();
     let nodes = nodes_of(&services.cluster, &uuids);
-    let asked = nodes.iter().map(|node| ask(services, context, node, GetSegments(uuids.clone()), context.remaining()));
+    let asked = nodes.iter().map(|node| {
+        ask(
+            services,
+            context,
+            node,
+            GetSegments(uuids.clone()),
+            context.remaining(),
+        )
+    });
     let mut responses: BTreeMap<(&NodeId, ShardKey), Vec<SegmentStats>> = BTreeMap::new();
     for (node, response) in nodes.iter().zip(tandem_common::join_all(asked).await) {
-        responses.extend(response?.into_iter().map(|copy| ((node, (copy.uuid, copy.shard)), copy.segments)));
+        responses.extend(
+            response?
+                .into_iter()
+                .map(|copy| ((node, (copy.uuid, copy.shard)), copy.segments)),
+        );
     }
     let mut all = Vec::new();
     let mut header = ShardsHeader::default();
@@ -48,9 +64,17 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
             for copy in copies.iter().filter(|copy| !copy.is_target()) {
                 header.total += 1;
                 let Some(node) = &copy.node else { continue };
-                let Some(segments) = responses.remove(&(node, (index.uuid.clone(), shard))) else { continue };
+                let Some(segments) = responses.remove(&(node, (index.uuid.clone(), shard))) else {
+                    continue;
+                };
                 header.successful += 1;
-                all.push(ShardSegments { index: index.name.clone(), shard, primary: copy.primary, node: node.clone(), segments });
+                all.push(ShardSegments {
+                    index: index.name.clone(),
+                    shard,
+                    primary: copy.primary,
+                    node: node.clone(),
+                    segments,
+                });
             }
         }
     }

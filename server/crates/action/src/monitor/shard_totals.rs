@@ -1,4 +1,5 @@
-//! The sums over the shard copies of this node. Their counters include the copies that are gone, so they never fall while the node runs.
+//! The sums over the shard copies of this node. Their counters include the copies that are gone, so
+//! they never fall while the node runs.
 
 use crate::Services;
 use std::collections::BTreeMap;
@@ -34,10 +35,16 @@ struct Ledger {
 impl Ledger {
     /// Blocking if a copy is gone.
     fn update(&mut self, serving: Vec<Arc<IndexShard>>) {
-        let serving: BTreeMap<usize, _> = serving.into_iter().map(|shard| (Arc::as_ptr(&shard).addr(), shard)).collect();
+        let serving: BTreeMap<usize, _> = serving
+            .into_iter()
+            .map(|shard| (Arc::as_ptr(&shard).addr(), shard))
+            .collect();
         let mut known = std::mem::replace(&mut self.serving, serving);
         known.append(&mut self.leaving);
-        for (address, shard) in known.into_iter().filter(|(address, _)| !self.serving.contains_key(address)) {
+        for (address, shard) in known
+            .into_iter()
+            .filter(|(address, _)| !self.serving.contains_key(address))
+        {
             if shard.is_closed() || Arc::strong_count(&shard) == 1 {
                 self.gone += &counters_of(&shard);
             } else {
@@ -49,13 +56,18 @@ impl Ledger {
     /// Blocking.
     fn sum(&self) -> ShardStats {
         let mut sum = self.gone.clone();
-        self.leaving.values().for_each(|shard| sum += &counters_of(shard));
-        self.serving.values().for_each(|shard| sum += &shard.stats());
+        self.leaving
+            .values()
+            .for_each(|shard| sum += &counters_of(shard));
+        self.serving
+            .values()
+            .for_each(|shard| sum += &shard.stats());
         sum
     }
 }
 
-/// Returns the statistics of a copy that only grow. Search groups are left out, because clients choose their names.
+/// Returns the statistics of a copy that only grow. Search groups are left out, because clients
+/// choose their names.
 fn counters_of(shard: &IndexShard) -> ShardStats {
     let all = shard.stats();
     let mut counters = ShardStats {
@@ -77,8 +89,12 @@ fn counters_of(shard: &IndexShard) -> ShardStats {
         ..ShardStats::default()
     };
     counters.request_cache.bytes = 0;
-    (counters.scrolls.freed, counters.points_in_time.freed) = (all.scrolls.freed, all.points_in_time.freed);
-    (counters.activity.suggest, counters.activity.get_missing_millis) = (all.activity.suggest, all.activity.get_missing_millis);
+    (counters.scrolls.freed, counters.points_in_time.freed) =
+        (all.scrolls.freed, all.points_in_time.freed);
+    (
+        counters.activity.suggest,
+        counters.activity.get_missing_millis,
+    ) = (all.activity.suggest, all.activity.get_missing_millis);
     counters
 }
 
@@ -86,9 +102,18 @@ fn counters_of(shard: &IndexShard) -> ShardStats {
 async fn read<T: Send + 'static>(services: &Services, read: fn(&Ledger) -> T) -> Result<T> {
     let mut ledger = Arc::clone(&services.shard_totals.0).lock_owned().await;
     let state = services.cluster.state();
-    let open: Vec<IndexUuid> =
-        state.indices.values().filter(|index| index.state == IndexState::Open).map(|index| index.uuid.clone()).collect();
-    let serving = services.indices.open_copies(&open).into_iter().map(|(_, shard)| shard).collect();
+    let open: Vec<IndexUuid> = state
+        .indices
+        .values()
+        .filter(|index| index.state == IndexState::Open)
+        .map(|index| index.uuid.clone())
+        .collect();
+    let serving = services
+        .indices
+        .open_copies(&open)
+        .into_iter()
+        .map(|(_, shard)| shard)
+        .collect();
     blocking::run(move || {
         ledger.update(serving);
         Ok(read(&ledger))
@@ -101,12 +126,23 @@ pub(super) async fn sum(services: &Services) -> Result<ShardStats> {
     read(services, Ledger::sum).await
 }
 
-/// Whether other copies may serve in the state `now` than in `before`. Most changes of an index, such as a new field, leave them alone.
+/// Whether other copies may serve in the state `now` than in `before`. Most changes of an index,
+/// such as a new field, leave them alone.
 fn may_serve_others(now: &ClusterState, before: &ClusterState) -> bool {
-    let is_open = |state: &ClusterState, uuid: &IndexUuid| state.index_by_uuid(uuid).is_some_and(|index| index.state == IndexState::Open);
-    let is_placed_alike =
-        |uuid: &IndexUuid| now.routing.get(uuid).zip(before.routing.get(uuid)).is_some_and(|(one, other)| one.is_placed_like(other));
-    now.changed_since(before).iter().any(|uuid| !is_placed_alike(uuid) || is_open(now, uuid) != is_open(before, uuid))
+    let is_open = |state: &ClusterState, uuid: &IndexUuid| {
+        state
+            .index_by_uuid(uuid)
+            .is_some_and(|index| index.state == IndexState::Open)
+    };
+    let is_placed_alike = |uuid: &IndexUuid| {
+        now.routing
+            .get(uuid)
+            .zip(before.routing.get(uuid))
+            .is_some_and(|(one, other)| one.is_placed_like(other))
+    };
+    now.changed_since(before)
+        .iter()
+        .any(|uuid| !is_placed_alike(uuid) || is_open(now, uuid) != is_open(before, uuid))
 }
 
 /// Starts the task that takes note of new copies, and lets go of those that are gone.
@@ -117,7 +153,10 @@ pub fn start(services: &Services) {
         let mut changes = services.indices.changes();
         loop {
             let mut seen = services.cluster.state();
-            let looked = read(&services, |ledger| (ledger.serving.len(), !ledger.leaving.is_empty())).await;
+            let looked = read(&services, |ledger| {
+                (ledger.serving.len(), !ledger.leaving.is_empty())
+            })
+            .await;
             let (serving, is_any_leaving) = looked.unwrap_or_else(|error| {
                 log::debug!(%error, "the copies of this node were not counted");
                 (0, true)

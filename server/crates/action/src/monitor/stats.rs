@@ -82,11 +82,18 @@ pub fn sum_of<'a>(copies: impl IntoIterator<Item = &'a ShardCopy>) -> Option<Sha
 
 /// Sums the statistics of the copies on one node.
 pub fn sum_on(node: &NodeId, indices: &[IndexStats]) -> ShardStats {
-    sum_of(indices.iter().flat_map(|index| &index.copies).filter(|copy| copy.node.as_ref() == Some(node))).unwrap_or_default()
+    sum_of(
+        indices
+            .iter()
+            .flat_map(|index| &index.copies)
+            .filter(|copy| copy.node.as_ref() == Some(node)),
+    )
+    .unwrap_or_default()
 }
 
-/// Returns the statistics of the matching indices, sorted by name. The header counts shard copies. With `forbid_closed`, naming a closed
-/// index is an error. With `with_unloaded`, the segments of closed copies on this node are counted from disk.
+/// Returns the statistics of the matching indices, sorted by name. The header counts shard copies.
+/// With `forbid_closed`, naming a closed index is an error. With `with_unloaded`, the segments of
+/// closed copies on this node are counted from disk.
 ///
 /// # Errors
 /// No such index.
@@ -99,11 +106,27 @@ pub async fn execute(
     with_unloaded: bool,
 ) -> Result<(ShardsHeader, Vec<IndexStats>)> {
     let state = services.cluster.state();
-    let found = resolve::indices(&state, &indices, if forbid_closed { Purpose::Open } else { Purpose::Metadata })?;
+    let found = resolve::indices(
+        &state,
+        &indices,
+        if forbid_closed {
+            Purpose::Open
+        } else {
+            Purpose::Metadata
+        },
+    )?;
     // Skip closed indices: their copies may still be shutting down.
     let open = found.iter().filter(|index| index.state == IndexState::Open);
-    let stats = copy_stats(services, context, open.map(|index| index.uuid.clone()).collect()).await;
-    let mut all: Vec<IndexStats> = found.iter().map(|index| index_stats(services, &state, index, &stats)).collect();
+    let stats = copy_stats(
+        services,
+        context,
+        open.map(|index| index.uuid.clone()).collect(),
+    )
+    .await;
+    let mut all: Vec<IndexStats> = found
+        .iter()
+        .map(|index| index_stats(services, &state, index, &stats))
+        .collect();
     if with_unloaded {
         all = count_unloaded(services, all).await?;
     }
@@ -122,8 +145,13 @@ async fn count_unloaded(services: &Services, mut all: Vec<IndexStats>) -> Result
         for index in &mut all {
             for copy in index.copies.iter_mut().filter(|copy| copy.stats.is_none()) {
                 if copy.node.as_ref() == Some(&services.cluster.local_node().id) {
-                    let folder = services.indices.shard_folder(&(index.uuid.clone(), copy.shard));
-                    copy.stats = Some(ShardStats { segments: stored_segments(&folder)?, ..ShardStats::default() });
+                    let folder = services
+                        .indices
+                        .shard_folder(&(index.uuid.clone(), copy.shard));
+                    copy.stats = Some(ShardStats {
+                        segments: stored_segments(&folder)?,
+                        ..ShardStats::default()
+                    });
                 }
             }
         }
@@ -134,15 +162,27 @@ async fn count_unloaded(services: &Services, mut all: Vec<IndexStats>) -> Result
 
 type StatsByCopy = BTreeMap<(NodeId, ShardKey), CopyStats>;
 
-fn index_stats(services: &Services, state: &ClusterState, index: &IndexMetadata, stats: &StatsByCopy) -> IndexStats {
+fn index_stats(
+    services: &Services,
+    state: &ClusterState,
+    index: &IndexMetadata,
+    stats: &StatsByCopy,
+) -> IndexStats {
     let mut copies = Vec::new();
     let routing = state.shards(&index.uuid);
     for (number, shard) in (0u32..).zip(routing) {
-        let primary_term = index.shards.get(number as usize).map_or(0, |shard| shard.primary_term.0);
+        let primary_term = index
+            .shards
+            .get(number as usize)
+            .map_or(0, |shard| shard.primary_term.0);
         let counted = shard.iter().filter(|copy| !copy.is_target());
         copies.extend(counted.map(|copy| ShardCopy {
             relocating_to: copy.target_in(shard).and_then(|target| target.node.clone()),
-            state: if copy.target_in(shard).is_some() { "RELOCATING" } else { copy.state.as_str() },
+            state: if copy.target_in(shard).is_some() {
+                "RELOCATING"
+            } else {
+                copy.state.as_str()
+            },
             ..shard_copy(stats, state, index, number, copy, primary_term)
         }));
     }
@@ -166,7 +206,10 @@ fn shard_copy(
     copy: &ShardRouting,
     primary_term: u64,
 ) -> ShardCopy {
-    let found = copy.node.as_ref().and_then(|node| by_copy.get(&(node.clone(), (index.uuid.clone(), shard))));
+    let found = copy
+        .node
+        .as_ref()
+        .and_then(|node| by_copy.get(&(node.clone(), (index.uuid.clone(), shard))));
     let stats = found.map(|found| found.stats.clone());
     let leases = found.map(|found| found.leases.clone()).unwrap_or_default();
     ShardCopy {
@@ -176,7 +219,11 @@ fn shard_copy(
         state: copy.state.as_str(),
         relocating_to: None,
         node: copy.node.clone(),
-        node_name: copy.node.as_ref().and_then(|node| state.nodes.get(node)).map(|node| node.name.clone()),
+        node_name: copy
+            .node
+            .as_ref()
+            .and_then(|node| state.nodes.get(node))
+            .map(|node| node.name.clone()),
         stats,
         store: None,
         leases: leases

@@ -1,4 +1,5 @@
-//! The data path and last commit of shard copies. Costs a file read per copy, so only shard-level responses include them.
+//! The data path and last commit of shard copies. Costs a file read per copy, so only shard-level
+//! responses include them.
 
 use super::node_stats::data_path;
 use super::stats::IndexStats;
@@ -23,18 +24,36 @@ pub struct Store {
 #[tandem_common::boxed]
 pub async fn describe(services: &Services, context: &Context, indices: &mut [IndexStats]) {
     let uuids: Vec<IndexUuid> = indices.iter().map(|index| index.uuid.clone()).collect();
-    let answering = indices.iter().flat_map(|index| &index.copies).filter(|copy| copy.stats.is_some());
+    let answering = indices
+        .iter()
+        .flat_map(|index| &index.copies)
+        .filter(|copy| copy.stats.is_some());
     let nodes: BTreeSet<NodeId> = answering.filter_map(|copy| copy.node.clone()).collect();
-    let asked = nodes.iter().map(|node| ask(services, context, node, GetStores(uuids.clone()), STATS_TIMEOUT));
+    let asked = nodes.iter().map(|node| {
+        ask(
+            services,
+            context,
+            node,
+            GetStores(uuids.clone()),
+            STATS_TIMEOUT,
+        )
+    });
     let mut found = BTreeMap::new();
     for (node, response) in nodes.iter().zip(tandem_common::join_all(asked).await) {
         if let Ok(stores) = response {
-            found.extend(stores.into_iter().map(|(key, store)| ((node.clone(), key), store)));
+            found.extend(
+                stores
+                    .into_iter()
+                    .map(|(key, store)| ((node.clone(), key), store)),
+            );
         }
     }
     for index in indices {
         for copy in &mut index.copies {
-            copy.store = copy.node.clone().and_then(|node| found.remove(&(node, (index.uuid.clone(), copy.shard))));
+            copy.store = copy
+                .node
+                .clone()
+                .and_then(|node| found.remove(&(node, (index.uuid.clone(), copy.shard))));
         }
     }
 }
@@ -48,13 +67,27 @@ crate::requests! {
 
 /// The stores of this node's open copies of these indices.
 async fn local(services: &Services, uuids: &[IndexUuid]) -> Result<Vec<(ShardKey, Store)>> {
-    let keys: Vec<ShardKey> = services.indices.open_copies(uuids).into_iter().map(|(key, _)| key).collect();
+    let keys: Vec<ShardKey> = services
+        .indices
+        .open_copies(uuids)
+        .into_iter()
+        .map(|(key, _)| key)
+        .collect();
     let indices = services.indices.clone();
     let data_path = data_path(services);
     let read = move |key| {
-        // A copy may be deleted or replaced concurrently. That must not fail the request for the others.
-        let commit = CommitStats::read(&indices.shard_folder(&key)).ok().flatten();
-        (key, Store { data_path: data_path.clone(), commit })
+        // A copy may be deleted or replaced concurrently. That must not fail the request for the
+        // others.
+        let commit = CommitStats::read(&indices.shard_folder(&key))
+            .ok()
+            .flatten();
+        (
+            key,
+            Store {
+                data_path: data_path.clone(),
+                commit,
+            },
+        )
     };
     blocking::run(move || Ok(keys.into_iter().map(read).collect())).await
 }

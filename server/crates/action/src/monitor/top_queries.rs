@@ -1,6 +1,7 @@
 //! `cluster:admin/opensearch/insights/top_queries`: the slowest searches of each window of time.
 //!
-//! A search that is not among them costs two atomic reads. Query texts are sensitive, so they stay in memory.
+//! A search that is not among them costs two atomic reads. Query texts are sensitive, so they stay
+//! in memory.
 
 use super::nodes::{self, NodeDescription};
 use crate::Services;
@@ -14,7 +15,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 use tandem_common::env::{clock, rng, simulation};
-use tandem_common::settings::catalogue::{TOP_QUERIES_ENABLED, TOP_QUERIES_SIZE, TOP_QUERIES_WINDOW};
+use tandem_common::settings::catalogue::{
+    TOP_QUERIES_ENABLED, TOP_QUERIES_SIZE, TOP_QUERIES_WINDOW,
+};
 use tandem_common::{Context, Result, Subject, budget};
 use tandem_query::SearchSource;
 
@@ -54,7 +57,10 @@ pub struct TopQuery {
 
 impl TopQuery {
     fn bytes(&self) -> usize {
-        let texts = [&self.id, &self.indices, &self.source].into_iter().chain(&self.user).chain(&self.opaque_id);
+        let texts = [&self.id, &self.indices, &self.source]
+            .into_iter()
+            .chain(&self.user)
+            .chain(&self.opaque_id);
         size_of::<Self>() + texts.map(String::capacity).sum::<usize>()
     }
 }
@@ -62,7 +68,8 @@ impl TopQuery {
 /// Which queries to return.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct TopQueriesFilter {
-    /// The earliest time, in epoch milliseconds. Without any time, the current and the previous window are returned.
+    /// The earliest time, in epoch milliseconds. Without any time, the current and the previous
+    /// window are returned.
     pub from: Option<i64>,
     /// The latest time.
     pub to: Option<i64>,
@@ -99,7 +106,8 @@ impl Windows {
         }
         self.end_millis = now_millis - now_millis % self.length_millis.max(1) + self.length_millis;
         self.past.extend(self.current.drain(..));
-        self.past.retain(|query| query.timestamp > now_millis - RETENTION_MILLIS);
+        self.past
+            .retain(|query| query.timestamp > now_millis - RETENTION_MILLIS);
         let mut bytes: usize = self.past.iter().map(|query| query.bytes()).sum();
         while bytes > PAST_BYTES_MAX {
             bytes -= self.past.pop_front().map_or(bytes, |query| query.bytes());
@@ -123,8 +131,18 @@ fn first_names(names: &[String]) -> String {
 
 impl TopQueries {
     /// Records a search if it is among the slowest of its window.
-    pub(crate) fn record(&self, context: &Context, request: &SearchRequest, source: &SearchSource, response: &SearchResponse) {
-        let phases = [response.phase_took.query, response.phase_took.fetch, response.phase_took.expand];
+    pub(crate) fn record(
+        &self,
+        context: &Context,
+        request: &SearchRequest,
+        source: &SearchSource,
+        response: &SearchResponse,
+    ) {
+        let phases = [
+            response.phase_took.query,
+            response.phase_took.fetch,
+            response.phase_took.expand,
+        ];
         let took: Duration = phases.iter().sum();
         let timestamp = clock::wall_millis();
         if simulation::is_active() || !self.admits(took, timestamp) {
@@ -141,7 +159,11 @@ impl TopQueries {
             source: budget::unstoppable(|| excerpt(&source.to_json())),
             is_dfs: request.search_type == SearchType::DfsQueryThenFetch,
             total_shards: response.shards.total,
-            user: if let Subject::User(user) = &context.subject { Some(shortened(&user.name)) } else { None },
+            user: if let Subject::User(user) = &context.subject {
+                Some(shortened(&user.name))
+            } else {
+                None
+            },
             opaque_id: context.opaque_id.as_deref().map(shortened),
         });
     }
@@ -154,7 +176,9 @@ impl TopQueries {
     fn insert(&self, query: TopQuery) {
         let mut windows = self.windows.lock();
         windows.advance(query.timestamp);
-        let position = windows.current.partition_point(|other| other.took >= query.took);
+        let position = windows
+            .current
+            .partition_point(|other| other.took >= query.took);
         windows.current.insert(position, Arc::new(query));
         self.apply_size(&mut windows);
     }
@@ -176,22 +200,40 @@ impl TopQueries {
     fn apply_size(&self, windows: &mut Windows) {
         windows.current.truncate(windows.size);
         let (nanos, end_millis) = match windows.size.checked_sub(1) {
-            Some(last) => (windows.current.get(last).map_or(0, |query| query.took.as_nanos() as u64), windows.end_millis),
+            Some(last) => (
+                windows
+                    .current
+                    .get(last)
+                    .map_or(0, |query| query.took.as_nanos() as u64),
+                windows.end_millis,
+            ),
             None => (u64::MAX, i64::MAX),
         };
         self.threshold_nanos.store(nanos, Ordering::Relaxed);
-        self.threshold_end_millis.store(end_millis, Ordering::Relaxed);
+        self.threshold_end_millis
+            .store(end_millis, Ordering::Relaxed);
     }
 
     /// Returns the slowest queries that match, the slowest first.
     pub(crate) fn find(&self, filter: &TopQueriesFilter, now_millis: i64) -> Vec<Arc<TopQuery>> {
         let mut windows = self.windows.lock();
         windows.advance(now_millis);
-        let default_from = if filter.to.is_some() { 0 } else { windows.end_millis - 2 * windows.length_millis };
-        let mut found: Vec<Arc<TopQuery>> = windows.past.iter().chain(&windows.current).cloned().collect();
+        let default_from = if filter.to.is_some() {
+            0
+        } else {
+            windows.end_millis - 2 * windows.length_millis
+        };
+        let mut found: Vec<Arc<TopQuery>> = windows
+            .past
+            .iter()
+            .chain(&windows.current)
+            .cloned()
+            .collect();
         drop(windows);
         let times = filter.from.unwrap_or(default_from)..=filter.to.unwrap_or(i64::MAX);
-        found.retain(|query| times.contains(&query.timestamp) && filter.id.as_ref().is_none_or(|id| *id == query.id));
+        found.retain(|query| {
+            times.contains(&query.timestamp) && filter.id.as_ref().is_none_or(|id| *id == query.id)
+        });
         found.sort_by_key(|query| Reverse(query.took));
         found.truncate(RETURNED_MAX);
         found
@@ -205,7 +247,11 @@ fn excerpt(source: &serde_json::Value) -> String {
     // Writing fails when the buffer is full.
     let _ = serde_json::to_writer(&mut room, source);
     let length = SOURCE_BYTES_MAX - room.len();
-    buffer[..length].utf8_chunks().next().map_or("", |chunk| chunk.valid()).to_owned()
+    buffer[..length]
+        .utf8_chunks()
+        .next()
+        .map_or("", |chunk| chunk.valid())
+        .to_owned()
 }
 
 /// Starts following the settings, so that no search has to read them.
@@ -225,8 +271,18 @@ pub fn start(services: &Services) {
 
 fn apply_settings(services: &Services) {
     let settings = services.cluster_settings();
-    let size = if TOP_QUERIES_ENABLED.get(&settings) { TOP_QUERIES_SIZE.get(&settings) } else { 0 };
-    services.top_queries.configure(size, TOP_QUERIES_WINDOW.get(&settings).unwrap_or_default().as_millis() as i64);
+    let size = if TOP_QUERIES_ENABLED.get(&settings) {
+        TOP_QUERIES_SIZE.get(&settings)
+    } else {
+        0
+    };
+    services.top_queries.configure(
+        size,
+        TOP_QUERIES_WINDOW
+            .get(&settings)
+            .unwrap_or_default()
+            .as_millis() as i64,
+    );
 }
 
 /// A node with its queries, or the error from fetching them.
@@ -243,11 +299,22 @@ crate::requests! {
 
 /// Returns the queries of the nodes that match `node_filter`.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, node_filter: &str, filter: &TopQueriesFilter) -> Vec<NodeQueries> {
+pub async fn execute(
+    services: &Services,
+    context: &Context,
+    node_filter: &str,
+    filter: &TopQueriesFilter,
+) -> Vec<NodeQueries> {
     let nodes = nodes::pick(&services.cluster, node_filter);
     let mut asked = Vec::new();
     for node in &nodes {
-        asked.push(ask(services, context, &node.id, GetTopQueries(filter.clone()), STATS_TIMEOUT));
+        asked.push(ask(
+            services,
+            context,
+            &node.id,
+            GetTopQueries(filter.clone()),
+            STATS_TIMEOUT,
+        ));
     }
     let answers = tandem_common::join_all(asked).await;
     nodes.iter().cloned().zip(answers).collect()
@@ -258,11 +325,25 @@ mod tests {
     use super::*;
 
     fn query(timestamp: i64, seconds: u64) -> TopQuery {
-        TopQuery { timestamp, took: Duration::from_secs(seconds), ..TopQuery::default() }
+        TopQuery {
+            timestamp,
+            took: Duration::from_secs(seconds),
+            ..TopQuery::default()
+        }
     }
 
     fn seconds(top: &TopQueries, from: Option<i64>, now_millis: i64) -> Vec<u64> {
-        top.find(&TopQueriesFilter { from, to: None, id: None }, now_millis).iter().map(|query| query.took.as_secs()).collect()
+        top.find(
+            &TopQueriesFilter {
+                from,
+                to: None,
+                id: None,
+            },
+            now_millis,
+        )
+        .iter()
+        .map(|query| query.took.as_secs())
+        .collect()
     }
 
     #[test]
@@ -278,7 +359,8 @@ mod tests {
         for took in [5, 9, 7] {
             top.insert(query(10, took));
         }
-        let admitted = [(7, 99), (8, 99), (1, 100)].map(|(took, now)| top.admits(Duration::from_secs(took), now));
+        let admitted = [(7, 99), (8, 99), (1, 100)]
+            .map(|(took, now)| top.admits(Duration::from_secs(took), now));
         assert_eq!(admitted, [false, true, true]);
         top.insert(query(100, 1));
         assert_eq!(seconds(&top, None, 199), [9, 7, 1]);
@@ -297,7 +379,10 @@ mod tests {
         let top = TopQueries::default();
         top.configure(1, 1);
         for timestamp in 0..600 {
-            top.insert(TopQuery { source: source.clone(), ..query(timestamp, 1) });
+            top.insert(TopQuery {
+                source: source.clone(),
+                ..query(timestamp, 1)
+            });
         }
         assert!(top.windows.lock().past.len() <= PAST_BYTES_MAX / SOURCE_BYTES_MAX);
     }

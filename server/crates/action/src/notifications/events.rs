@@ -1,7 +1,7 @@
 //! The events that the channels of `notifications.events.channels` are told of.
 //!
-//! Those of replication are read from the changes of the cluster state, so it does not matter which node or request has caused them. Only
-//! the cluster manager sends.
+//! Those of replication are read from the changes of the cluster state, so it does not matter which
+//! node or request has caused them. Only the cluster manager sends.
 
 use super::{Message, outbox};
 use crate::Services;
@@ -34,7 +34,12 @@ impl Event {
     pub(crate) fn snapshot_failed(repository: &str, snapshot: &str, reason: &str) -> Self {
         let text = format!("Snapshot [{repository}:{snapshot}] has failed: {reason}");
         let details = json!({"repository": repository, "snapshot": snapshot, "reason": reason});
-        Self { kind: "snapshot_failed", title: "A snapshot has failed", text, details }
+        Self {
+            kind: "snapshot_failed",
+            title: "A snapshot has failed",
+            text,
+            details,
+        }
     }
 
     /// Returns its message, which also says where and when.
@@ -63,53 +68,105 @@ impl Event {
     }
 }
 
-/// Starts watching replication. Every node follows the states, so that a new cluster manager knows the last one.
+/// Starts watching replication. Every node follows the states, so that a new cluster manager knows
+/// the last one.
 pub fn start(services: &Services) {
     outbox::start(services);
 
     let services = services.clone();
-    services.tasks.clone().spawn("notification-events", async move {
-        let mut states = services.cluster.watch();
-        let mut before = states.borrow_and_update().clone();
-        while states.changed().await.is_ok() {
-            let after = states.borrow_and_update().clone();
-            if services.cluster.is_manager() && !EVENT_CHANNELS.get(&services.cluster_settings()).is_empty() {
-                between(&before, &after).iter().for_each(|event| event.publish(&services));
+    services
+        .tasks
+        .clone()
+        .spawn("notification-events", async move {
+            let mut states = services.cluster.watch();
+            let mut before = states.borrow_and_update().clone();
+            while states.changed().await.is_ok() {
+                let after = states.borrow_and_update().clone();
+                if services.cluster.is_manager()
+                    && !EVENT_CHANNELS.get(&services.cluster_settings()).is_empty()
+                {
+                    between(&before, &after)
+                        .iter()
+                        .for_each(|event| event.publish(&services));
+                }
+                before = after;
             }
-            before = after;
-        }
-    });
+        });
 }
 
-/// Returns the events of replication between two states. Indices with the same fate share one. Pure.
+/// Returns the events of replication between two states. Indices with the same fate share one.
+/// Pure.
 fn between(before: &ClusterState, after: &ClusterState) -> Vec<Event> {
     let mut paused = BTreeMap::<&str, Vec<&str>>::new();
     let mut opened = Vec::new();
-    for (name, entry) in after.replications.iter().filter(|(_, entry)| !entry.is_running()) {
-        if before.replications.get(name).is_none_or(|old| old.is_running()) {
+    for (name, entry) in after
+        .replications
+        .iter()
+        .filter(|(_, entry)| !entry.is_running())
+    {
+        if before
+            .replications
+            .get(name)
+            .is_none_or(|old| old.is_running())
+        {
             paused.entry(&entry.reason).or_default().push(name);
         }
     }
     let promoted = |group: &str| {
-        before.groups.get(group).is_some_and(|old| old.is_followed()) && after.groups.get(group).is_some_and(|new| !new.is_followed())
+        before
+            .groups
+            .get(group)
+            .is_some_and(|old| old.is_followed())
+            && after
+                .groups
+                .get(group)
+                .is_some_and(|new| !new.is_followed())
     };
-    for (name, entry) in before.replications.iter().filter(|(name, _)| !after.replications.contains_key(*name)) {
-        let is_told = before.group_of_follower(name).is_some_and(|group| promoted(&group.name));
-        if !is_told && after.indices.get(name).is_some_and(|index| entry.follows(index)) {
+    for (name, entry) in before
+        .replications
+        .iter()
+        .filter(|(name, _)| !after.replications.contains_key(*name))
+    {
+        let is_told = before
+            .group_of_follower(name)
+            .is_some_and(|group| promoted(&group.name));
+        if !is_told
+            && after
+                .indices
+                .get(name)
+                .is_some_and(|index| entry.follows(index))
+        {
             opened.push(name.as_str());
         }
     }
     let mut events = Vec::new();
     for (reason, indices) in paused {
-        let has_failed = indices.iter().all(|name| after.replications.get(*name).is_some_and(|one| one.has_failed()));
-        let (title, state) = if has_failed { ("A follower has failed", "has failed") } else { ("A follower is paused", "is paused") };
+        let has_failed = indices.iter().all(|name| {
+            after
+                .replications
+                .get(*name)
+                .is_some_and(|one| one.has_failed())
+        });
+        let (title, state) = if has_failed {
+            ("A follower has failed", "has failed")
+        } else {
+            ("A follower is paused", "is paused")
+        };
         let text = format!("Replication of {} {state}: {reason}", listed(&indices));
-        events.push(Event { kind: "follower_paused", title, text, details: json!({"indices": indices, "reason": reason}) });
+        events.push(Event {
+            kind: "follower_paused",
+            title,
+            text,
+            details: json!({"indices": indices, "reason": reason}),
+        });
     }
     for group in before.groups.values().filter(|group| promoted(&group.name)) {
         let name = &group.name;
         let leader = &group.peer.name;
-        let text = format!("This cluster has taken over {} from [{leader}], and takes its writes.", named_group(name));
+        let text = format!(
+            "This cluster has taken over {} from [{leader}], and takes its writes.",
+            named_group(name)
+        );
         events.push(Event {
             kind: "takeover",
             title: "A group was taken over",
@@ -118,8 +175,16 @@ fn between(before: &ClusterState, after: &ClusterState) -> Vec<Event> {
         });
     }
     if !opened.is_empty() {
-        let text = format!("Replication of {} has ended by a promotion or a stop, and writes are taken here.", listed(&opened));
-        events.push(Event { kind: "takeover", title: "A follower was promoted", text, details: json!({"indices": opened}) });
+        let text = format!(
+            "Replication of {} has ended by a promotion or a stop, and writes are taken here.",
+            listed(&opened)
+        );
+        events.push(Event {
+            kind: "takeover",
+            title: "A follower was promoted",
+            text,
+            details: json!({"indices": opened}),
+        });
     }
     events.extend(two_leaders(before, after));
     events.extend(paused_pushes(before, after));
@@ -134,23 +199,42 @@ struct TwoLeaders<'a> {
     indices: Vec<&'a str>,
 }
 
-/// Returns an event for each other cluster that turns out to take writes to the same groups or indices. Pure.
+/// Returns an event for each other cluster that turns out to take writes to the same groups or
+/// indices. Pure.
 fn two_leaders(before: &ClusterState, after: &ClusterState) -> Vec<Event> {
     let mut found = BTreeMap::<&str, TwoLeaders<'_>>::new();
-    for (id, split) in after.promotions.splits.iter().filter(|(_, split)| split.two_leaders_since().is_some()) {
-        if before.promotions.splits.get(id).is_none_or(|old| old.two_leaders_since().is_none()) {
+    for (id, split) in after
+        .promotions
+        .splits
+        .iter()
+        .filter(|(_, split)| split.two_leaders_since().is_some())
+    {
+        if before
+            .promotions
+            .splits
+            .get(id)
+            .is_none_or(|old| old.two_leaders_since().is_none())
+        {
             let details = found.entry(&split.peer.uuid).or_default();
             details.other_cluster = &split.peer.name;
             details.groups.extend(split.group());
-            details.indices.extend(split.indices().map(|(here, _)| here.name.as_str()));
+            details
+                .indices
+                .extend(split.indices().map(|(here, _)| here.name.as_str()));
         }
     }
     let event = |details: &TwoLeaders<'_>| {
         let other = details.other_cluster;
         let names = listed(&[details.groups.as_slice(), details.indices.as_slice()].concat());
-        let text =
-            format!("This cluster and [{other}] both take writes to {names}, and neither gets those of the other. Run tandem doctor.");
-        Event { kind: "two_leaders", title: "Two clusters lead", text, details: serde_json::to_value(details).unwrap_or_default() }
+        let text = format!(
+            "This cluster and [{other}] both take writes to {names}, and neither gets those of the other. Run tandem doctor."
+        );
+        Event {
+            kind: "two_leaders",
+            title: "Two clusters lead",
+            text,
+            details: serde_json::to_value(details).unwrap_or_default(),
+        }
     };
     found.values().map(event).collect()
 }
@@ -158,7 +242,12 @@ fn two_leaders(before: &ClusterState, after: &ClusterState) -> Vec<Event> {
 /// Returns an event for each reason for which pushes have paused. Pure.
 fn paused_pushes(before: &ClusterState, after: &ClusterState) -> Vec<Event> {
     let mut paused = BTreeMap::<&str, Vec<&str>>::new();
-    for (uuid, push) in after.pushes.iter().filter(|(uuid, _)| before.pushes.get(*uuid).is_some_and(|old| old.paused.is_none())) {
+    for (uuid, push) in after.pushes.iter().filter(|(uuid, _)| {
+        before
+            .pushes
+            .get(*uuid)
+            .is_some_and(|old| old.paused.is_none())
+    }) {
         if let (Some(reason), Some(index)) = (&push.paused, after.index_by_uuid(uuid)) {
             paused.entry(reason).or_default().push(&index.name);
         }
@@ -166,14 +255,24 @@ fn paused_pushes(before: &ClusterState, after: &ClusterState) -> Vec<Event> {
     let event = |(reason, indices): (&str, Vec<&str>)| Event {
         kind: "push_paused",
         title: "A push is paused",
-        text: format!("The push of {} is paused, and its target falls behind: {reason}", listed(&indices)),
-        details: Value::from_iter([("indices", Value::from(indices)), ("reason", Value::from(reason))]),
+        text: format!(
+            "The push of {} is paused, and its target falls behind: {reason}",
+            listed(&indices)
+        ),
+        details: Value::from_iter([
+            ("indices", Value::from(indices)),
+            ("reason", Value::from(reason)),
+        ]),
     };
     paused.into_iter().map(event).collect()
 }
 
 fn listed(names: &[&str]) -> String {
     let (named, more) = names.split_at(names.len().min(NAMES_MAX));
-    let rest = if more.is_empty() { String::new() } else { format!(" and {} more", more.len()) };
+    let rest = if more.is_empty() {
+        String::new()
+    } else {
+        format!(" and {} more", more.len())
+    };
     format!("[{}]{rest}", named.join(", "))
 }

@@ -1,4 +1,5 @@
-//! The body of a notification, in the form that its receiver takes. A name or a reason never becomes syntax. Pure.
+//! The body of a notification, in the form that its receiver takes. A name or a reason never
+//! becomes syntax. Pure.
 
 use super::webhook::Format;
 use serde_json::{Map, Value, json};
@@ -24,22 +25,28 @@ pub enum Message {
         /// The value of its variable `ctx`.
         ctx: Value,
     },
-    /// An object with `title` and `message`. A chat gets these two, and any other webhook all of it.
+    /// An object with `title` and `message`. A chat gets these two, and any other webhook all of
+    /// it.
     Event(Value),
 }
 
 impl Message {
-    /// Returns the body of a request. `media_type` is the content type that the webhook's headers name, or JSON.
+    /// Returns the body of a request. `media_type` is the content type that the webhook's headers
+    /// name, or JSON.
     pub(super) fn body(&self, format: Format, media_type: &str) -> Result<String> {
         let Some(key) = format.text_key() else {
             return match self {
                 Self::Text { text, .. } => Ok(text.clone()),
-                Self::Template { template, ctx, .. } => template.clone().for_media_type(media_type).render(&variables(ctx.clone())),
+                Self::Template { template, ctx, .. } => template
+                    .clone()
+                    .for_media_type(media_type)
+                    .render(&variables(ctx.clone())),
                 Self::Event(event) => Ok(event.to_string()),
             };
         };
         let mut body = json!({key: self.text(format)?});
-        // A workflow of Teams shows only cards. The text is for flows that read it, and for the former connectors.
+        // A workflow of Teams shows only cards. The text is for flows that read it, and for the
+        // former connectors.
         if format == Format::Teams {
             body["type"] = "message".into();
             body["attachments"] = json!([card(&self.text(Format::Webhook)?)]);
@@ -55,11 +62,23 @@ impl Message {
                 let part = |key: &str| format.escape(event[key].as_str().unwrap_or_default());
                 (Some(part("title")), part("message"))
             }
-            Self::Template { title, template, ctx } => {
-                (title.map(str::to_owned), template.clone().for_media_type("text/plain").render(&variables(escaped(ctx, format)))?)
-            }
+            Self::Template {
+                title,
+                template,
+                ctx,
+            } => (
+                title.map(str::to_owned),
+                template
+                    .clone()
+                    .for_media_type("text/plain")
+                    .render(&variables(escaped(ctx, format)))?,
+            ),
         };
-        Ok(title.into_iter().chain([text]).collect::<Vec<_>>().join("\n\n"))
+        Ok(title
+            .into_iter()
+            .chain([text])
+            .collect::<Vec<_>>()
+            .join("\n\n"))
     }
 }
 
@@ -67,15 +86,19 @@ fn variables(ctx: Value) -> Map<String, Value> {
     Map::from_iter([("ctx".to_owned(), ctx)])
 }
 
-/// Returns an Adaptive Card with a block for each line. A `TextRun`, unlike a `TextBlock`, is not read as Markdown.
+/// Returns an Adaptive Card with a block for each line. A `TextRun`, unlike a `TextBlock`, is not
+/// read as Markdown.
 fn card(text: &str) -> Value {
     let block = |line: &str| {
         budget::tick();
         json!({"type": "RichTextBlock", "inlines": [{"type": "TextRun", "text": line}]})
     };
-    let blocks: Vec<Value> = text.lines().filter(|line| !line.trim().is_empty()).map(block).collect();
-    let content =
-        json!({"$schema": "http://adaptivecards.io/schemas/adaptive-card.json", "type": "AdaptiveCard", "version": "1.2", "body": blocks});
+    let blocks: Vec<Value> = text
+        .lines()
+        .filter(|line| !line.trim().is_empty())
+        .map(block)
+        .collect();
+    let content = json!({"$schema": "http://adaptivecards.io/schemas/adaptive-card.json", "type": "AdaptiveCard", "version": "1.2", "body": blocks});
     json!({"contentType": "application/vnd.microsoft.card.adaptive", "contentUrl": null, "content": content})
 }
 
@@ -102,12 +125,32 @@ mod tests {
     #[test]
     fn a_variable_stays_text() {
         let body = |source: &str, format, media_type| {
-            let message = Message::Template { title: None, template: Template::compile(source).unwrap(), ctx: json!({"a": "\"<!here>&"}) };
+            let message = Message::Template {
+                title: None,
+                template: Template::compile(source).unwrap(),
+                ctx: json!({"a": "\"<!here>&"}),
+            };
             message.body(format, media_type).unwrap()
         };
-        assert_eq!(body(r#"{"a":"{{ctx.a}}"}"#, Format::Webhook, "application/json"), r#"{"a":"\"<!here>&"}"#);
-        assert_eq!(body("<!here> {{ctx.a}}", Format::Slack, "application/json"), r#"{"text":"<!here> \"&lt;!here&gt;&amp;"}"#);
-        assert_eq!(body("{{ctx.a}}", Format::Chime, "application/json"), r#"{"Content":"\"<!here>&"}"#);
-        assert!(!body("a={{ctx.a}}", Format::Webhook, "application/x-www-form-urlencoded").contains('&'));
+        assert_eq!(
+            body(r#"{"a":"{{ctx.a}}"}"#, Format::Webhook, "application/json"),
+            r#"{"a":"\"<!here>&"}"#
+        );
+        assert_eq!(
+            body("<!here> {{ctx.a}}", Format::Slack, "application/json"),
+            r#"{"text":"<!here> \"&lt;!here&gt;&amp;"}"#
+        );
+        assert_eq!(
+            body("{{ctx.a}}", Format::Chime, "application/json"),
+            r#"{"Content":"\"<!here>&"}"#
+        );
+        assert!(
+            !body(
+                "a={{ctx.a}}",
+                Format::Webhook,
+                "application/x-www-form-urlencoded"
+            )
+            .contains('&')
+        );
     }
 }

@@ -1,5 +1,5 @@
-//! Delivers the cluster's events from the cluster state, so that the next cluster manager goes on with them. An event arrives twice if the
-//! manager changes between its delivery and its removal.
+//! Delivers the cluster's events from the cluster state, so that the next cluster manager goes on
+//! with them. An event arrives twice if the manager changes between its delivery and its removal.
 
 use super::events::ACTION;
 use super::{LATE_PAUSE, Message, RETRY_PAUSES, Recipient};
@@ -20,9 +20,14 @@ const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 const MESSAGE_BYTES_MAX: usize = 16 << 10;
 
-/// Queues an event for a channel. What the cluster state cannot take is sent from this node's memory.
+/// Queues an event for a channel. What the cluster state cannot take is sent from this node's
+/// memory.
 pub(super) fn add(services: &Services, channel: String, message: Value) {
-    let event = UnsentEvent { channel, message, at_millis: clock::wall_millis() };
+    let event = UnsentEvent {
+        channel,
+        message,
+        at_millis: clock::wall_millis(),
+    };
     let own = services.clone();
     services.tasks.spawn("notification-event", async move {
         let is_known = own.cluster.state().feature_level >= feature_level::UNSENT_EVENTS;
@@ -32,7 +37,11 @@ pub(super) fn add(services: &Services, channel: String, message: Value) {
                 return;
             }
         }
-        Recipient::Channel(event.channel).post(&own, Context::background(ACTION), Message::Event(event.message));
+        Recipient::Channel(event.channel).post(
+            &own,
+            Context::background(ACTION),
+            Message::Event(event.message),
+        );
     });
 }
 
@@ -44,9 +53,16 @@ pub(super) fn start(services: &Services) {
         let reconcile = |state: &ClusterState| {
             let mut wanted = Vec::new();
             if own.cluster.is_manager() {
-                wanted.extend(state.unsent_events.iter().map(|(id, event)| (id.clone(), Arc::clone(event))));
+                wanted.extend(
+                    state
+                        .unsent_events
+                        .iter()
+                        .map(|(id, event)| (id.clone(), Arc::clone(event))),
+                );
             }
-            deliveries.reconcile(wanted, |id: &String, event: Arc<UnsentEvent>| deliver(own.clone(), id.clone(), event));
+            deliveries.reconcile(wanted, |id: &String, event: Arc<UnsentEvent>| {
+                deliver(own.clone(), id.clone(), event)
+            });
             POLL_INTERVAL
         };
         own.cluster.for_each_state(reconcile).await;
@@ -58,7 +74,9 @@ async fn deliver(services: Services, id: String, event: Arc<UnsentEvent>) {
     let recipient = Recipient::Channel(event.channel.clone());
     let message = Message::Event(event.message.clone());
     let mut pauses = RETRY_PAUSES.into_iter();
-    while let Err(error) = Box::pin(recipient.send(&services, &Context::background(ACTION), &message)).await {
+    while let Err(error) =
+        Box::pin(recipient.send(&services, &Context::background(ACTION), &message)).await
+    {
         if error.class().is_refusal() || clock::wall_since(event.at_millis) >= DELIVERY_TIMEOUT {
             log::warn!(?recipient, %error, "a notification was not delivered");
             break;
@@ -77,5 +95,9 @@ async fn deliver(services: Services, id: String, event: Arc<UnsentEvent>) {
 #[tandem_common::boxed]
 async fn commit(services: &Services, command: OutboxCommand) -> bool {
     let context = Context::background(ACTION).within(COMMIT_TIMEOUT);
-    services.cluster.submit(&context, Command::Outbox(Box::new(command))).await.is_ok()
+    services
+        .cluster
+        .submit(&context, Command::Outbox(Box::new(command)))
+        .await
+        .is_ok()
 }

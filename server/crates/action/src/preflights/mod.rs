@@ -1,8 +1,8 @@
-//! Preflight checks: a cluster finds out whether it can do a piece of work, without doing it. A follower and its leader run the same code, and
-//! readiness compares the outcomes.
+//! Preflight checks: a cluster finds out whether it can do a piece of work, without doing it. A
+//! follower and its leader run the same code, and readiness compares the outcomes.
 //!
-//! A preflight check stores nothing, sends no message and is counted in no statistics. Each has one cause of failure if it can, so that a failure
-//! that both clusters have hides no other.
+//! A preflight check stores nothing, sends no message and is counted in no statistics. Each has one
+//! cause of failure if it can, so that a failure that both clusters have hides no other.
 
 mod client_cas;
 mod indices;
@@ -37,11 +37,12 @@ pub const NODE_LIMIT: Duration = Duration::from_secs(20);
 pub struct Preflight {
     /// What is tried.
     pub kind: Kind,
-    /// The name of the index, definition, file, connection or setting; empty if the preflight check is about the cluster.
+    /// The name of the index, definition, file, connection or setting; empty if the preflight check
+    /// is about the cluster.
     pub subject: String,
-    /// What the leader has there: the UUID of the cluster behind a connection, the value of a setting, or the UUID of a
-    /// snapshot; for a remote search, its own UUID. A write that has failed has the id of its document here, and a failed `set_aside`
-    /// its shard and count.
+    /// What the leader has there: the UUID of the cluster behind a connection, the value of a
+    /// setting, or the UUID of a snapshot; for a remote search, its own UUID. A write that has
+    /// failed has the id of its document here, and a failed `set_aside` its shard and count.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub wanted: String,
 }
@@ -49,7 +50,11 @@ pub struct Preflight {
 impl Preflight {
     /// Creates a preflight check that needs nothing of the leader.
     pub fn of(kind: Kind, subject: &str) -> Self {
-        Self { kind, subject: subject.to_owned(), wanted: String::new() }
+        Self {
+            kind,
+            subject: subject.to_owned(),
+            wanted: String::new(),
+        }
     }
 }
 
@@ -70,12 +75,14 @@ pub type Failures = BTreeMap<Preflight, (Failing, String)>;
 crate::requests! {
     HANDLERS by ask, |services: &Services, context|
 
-    /// Runs preflight checks once the node has this version of the cluster state. Returns those that fail, with the reasons.
+    /// Runs preflight checks once the node has this version of the cluster state. Returns those
+    /// that fail, with the reasons.
     RunPreflights { version: u64, #[serde(rename = "trials")] preflights: Vec<Preflight> }
         -> Vec<(Preflight, String)>, "Trials/Run" => "Trials/Run" {
         node::run(services, context, version, preflights).await
     }
-    /// The preflight checks that another node passes if its settings allow what those of this node allow.
+    /// The preflight checks that another node passes if its settings allow what those of this node
+    /// allow.
     GetSettingPreflights -> Vec<Preflight>, "Trials/Settings" => "Trials/Settings" {
         Ok([settings::preflights(services), client_cas::preflights(services)].concat())
     }
@@ -86,33 +93,65 @@ crate::requests! {
 /// # Errors
 /// A node does not finish in time.
 #[tandem_common::boxed]
-pub async fn run(services: &Services, context: &Context, preflights: &[Preflight]) -> Result<Failures> {
+pub async fn run(
+    services: &Services,
+    context: &Context,
+    preflights: &[Preflight],
+) -> Result<Failures> {
     let state = services.cluster.state();
     let here = services.cluster.local_node();
     let mut asked = Vec::new();
     for node in state.nodes.values() {
-        let preflights = preflights.iter().filter(|preflight| preflight.kind.nodes().has(node, here)).cloned().collect();
-        asked.push(ask_node(services, context, node, RunPreflights { version: state.version, preflights }));
+        let preflights = preflights
+            .iter()
+            .filter(|preflight| preflight.kind.nodes().has(node, here))
+            .cloned()
+            .collect();
+        asked.push(ask_node(
+            services,
+            context,
+            node,
+            RunPreflights {
+                version: state.version,
+                preflights,
+            },
+        ));
     }
     let responses = tandem_common::join_all(asked).await;
     let mut failed: BTreeMap<Preflight, (usize, &str, String)> = BTreeMap::new();
     for (node, response) in state.nodes.values().zip(responses) {
         for (preflight, reason) in response? {
-            failed.entry(preflight).or_insert((0, node.name.as_str(), reason)).0 += 1;
+            failed
+                .entry(preflight)
+                .or_insert((0, node.name.as_str(), reason))
+                .0 += 1;
         }
     }
     let mut failures = Failures::new();
     for (preflight, (count, node, reason)) in failed {
-        let tried_on = state.nodes.values().filter(|node| preflight.kind.nodes().has(node, here)).count();
+        let tried_on = state
+            .nodes
+            .values()
+            .filter(|node| preflight.kind.nodes().has(node, here))
+            .count();
         // Only the nodes that have a copy try these.
-        let is_partial = count < tried_on && !matches!(preflight.kind, Kind::Write | Kind::FieldTypes | Kind::SetAside);
-        let failure = if is_partial { (Failing::Somewhere, format!("on node [{node}]: {reason}")) } else { (Failing::Everywhere, reason) };
+        let is_partial = count < tried_on
+            && !matches!(
+                preflight.kind,
+                Kind::Write | Kind::FieldTypes | Kind::SetAside
+            );
+        let failure = if is_partial {
+            (Failing::Somewhere, format!("on node [{node}]: {reason}"))
+        } else {
+            (Failing::Everywhere, reason)
+        };
         failures.insert(preflight, failure);
     }
     Ok(failures)
 }
 
-/// Returns the preflight checks that another cluster passes if its settings allow what those of this cluster's nodes allow.
+/// Returns the preflight checks that another cluster passes if its settings allow what those of
+/// this cluster's nodes allow.
 ///
 /// # Errors
 /// As [`run`].
@@ -133,11 +172,25 @@ pub async fn of_settings(services: &Services, context: &Context) -> Result<BTree
 }
 
 /// Bounds the local node too, and names the node in an error.
-async fn ask_node<R>(services: &Services, context: &Context, node: &DiscoveryNode, request: R) -> Result<R::Response>
+async fn ask_node<R>(
+    services: &Services,
+    context: &Context,
+    node: &DiscoveryNode,
+    request: R,
+) -> Result<R::Response>
 where
     R: ask::Request<Services = Services>,
 {
-    let response = clock::timeout(NODE_LIMIT, ask(services, context, &node.id, request, NODE_LIMIT)).await;
+    let response = clock::timeout(
+        NODE_LIMIT,
+        ask(services, context, &node.id, request, NODE_LIMIT),
+    )
+    .await;
     let response = response.unwrap_or_else(|| Err(node::too_slow()));
-    response.map_err(|error| Error::unreachable(format!("node [{}] has not run its preflight checks: {error}", node.name)))
+    response.map_err(|error| {
+        Error::unreachable(format!(
+            "node [{}] has not run its preflight checks: {error}",
+            node.name
+        ))
+    })
 }

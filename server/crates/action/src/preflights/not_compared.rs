@@ -1,4 +1,5 @@
-//! The node and cluster settings that readiness does not compare, each with the reason. A new setting goes here or into `settings`.
+//! The node and cluster settings that readiness does not compare, each with the reason. A new
+//! setting goes here or into `settings`.
 
 use super::settings::compared;
 use tandem_common::pattern;
@@ -32,7 +33,8 @@ const NOT_COMPARED: &[&str] = &[
     // They tune replication, whose lag and state readiness sees.
     "plugins.replication.follower.index.* plugins.replication.follower.bulk_* plugins.replication.autofollow.*",
     "plugins.replication.replicate.delete_index plugins.replication.keep_deleted plugins.replication.leader.thread_pool.*",
-    // They change logs, notifications or the text of an answer, and refuse nothing. The salt is also a secret.
+    // They change logs, notifications or the text of an answer, and refuse nothing. The salt is
+    // also a secret.
     "log.format logger.* cluster.search.request.slowlog.* notifications.events.channels cluster.metadata.* search.phase_took_enabled",
     "plugins.security.compliance.salt plugins.security.restapi.password_validation_error_message search.insights.*",
     // They are compared under their new names.
@@ -41,9 +43,17 @@ const NOT_COMPARED: &[&str] = &[
 
 #[test]
 fn every_setting_that_a_node_obeys_is_either_compared_or_listed() {
-    let is_listed = |key: &str| NOT_COMPARED.iter().flat_map(|line| line.split(' ')).any(|text| pattern::matches(text, key));
-    let obeyed = catalogue::all().filter(|setting| !setting.scope.is_index() && setting.effect == Effect::Obeyed);
-    let in_both_or_neither: Vec<&str> =
-        obeyed.map(|setting| setting.key).filter(|key| is_listed(key) == compared().any(|setting| setting.key == *key)).collect();
+    let is_listed = |key: &str| {
+        NOT_COMPARED
+            .iter()
+            .flat_map(|line| line.split(' '))
+            .any(|text| pattern::matches(text, key))
+    };
+    let obeyed = catalogue::all()
+        .filter(|setting| !setting.scope.is_index() && setting.effect == Effect::Obeyed);
+    let in_both_or_neither: Vec<&str> = obeyed
+        .map(|setting| setting.key)
+        .filter(|key| is_listed(key) == compared().any(|setting| setting.key == *key))
+        .collect();
     assert!(in_both_or_neither.is_empty(), "{in_both_or_neither:?}");
 }

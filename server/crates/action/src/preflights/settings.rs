@@ -1,5 +1,6 @@
-//! The settings that decide which requests a node takes, and that can differ although the persistent settings of two clusters are
-//! equal: those of a node's own configuration, transient ones, and those that a standby does not take over.
+//! The settings that decide which requests a node takes, and that can differ although the
+//! persistent settings of two clusters are equal: those of a node's own configuration, transient
+//! ones, and those that a standby does not take over.
 //!
 //! Every other setting is listed in `not_compared`, with the reason.
 
@@ -10,7 +11,8 @@ use tandem_common::settings::origins::AllowedOrigins;
 use tandem_common::settings::{Definition, catalogue, split_list};
 use tandem_common::{Error, Result, Settings, pattern, units};
 
-/// A setting, and whether its value in the first settings allows all that its value in the second does.
+/// A setting, and whether its value in the first settings allows all that its value in the second
+/// does.
 type Rule = (&'static Definition, fn(&Settings, &Settings) -> bool);
 
 /// Makes a [`Rule`] of each setting, with the comparison of its row.
@@ -60,7 +62,8 @@ const RULES: &[Rule] = rules! {
         => |here, there| here == there || allows_the_same_origins(&here, &there);
 };
 
-/// The limits of memory. A standby may have smaller machines, so the default share of its memory is always enough.
+/// The limits of memory. A standby may have smaller machines, so the default share of its memory is
+/// always enough.
 const MEMORY_LIMITS: [&Definition; 5] = [
     catalogue::IN_FLIGHT_LIMIT.definition(),
     catalogue::REQUEST_BREAKER_LIMIT.definition(),
@@ -71,22 +74,32 @@ const MEMORY_LIMITS: [&Definition; 5] = [
 
 /// Returns the settings that are compared.
 pub(super) fn compared() -> impl Iterator<Item = &'static Definition> {
-    RULES.iter().map(|(setting, _)| *setting).chain(MEMORY_LIMITS)
+    RULES
+        .iter()
+        .map(|(setting, _)| *setting)
+        .chain(MEMORY_LIMITS)
 }
 
 /// Whether each of `items` matches one of `patterns`.
 fn covers(patterns: &[String], items: &[String]) -> bool {
-    items.iter().all(|item| patterns.iter().any(|text| pattern::matches(text, item)))
+    items
+        .iter()
+        .all(|item| patterns.iter().any(|text| pattern::matches(text, item)))
 }
 
 fn covers_in_any_case(patterns: &str, items: &str) -> bool {
-    covers(&split_list(&patterns.to_lowercase()), &split_list(&items.to_lowercase()))
+    covers(
+        &split_list(&patterns.to_lowercase()),
+        &split_list(&items.to_lowercase()),
+    )
 }
 
 fn allows_the_same_origins(here: &str, there: &str) -> bool {
     match (AllowedOrigins::parse(here), AllowedOrigins::parse(there)) {
         (Ok(AllowedOrigins::Any), _) => true,
-        (Ok(allowed), Ok(AllowedOrigins::Listed(origins))) => origins.iter().all(|origin| allowed.contains(origin)),
+        (Ok(allowed), Ok(AllowedOrigins::Listed(origins))) => {
+            origins.iter().all(|origin| allowed.contains(origin))
+        }
         _ => false,
     }
 }
@@ -98,21 +111,39 @@ pub(super) fn of_node(services: &Services) -> Settings {
     folded(settings)
 }
 
-/// Moves the values of old names to the new ones. The settings of a family become one list of `NAME:ITEM` under the family's key.
+/// Moves the values of old names to the new ones. The settings of a family become one list of
+/// `NAME:ITEM` under the family's key.
 fn folded(mut settings: Settings) -> Settings {
-    let servers = [catalogue::REINDEX_ALLOWLIST.get(&settings), catalogue::REINDEX_WHITELIST.get(&settings)].concat();
+    let servers = [
+        catalogue::REINDEX_ALLOWLIST.get(&settings),
+        catalogue::REINDEX_WHITELIST.get(&settings),
+    ]
+    .concat();
     settings.set(catalogue::REINDEX_ALLOWLIST.key, servers.join(","));
-    for (new, old) in
-        [(catalogue::ISM_ENABLED.key, catalogue::OLD_ISM_ENABLED.key), (catalogue::ISM_ALLOW_LIST.key, catalogue::OLD_ISM_ALLOW_LIST.key)]
-    {
+    for (new, old) in [
+        (catalogue::ISM_ENABLED.key, catalogue::OLD_ISM_ENABLED.key),
+        (
+            catalogue::ISM_ALLOW_LIST.key,
+            catalogue::OLD_ISM_ALLOW_LIST.key,
+        ),
+    ] {
         if let Some(value) = settings.get(new).or(settings.get(old)).cloned() {
             settings.insert(new, value);
         }
     }
-    for family in [catalogue::AUTHCZ_IMPERSONATION.definition(), catalogue::RESTAPI_ENDPOINTS_DISABLED.definition()] {
+    for family in [
+        catalogue::AUTHCZ_IMPERSONATION.definition(),
+        catalogue::RESTAPI_ENDPOINTS_DISABLED.definition(),
+    ] {
         let mut entries: Vec<String> = Vec::new();
         for name in settings.keys_under(family.prefix()) {
-            entries.extend(settings.list(&family.key_for(name)).into_iter().flatten().map(|item| format!("{name}:{item}")));
+            entries.extend(
+                settings
+                    .list(&family.key_for(name))
+                    .into_iter()
+                    .flatten()
+                    .map(|item| format!("{name}:{item}")),
+            );
         }
         settings.set(family.key, entries.join(","));
     }
@@ -124,26 +155,49 @@ pub(super) fn preflights(services: &Services) -> Vec<Preflight> {
     let settings = of_node(services);
     let switches = [
         ("http.cors.", catalogue::CORS_ENABLED.get(&settings)),
-        (catalogue::SYSTEM_INDICES.key, catalogue::SYSTEM_INDICES_ENABLED.get(&settings)),
+        (
+            catalogue::SYSTEM_INDICES.key,
+            catalogue::SYSTEM_INDICES_ENABLED.get(&settings),
+        ),
     ];
-    let in_effect = compared().filter(|setting| switches.iter().all(|(prefix, is_on)| *is_on || !setting.key.starts_with(prefix)));
-    in_effect.map(|setting| Preflight { wanted: text_of(&settings, setting), ..Preflight::of(Kind::Setting, setting.key) }).collect()
+    let in_effect = compared().filter(|setting| {
+        switches
+            .iter()
+            .all(|(prefix, is_on)| *is_on || !setting.key.starts_with(prefix))
+    });
+    in_effect
+        .map(|setting| Preflight {
+            wanted: text_of(&settings, setting),
+            ..Preflight::of(Kind::Setting, setting.key)
+        })
+        .collect()
 }
 
-/// Checks that `settings` allow what the value `wanted` of a setting allows, on a node with this much memory. Pure.
+/// Checks that `settings` allow what the value `wanted` of a setting allows, on a node with this
+/// much memory. Pure.
 pub(super) fn check(settings: &Settings, memory_bytes: u64, key: &str, wanted: &str) -> Result<()> {
-    let setting = compared().find(|setting| setting.key == key).ok_or_else(|| missing(key))?;
+    let setting = compared()
+        .find(|setting| setting.key == key)
+        .ok_or_else(|| missing(key))?;
     let own = text_of(settings, setting);
     let bytes = |text: &str| units::parse_memory(text, key, memory_bytes);
     let is_allowed = match RULES.iter().find(|(setting, _)| setting.key == key) {
         Some((_, allows)) => allows(settings, Settings::new().set(key, wanted)),
         None => bytes(&own)? >= bytes(wanted)?.min(bytes(setting.default)?),
     };
-    if is_allowed { Ok(()) } else { Err(Error::illegal_argument(format!("it is [{own}] here and [{wanted}] on the leader"))) }
+    if is_allowed {
+        Ok(())
+    } else {
+        Err(Error::illegal_argument(format!(
+            "it is [{own}] here and [{wanted}] on the leader"
+        )))
+    }
 }
 
 fn text_of(settings: &Settings, setting: &Definition) -> String {
-    settings.list(setting.key).map_or_else(|| setting.default.to_owned(), |items| items.join(","))
+    settings
+        .list(setting.key)
+        .map_or_else(|| setting.default.to_owned(), |items| items.join(","))
 }
 
 #[cfg(test)]
@@ -159,32 +213,64 @@ mod tests {
             ("search.allow_expensive_queries", "true", "false", true),
             ("search.allow_expensive_queries", "false", "true", false),
             ("action.auto_create_index", "false", "true", false),
-            ("reindex.remote.allowlist", "*.example:*", "a.example:9200,b.example:*", true),
-            ("reindex.remote.allowlist", "a.example:9200", "a.example:*", false),
+            (
+                "reindex.remote.allowlist",
+                "*.example:*",
+                "a.example:9200,b.example:*",
+                true,
+            ),
+            (
+                "reindex.remote.allowlist",
+                "a.example:9200",
+                "a.example:*",
+                false,
+            ),
             ("reindex.remote.allowlist", "", "", true),
             ("search.cancel_after_time_interval", "1ms", "-1", false),
             ("search.cancel_after_time_interval", "-1", "1m", true),
-            ("cat.shards.response.limit.number_of_shards", "5", "-1", false),
+            (
+                "cat.shards.response.limit.number_of_shards",
+                "5",
+                "-1",
+                false,
+            ),
             ("cluster.ingest.max_number_processors", "1", "2", false),
-            ("plugins.replication.follower.block.start", "true", "false", false),
+            (
+                "plugins.replication.follower.block.start",
+                "true",
+                "false",
+                false,
+            ),
             ("http.cors.allow-origin", "", "https://a.example", false),
-            ("http.cors.allow-origin", "/https://.*/", "https://a.example", true),
+            (
+                "http.cors.allow-origin",
+                "/https://.*/",
+                "https://a.example",
+                true,
+            ),
             ("http.cors.allow-origin", "https://a.example", "*", false),
             ("indices.breaker.request.limit", "1b", "30%", false),
             ("indices.breaker.request.limit", "30%", "20gb", true),
             ("indices.breaker.request.limit", "10%", "10%", true),
             ("path.data", "a", "a", false),
         ] {
-            assert_eq!(check(Settings::new().set(key, here), 1 << 30, key, there).is_ok(), passes, "{key}: {here}, {there}");
+            assert_eq!(
+                check(Settings::new().set(key, here), 1 << 30, key, there).is_ok(),
+                passes,
+                "{key}: {here}, {there}"
+            );
         }
     }
 
     #[test]
     fn each_user_may_impersonate_those_that_it_may_on_the_leader() {
         let family = catalogue::AUTHCZ_IMPERSONATION.definition();
-        let with = |user: &str, others: &str| folded(Settings::new().set(family.key_for(user), others).clone());
+        let with = |user: &str, others: &str| {
+            folded(Settings::new().set(family.key_for(user), others).clone())
+        };
         let wanted = text_of(&with("shop", "ann,bob"), family);
-        let passes = [with("shop", "*"), with("shop", "ann"), with("other", "*")].map(|here| check(&here, 0, family.key, &wanted).is_ok());
+        let passes = [with("shop", "*"), with("shop", "ann"), with("other", "*")]
+            .map(|here| check(&here, 0, family.key, &wanted).is_ok());
         assert_eq!(passes, [true, false, false]);
     }
 }

@@ -1,7 +1,8 @@
-//! The preflight check of a write: a document of an index runs through its pipelines and its mapping again, and is not stored.
+//! The preflight check of a write: a document of an index runs through its pipelines and its
+//! mapping again, and is not stored.
 //!
-//! A stored document may fail in a pipeline that has changed it before. So the follower names the one that it has tried, and the leader
-//! tries the same.
+//! A stored document may fail in a pipeline that has changed it before. So the follower names the
+//! one that it has tried, and the leader tries the same.
 
 use super::node::missing;
 use crate::Services;
@@ -15,13 +16,23 @@ use tandem_state::ClusterState;
 /// A larger document is not tried, because a round has one of each index.
 const SOURCE_BYTES_MAX: usize = 256 * 1024;
 
-/// Tries the document `id` if this node has the primary of the first shard. An empty `id` is set to that of some document. It blocks.
-pub(super) fn run(services: &Services, state: &ClusterState, name: &str, id: &mut String) -> Result<()> {
+/// Tries the document `id` if this node has the primary of the first shard. An empty `id` is set to
+/// that of some document. It blocks.
+pub(super) fn run(
+    services: &Services,
+    state: &ClusterState,
+    name: &str,
+    id: &mut String,
+) -> Result<()> {
     let index = state.index(name)?;
-    let Ok((shard, _)) = services.indices.active_primary(&(index.uuid.clone(), 0)) else { return Ok(()) };
+    let Ok((shard, _)) = services.indices.active_primary(&(index.uuid.clone(), 0)) else {
+        return Ok(());
+    };
     let searcher = shard.searcher();
     if id.is_empty() {
-        let Some(sample) = searcher.sample_id()? else { return Ok(()) };
+        let Some(sample) = searcher.sample_id()? else {
+            return Ok(());
+        };
         *id = sample;
     }
     let id = id.as_str();
@@ -30,15 +41,37 @@ pub(super) fn run(services: &Services, state: &ClusterState, name: &str, id: &mu
         return Ok(());
     }
     // A pipeline that is missing is a problem of the definitions.
-    let named = [DEFAULT_PIPELINE.text(&index.settings), FINAL_PIPELINE.text(&index.settings)];
-    let pipelines: Vec<&str> = named.into_iter().filter(|pipeline| state.ingest_pipelines.contains_key(*pipeline)).collect();
-    let metadata = Metadata { index: name.to_owned(), id: Some(id.to_owned()), routing: found.routing, ..Metadata::default() };
+    let named = [
+        DEFAULT_PIPELINE.text(&index.settings),
+        FINAL_PIPELINE.text(&index.settings),
+    ];
+    let pipelines: Vec<&str> = named
+        .into_iter()
+        .filter(|pipeline| state.ingest_pipelines.contains_key(*pipeline))
+        .collect();
+    let metadata = Metadata {
+        index: name.to_owned(),
+        id: Some(id.to_owned()),
+        routing: found.routing,
+        ..Metadata::default()
+    };
     let source = if pipelines.is_empty() {
         Some(found.source)
     } else {
-        run_pipelines(&services.ingest, state, &pipelines, &metadata, &found.source)?
+        run_pipelines(
+            &services.ingest,
+            state,
+            &pipelines,
+            &metadata,
+            &found.source,
+        )?
     };
     let Some(source) = source else { return Ok(()) };
-    index.mapping.parse_document_within(id, &source, ParseMode::Strict, DocumentLimits::from_settings(&index.settings))?;
+    index.mapping.parse_document_within(
+        id,
+        &source,
+        ParseMode::Strict,
+        DocumentLimits::from_settings(&index.settings),
+    )?;
     Ok(())
 }

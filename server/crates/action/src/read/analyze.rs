@@ -24,28 +24,50 @@ pub struct AnalyzeTextRequest {
 /// Analyzes the texts and returns their tokens.
 ///
 /// # Errors
-/// The request has conflicting options, names an unknown index or component, or produces too many tokens.
+/// The request has conflicting options, names an unknown index or component, or produces too many
+/// tokens.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, _context: &Context, request: AnalyzeTextRequest) -> Result<AnalyzeOutcome> {
+pub async fn execute(
+    services: &Services,
+    _context: &Context,
+    request: AnalyzeTextRequest,
+) -> Result<AnalyzeOutcome> {
     validate(&request)?;
-    let AnalyzeTextRequest { index, field, mut analyze } = request;
+    let AnalyzeTextRequest {
+        index,
+        field,
+        mut analyze,
+    } = request;
     analyze.token_count_max = MAX_TOKEN_COUNT.default_value();
     let Some(name) = index else {
-        let describes_itself =
-            analyze.analyzer.is_some() || analyze.tokenizer.is_some() || !analyze.filters.is_empty() || !analyze.char_filters.is_empty();
+        let describes_itself = analyze.analyzer.is_some()
+            || analyze.tokenizer.is_some()
+            || !analyze.filters.is_empty()
+            || !analyze.char_filters.is_empty();
         if field.is_some() && !describes_itself {
-            return Err(Error::illegal_argument("analysis based on a specific field requires an index"));
+            return Err(Error::illegal_argument(
+                "analysis based on a specific field requires an index",
+            ));
         }
-        return blocking::run_in(Lane::Requests, move || AnalyzerRegistry::default().answer(&analyze)).await;
+        return blocking::run_in(Lane::Requests, move || {
+            AnalyzerRegistry::default().answer(&analyze)
+        })
+        .await;
     };
     let index = index_named(&services.cluster, name)?;
     analyze.token_count_max = MAX_TOKEN_COUNT.get(&index.settings);
     analyze.of_index = true;
     if analyze.analyzer.is_none() && analyze.normalizer.is_none() {
-        analyze.field = field.map(|field| analysis_of(&index, &field)).transpose()?.flatten();
+        analyze.field = field
+            .map(|field| analysis_of(&index, &field))
+            .transpose()?
+            .flatten();
     }
     let indices = std::sync::Arc::clone(&services.indices);
-    blocking::run_in(Lane::Requests, move || indices.analyzers_to_show(&index)?.answer(&analyze)).await
+    blocking::run_in(Lane::Requests, move || {
+        indices.analyzers_to_show(&index)?.answer(&analyze)
+    })
+    .await
 }
 
 /// Resolves an index name or alias to exactly one index. Wildcards are not expanded.
@@ -53,12 +75,20 @@ fn index_named(cluster: &ClusterService, name: String) -> Result<std::sync::Arc<
     if name == "_all" {
         return Err(Error::IndexNotFoundForWrite { index: name });
     }
-    let options = IndicesOptions { expand_open: false, allow_no_indices: false, ..IndicesOptions::default() };
-    let names = IndexNames { names: vec![name.clone()], options };
-    let found = resolve::indices(&cluster.state(), &names, Purpose::Open).map_err(|error| match error {
-        Error::IndexNotFound { index } => Error::IndexNotFoundForWrite { index },
-        other => other,
-    })?;
+    let options = IndicesOptions {
+        expand_open: false,
+        allow_no_indices: false,
+        ..IndicesOptions::default()
+    };
+    let names = IndexNames {
+        names: vec![name.clone()],
+        options,
+    };
+    let found =
+        resolve::indices(&cluster.state(), &names, Purpose::Open).map_err(|error| match error {
+            Error::IndexNotFound { index } => Error::IndexNotFoundForWrite { index },
+            other => other,
+        })?;
     match found.as_slice() {
         [index] => Ok(std::sync::Arc::clone(index)),
         [] => Err(Error::IndexNotFoundForWrite { index: name }),
@@ -74,21 +104,32 @@ fn index_named(cluster: &ClusterService, name: String) -> Result<std::sync::Arc<
 
 /// Returns how a field is analyzed, or `None` if it is unmapped.
 fn analysis_of(index: &IndexMetadata, field: &str) -> Result<Option<FieldAnalysis>> {
-    let Some((_, leaf)) = index.mapping.field(field) else { return Ok(None) };
+    let Some((_, leaf)) = index.mapping.field(field) else {
+        return Ok(None);
+    };
     let options = leaf.options();
     match (leaf.field_type, &options.normalizer) {
-        (FieldType::Text, _) => Ok(Some(FieldAnalysis::Analyzer(options.analyzer.clone(), options.position_increment_gap))),
+        (FieldType::Text, _) => Ok(Some(FieldAnalysis::Analyzer(
+            options.analyzer.clone(),
+            options.position_increment_gap,
+        ))),
         (FieldType::Keyword, Some(name)) => Ok(Some(FieldAnalysis::Normalizer(name.clone()))),
         (FieldType::Keyword, None) => Ok(Some(FieldAnalysis::Keyword)),
-        _ => {
-            Err(Error::illegal_argument(format!("Can't process field [{field}], Analysis requests are only supported on tokenized fields")))
-        }
+        _ => Err(Error::illegal_argument(format!(
+            "Can't process field [{field}], Analysis requests are only supported on tokenized fields"
+        ))),
     }
 }
 
 fn validate(request: &AnalyzeTextRequest) -> Result<()> {
-    let AnalyzeTextRequest { index, field, analyze } = request;
-    let has_parts = analyze.tokenizer.is_some() || !analyze.filters.is_empty() || !analyze.char_filters.is_empty();
+    let AnalyzeTextRequest {
+        index,
+        field,
+        analyze,
+    } = request;
+    let has_parts = analyze.tokenizer.is_some()
+        || !analyze.filters.is_empty()
+        || !analyze.char_filters.is_empty();
     let mut reasons = Vec::new();
     let mut add = |wrong: bool, reason: &str| {
         if wrong {
@@ -97,13 +138,29 @@ fn validate(request: &AnalyzeTextRequest) -> Result<()> {
     };
     add(analyze.texts.is_empty(), "text is missing");
     let has_normalizer = analyze.normalizer.is_some();
-    add(index.is_none() && has_normalizer, "index is required if normalizer is specified");
+    add(
+        index.is_none() && has_normalizer,
+        "index is required if normalizer is specified",
+    );
     add(
         has_normalizer && (analyze.tokenizer.is_some() || analyze.analyzer.is_some()),
         "tokenizer/analyze should be null if normalizer is specified",
     );
-    add(analyze.analyzer.is_some() && has_parts, "cannot define extra components on a named analyzer");
-    add(has_normalizer && has_parts, "cannot define extra components on a named normalizer");
-    add(field.is_some() && has_parts, "cannot define extra components on a field-specific analyzer");
-    if reasons.is_empty() { Ok(()) } else { Err(Error::ActionRequestValidation { reasons }) }
+    add(
+        analyze.analyzer.is_some() && has_parts,
+        "cannot define extra components on a named analyzer",
+    );
+    add(
+        has_normalizer && has_parts,
+        "cannot define extra components on a named normalizer",
+    );
+    add(
+        field.is_some() && has_parts,
+        "cannot define extra components on a field-specific analyzer",
+    );
+    if reasons.is_empty() {
+        Ok(())
+    } else {
+        Err(Error::ActionRequestValidation { reasons })
+    }
 }

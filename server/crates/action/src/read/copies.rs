@@ -7,13 +7,17 @@ use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::settings::catalogue::{ADAPTIVE_REPLICA_SELECTION, SHARD_COUNT_LIMIT};
 use tandem_common::{Context, Error, IndexUuid, NodeId, PrimaryTerm, Result, budget, pattern};
-use tandem_state::{ClusterState, DiscoveryNode, IndexMetadata, IndexOrigin, IndexState, ShardRouting};
+use tandem_state::{
+    ClusterState, DiscoveryNode, IndexMetadata, IndexOrigin, IndexState, ShardRouting,
+};
 
 /// How long a read waits when a shard has no started copy.
 pub(super) const NO_COPY_WAIT: Duration = Duration::from_secs(2);
-/// How long a search of several indices waits for one that is being restored, in case this node has only not heard of the end yet.
+/// How long a search of several indices waits for one that is being restored, in case this node has
+/// only not heard of the end yet.
 const UNRESTORED_WAIT: Duration = Duration::from_millis(100);
-/// How long a read waits for a newer cluster state before it retries, when its copy is no longer on the expected node.
+/// How long a read waits for a newer cluster state before it retries, when its copy is no longer on
+/// the expected node.
 const MOVED_WAIT: Duration = Duration::from_millis(50);
 
 /// A started shard copy.
@@ -29,7 +33,8 @@ pub(crate) struct Copy {
 pub(crate) enum Preference {
     /// Any copy, ranked by adaptive replica selection if that is enabled.
     Any,
-    /// The primary, which has the latest operation. Without a valid node lease: any copy, the last known primary first.
+    /// The primary, which has the latest operation. Without a valid node lease: any copy, the last
+    /// known primary first.
     Latest,
     Primary {
         only: bool,
@@ -54,8 +59,15 @@ impl Preference {
     /// # Errors
     /// An unknown value that starts with `_`.
     pub(crate) fn parse(text: Option<&str>) -> Result<Preference> {
-        let Some(text) = text.filter(|text| !text.is_empty()) else { return Ok(Preference::Any) };
-        let names = |list: &str| list.split(',').inspect(|_| budget::tick()).map(str::to_owned).collect();
+        let Some(text) = text.filter(|text| !text.is_empty()) else {
+            return Ok(Preference::Any);
+        };
+        let names = |list: &str| {
+            list.split(',')
+                .inspect(|_| budget::tick())
+                .map(str::to_owned)
+                .collect()
+        };
         let text = match text.strip_prefix("_shards:") {
             Some(rest) => match rest.split_once('|') {
                 Some((_, preference)) => preference,
@@ -70,10 +82,23 @@ impl Preference {
             "_replica_first" => Preference::Replica { only: false },
             "_local" => Preference::Local { only: false },
             "_only_local" => Preference::Local { only: true },
-            _ => match (text.strip_prefix("_only_nodes:"), text.strip_prefix("_prefer_nodes:")) {
-                (Some(list), _) => Preference::Nodes { names: names(list), only: true },
-                (_, Some(list)) => Preference::Nodes { names: names(list), only: false },
-                _ if text.starts_with('_') => return Err(Error::illegal_argument(format!("no Preference for [{text}]"))),
+            _ => match (
+                text.strip_prefix("_only_nodes:"),
+                text.strip_prefix("_prefer_nodes:"),
+            ) {
+                (Some(list), _) => Preference::Nodes {
+                    names: names(list),
+                    only: true,
+                },
+                (_, Some(list)) => Preference::Nodes {
+                    names: names(list),
+                    only: false,
+                },
+                _ if text.starts_with('_') => {
+                    return Err(Error::illegal_argument(format!(
+                        "no Preference for [{text}]"
+                    )));
+                }
                 _ => Preference::Session(text.to_owned()),
             },
         })
@@ -92,14 +117,25 @@ impl Preference {
     }
 }
 
-/// Returns the started copies of a shard in the order to try them. `turn` is the round-robin counter. Pure.
-fn ordered(state: &ClusterState, index: &IndexUuid, shard: u32, me: &NodeId, preference: &Preference, turn: usize) -> Vec<Copy> {
+/// Returns the started copies of a shard in the order to try them. `turn` is the round-robin
+/// counter. Pure.
+fn ordered(
+    state: &ClusterState,
+    index: &IndexUuid,
+    shard: u32,
+    me: &NodeId,
+    preference: &Preference,
+    turn: usize,
+) -> Vec<Copy> {
     let copies = state.copies(index, shard);
     let serving = copies.iter().filter(|copy| copy.is_started());
-    let placed: Vec<(&ShardRouting, &DiscoveryNode)> =
-        serving.filter_map(|copy| Some((copy, state.nodes.get(copy.node.as_ref()?)?))).collect();
+    let placed: Vec<(&ShardRouting, &DiscoveryNode)> = serving
+        .filter_map(|copy| Some((copy, state.nodes.get(copy.node.as_ref()?)?)))
+        .collect();
     let turn = match preference {
-        Preference::Session(text) => text.bytes().fold(7usize, |hash, byte| hash.wrapping_mul(31).wrapping_add(usize::from(byte))),
+        Preference::Session(text) => text.bytes().fold(7usize, |hash, byte| {
+            hash.wrapping_mul(31).wrapping_add(usize::from(byte))
+        }),
         _ => turn,
     };
     let mut first = Vec::new();
@@ -107,7 +143,10 @@ fn ordered(state: &ClusterState, index: &IndexUuid, shard: u32, me: &NodeId, pre
     for step in 0..placed.len() {
         let (copy, node) = placed[(turn.wrapping_add(step)) % placed.len()];
         let address = (node.id != *me).then(|| node.transport_address.clone());
-        let found = Copy { node: node.id.clone(), address };
+        let found = Copy {
+            node: node.id.clone(),
+            address,
+        };
         match preference.prefers(copy, node, me) {
             (true, _) => first.push(found),
             (false, true) => {}
@@ -133,8 +172,13 @@ pub(crate) async fn of_shard(
     static TURN: AtomicUsize = AtomicUsize::new(0);
     let turn = TURN.fetch_add(1, Ordering::Relaxed);
     let me = &services.cluster.local_node().id;
-    let without_manager = *preference == Preference::Latest && services.cluster.check_lease().is_err();
-    let preference = if without_manager { &Preference::Primary { only: false } } else { preference };
+    let without_manager =
+        *preference == Preference::Latest && services.cluster.check_lease().is_err();
+    let preference = if without_manager {
+        &Preference::Primary { only: false }
+    } else {
+        preference
+    };
     let find = |state: &ClusterState| {
         if is_part(state, index) {
             return None;
@@ -151,32 +195,49 @@ pub(crate) async fn of_shard(
     Ok(found)
 }
 
-/// Whether an index is being copied from another, and so is not readable until all of its shards have been.
+/// Whether an index is being copied from another, and so is not readable until all of its shards
+/// have been.
 fn is_part(state: &ClusterState, index: &IndexMetadata) -> bool {
     let is_copied = |index: &IndexMetadata| match &index.origin {
         IndexOrigin::Snapshot(_) => index.awaits_archive(),
         origin => *origin != IndexOrigin::Empty,
     };
-    is_copied(index) && state.index_by_uuid(&index.uuid).is_some_and(|now| is_copied(now) && !now.all_shards_have_started())
+    is_copied(index)
+        && state
+            .index_by_uuid(&index.uuid)
+            .is_some_and(|now| is_copied(now) && !now.all_shards_have_started())
 }
 
-/// Returns the node of a copy that a read could use now: this node, if the preference leaves the choice.
+/// Returns the node of a copy that a read could use now: this node, if the preference leaves the
+/// choice.
 pub(super) fn nearest(
     services: &Services,
     state: &ClusterState,
     (index, shard): (&IndexMetadata, u32),
     preference: &Preference,
 ) -> Option<NodeId> {
-    let preference = if *preference == Preference::Any { &Preference::Local { only: false } } else { preference };
+    let preference = if *preference == Preference::Any {
+        &Preference::Local { only: false }
+    } else {
+        preference
+    };
     if is_part(state, index) {
         return None;
     }
-    let found = ordered(state, &index.uuid, shard, &services.cluster.local_node().id, preference, 0);
+    let found = ordered(
+        state,
+        &index.uuid,
+        shard,
+        &services.cluster.local_node().id,
+        preference,
+        0,
+    );
     found.into_iter().next().map(|copy| copy.node)
 }
 
-/// Iterates over the copies of a shard until one serves a read. If all fail and the last one was missing from its node, the shard may have
-/// moved, so the copies are resolved again until `patience` runs out.
+/// Iterates over the copies of a shard until one serves a read. If all fail and the last one was
+/// missing from its node, the shard may have moved, so the copies are resolved again until
+/// `patience` runs out.
 pub(super) struct CopyIterator<'a> {
     services: &'a Services,
     context: &'a Context,
@@ -201,13 +262,25 @@ impl<'a> CopyIterator<'a> {
         patience: Duration,
     ) -> Self {
         let until = clock::now() + patience;
-        Self { services, context, index, shard, preference, until, seen: 0, seen_term: None, left: Vec::new().into_iter(), missed: None }
+        Self {
+            services,
+            context,
+            index,
+            shard,
+            preference,
+            until,
+            seen: 0,
+            seen_term: None,
+            left: Vec::new().into_iter(),
+            missed: None,
+        }
     }
 
     /// Returns the next copy to try.
     ///
     /// # Errors
-    /// No copy is started, the index was closed meanwhile, or all copies have failed, in which case the last error is returned.
+    /// No copy is started, the index was closed meanwhile, or all copies have failed, in which case
+    /// the last error is returned.
     pub(super) async fn next(&mut self) -> Result<Copy> {
         loop {
             if let Some(copy) = self.left.next() {
@@ -215,26 +288,45 @@ impl<'a> CopyIterator<'a> {
             }
             let cluster = &self.services.cluster;
             if let Some(last) = self.missed.take() {
-                if self.index.state == IndexState::Open && is_closed(&cluster.state(), &self.index.uuid) {
-                    return Err(Error::IndexClosed { index: self.index.name.clone(), uuid: self.index.uuid.clone() });
+                if self.index.state == IndexState::Open
+                    && is_closed(&cluster.state(), &self.index.uuid)
+                {
+                    return Err(Error::IndexClosed {
+                        index: self.index.name.clone(),
+                        uuid: self.index.uuid.clone(),
+                    });
                 }
                 // A copy that has become the primary meanwhile may now be able to serve.
-                let has_failed_over = self.primary_term() > self.seen_term && !self.context.remaining().is_zero();
+                let has_failed_over =
+                    self.primary_term() > self.seen_term && !self.context.remaining().is_zero();
                 if !last.is_absence() || (clock::now() >= self.until && !has_failed_over) {
                     return Err(last);
                 }
-                let newer = cluster.wait_for(self.context, |state| (state.version > self.seen).then_some(()));
+                let newer = cluster.wait_for(self.context, |state| {
+                    (state.version > self.seen).then_some(())
+                });
                 clock::timeout(MOVED_WAIT, newer).await;
             }
             self.seen = cluster.state().version;
             self.seen_term = self.primary_term();
-            self.left = of_shard(self.services, self.context, self.index, self.shard, self.preference).await?.into_iter();
+            self.left = of_shard(
+                self.services,
+                self.context,
+                self.index,
+                self.shard,
+                self.preference,
+            )
+            .await?
+            .into_iter();
         }
     }
 
     fn primary_term(&self) -> Option<PrimaryTerm> {
         let state = self.services.cluster.state();
-        let shard = state.index_by_uuid(&self.index.uuid)?.shards.get(self.shard as usize)?;
+        let shard = state
+            .index_by_uuid(&self.index.uuid)?
+            .shards
+            .get(self.shard as usize)?;
         Some(shard.primary_term)
     }
 
@@ -251,24 +343,44 @@ impl<'a> CopyIterator<'a> {
     }
 }
 
-/// Whether an index is closed. A retired one does not count, because its name may belong to an open index by now.
+/// Whether an index is closed. A retired one does not count, because its name may belong to an open
+/// index by now.
 pub(super) fn is_closed(state: &ClusterState, index: &IndexUuid) -> bool {
-    !state.retired.contains_key(index) && state.index_by_uuid(index).is_some_and(|index| index.state != IndexState::Open)
+    !state.retired.contains_key(index)
+        && state
+            .index_by_uuid(index)
+            .is_some_and(|index| index.state != IndexState::Open)
 }
 
-/// Fails almost at once for an index that is still to come from the archive. That may take hours, in which a search of several indices
-/// should not be slow for those that are whole.
-pub(super) async fn refuse_unrestored(services: &Services, context: &Context, index: &IndexMetadata, shard: u32) -> Result<()> {
+/// Fails almost at once for an index that is still to come from the archive. That may take hours,
+/// in which a search of several indices should not be slow for those that are whole.
+pub(super) async fn refuse_unrestored(
+    services: &Services,
+    context: &Context,
+    index: &IndexMetadata,
+    shard: u32,
+) -> Result<()> {
     if !index.awaits_archive() {
         return Ok(());
     }
-    let restored = services.cluster.wait_for(context, |state| (!state.still_awaits_archive(index)).then_some(()));
-    clock::timeout(UNRESTORED_WAIT, restored).await.flatten().ok_or_else(|| no_active_copy(index, shard))
+    let restored = services.cluster.wait_for(context, |state| {
+        (!state.still_awaits_archive(index)).then_some(())
+    });
+    clock::timeout(UNRESTORED_WAIT, restored)
+        .await
+        .flatten()
+        .ok_or_else(|| no_active_copy(index, shard))
 }
 
 fn no_active_copy(index: &IndexMetadata, shard: u32) -> Error {
-    let cause = if index.awaits_archive() { ": the index is not restored yet" } else { "" };
-    Error::NoShardAvailable { reason: format!("no active copy of shard [{}][{shard}]{cause}", index.name) }
+    let cause = if index.awaits_archive() {
+        ": the index is not restored yet"
+    } else {
+        ""
+    };
+    Error::NoShardAvailable {
+        reason: format!("no active copy of shard [{}][{shard}]{cause}", index.name),
+    }
 }
 
 /// Returns the shard numbers of a `_shards:` preference, or `None` for all shards.
@@ -276,10 +388,20 @@ fn no_active_copy(index: &IndexMetadata, shard: u32) -> Error {
 /// # Errors
 /// An entry is not a number.
 pub(crate) fn shards_of(preference: Option<&str>) -> Result<Option<Vec<u32>>> {
-    let Some(list) = preference.and_then(|text| text.strip_prefix("_shards:")) else { return Ok(None) };
+    let Some(list) = preference.and_then(|text| text.strip_prefix("_shards:")) else {
+        return Ok(None);
+    };
     let list = list.split_once('|').map_or(list, |(list, _)| list);
-    let number = |text: &str| text.trim().parse().map_err(|_| Error::NumberFormat { input: text.to_owned() });
-    list.split(',').inspect(|_| budget::tick()).map(number).collect::<Result<Vec<u32>>>().map(Some)
+    let number = |text: &str| {
+        text.trim().parse().map_err(|_| Error::NumberFormat {
+            input: text.to_owned(),
+        })
+    };
+    list.split(',')
+        .inspect(|_| budget::tick())
+        .map(number)
+        .collect::<Result<Vec<u32>>>()
+        .map(Some)
 }
 
 /// Leaves only the shards that a preference names.
@@ -297,26 +419,44 @@ pub(super) fn retain_named(targets: &mut Vec<Target>, preference: Option<&str>) 
 ///
 /// # Errors
 /// There are more shards than the cluster allows, or `_only_nodes` names no node.
-pub(super) fn check_search(services: &Services, targets: &[Target], preference: &Preference) -> Result<()> {
+pub(super) fn check_search(
+    services: &Services,
+    targets: &[Target],
+    preference: &Preference,
+) -> Result<()> {
     let count = targets.len() as i64;
     let limit = SHARD_COUNT_LIMIT.get(&services.cluster_settings());
     if count > limit {
-        let advice = format!("Update [{}] to a greater value to query that many shards at the same time.", SHARD_COUNT_LIMIT.key);
-        return Err(Error::illegal_argument(format!("Trying to query {count} shards, which is over the limit of {limit}. {advice}")));
+        let advice = format!(
+            "Update [{}] to a greater value to query that many shards at the same time.",
+            SHARD_COUNT_LIMIT.key
+        );
+        return Err(Error::illegal_argument(format!(
+            "Trying to query {count} shards, which is over the limit of {limit}. {advice}"
+        )));
     }
     if let (Preference::Nodes { names, only: true }, Some(first)) = (preference, targets.first())
-        && !services.cluster.state().nodes.values().any(|node| is_named(node, names))
+        && !services
+            .cluster
+            .state()
+            .nodes
+            .values()
+            .any(|node| is_named(node, names))
     {
         let names = names.join(",");
         let index = &first.index.name;
         let shard = first.shard;
-        return Err(Error::illegal_argument(format!("no data nodes with criteria [{names}] found for shard: [{index}][{shard}]")));
+        return Err(Error::illegal_argument(format!(
+            "no data nodes with criteria [{names}] found for shard: [{index}][{shard}]"
+        )));
     }
     Ok(())
 }
 
 fn is_named(node: &DiscoveryNode, names: &[String]) -> bool {
-    names.iter().any(|name| *name == node.id.0 || pattern::matches(name, &node.name))
+    names
+        .iter()
+        .any(|name| *name == node.id.0 || pattern::matches(name, &node.name))
 }
 
 #[cfg(test)]
@@ -342,12 +482,21 @@ mod tests {
                 feature_level: FEATURE_LEVEL,
             };
             state.nodes.insert(node.id.clone(), node);
-            let mut copy = ShardRouting::unassigned(name == "n2", Unassigned::new(UnassignedReason::IndexCreated, 0));
+            let mut copy = ShardRouting::unassigned(
+                name == "n2",
+                Unassigned::new(UnassignedReason::IndexCreated, 0),
+            );
             copy.assign(NodeId(name.into()), AllocationId(name.into()));
             copy.state = CopyState::Started;
             copies.push(copy);
         }
-        state.routing.insert(IndexUuid("u".into()), Arc::new(IndexRouting { index: "i".into(), shards: vec![copies] }));
+        state.routing.insert(
+            IndexUuid("u".into()),
+            Arc::new(IndexRouting {
+                index: "i".into(),
+                shards: vec![copies],
+            }),
+        );
         state
     }
 
@@ -357,7 +506,10 @@ mod tests {
         let me = NodeId("n1".into());
         let order = |preference: Option<&str>, turn| -> Vec<String> {
             let preference = Preference::parse(preference).unwrap();
-            ordered(&state, &IndexUuid("u".into()), 0, &me, &preference, turn).into_iter().map(|copy| copy.node.0).collect()
+            ordered(&state, &IndexUuid("u".into()), 0, &me, &preference, turn)
+                .into_iter()
+                .map(|copy| copy.node.0)
+                .collect()
         };
         assert_eq!(order(None, 0), ["n1", "n2", "n3"]);
         assert_eq!(order(None, 1), ["n2", "n3", "n1"]);
@@ -368,8 +520,15 @@ mod tests {
         assert_eq!(order(Some("_only_local"), 1), ["n1"]);
         assert_eq!(order(Some("_only_nodes:n3,x"), 0), ["n3"]);
         assert_eq!(order(Some("_prefer_nodes:n3"), 0), ["n3", "n1", "n2"]);
-        assert_eq!(order(Some("me"), 0), order(Some("me"), 5), "a session keeps to its copies");
+        assert_eq!(
+            order(Some("me"), 0),
+            order(Some("me"), 5),
+            "a session keeps to its copies"
+        );
         assert!(Preference::parse(Some("_unknown")).is_err());
-        assert_eq!(shards_of(Some("_shards:0,2|_local")).unwrap(), Some(vec![0, 2]));
+        assert_eq!(
+            shards_of(Some("_shards:0,2|_local")).unwrap(),
+            Some(vec![0, 2])
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! `cluster:admin/scripts/painless/execute`: runs a script alone, or on a document that the request supplies.
+//! `cluster:admin/scripts/painless/execute`: runs a script alone, or on a document that the request
+//! supplies.
 
 use super::shard_read::{self, ShardRead};
 use super::{get, lookups, permission};
@@ -38,22 +39,53 @@ pub struct ContextSetup {
 /// # Errors
 /// A stored script, no such index, an invalid document, or the script's own error.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, script: Script, script_context: ExecuteContext) -> Result<Value> {
+pub async fn execute(
+    services: &Services,
+    context: &Context,
+    script: Script,
+    script_context: ExecuteContext,
+) -> Result<Value> {
     if script.id.is_some() {
         return Err(Error::invalid_request("only inline scripts are supported"));
     }
-    let (is_filter, ContextSetup { index, document, mut search }) = match script_context {
-        ExecuteContext::Test => return blocking::run_in(Lane::Requests, move || run_alone(&script)).await,
+    let (
+        is_filter,
+        ContextSetup {
+            index,
+            document,
+            mut search,
+        },
+    ) = match script_context {
+        ExecuteContext::Test => {
+            return blocking::run_in(Lane::Requests, move || run_alone(&script)).await;
+        }
         ExecuteContext::Filter(setup) => (true, setup),
         ExecuteContext::Score(setup) => (false, setup),
     };
     let index = get::permitted_index(services, context, ScriptTrial::ACTION, &index)?;
     lookups::resolve_in(services, context, &[&index.name], &[], &mut search).await?;
-    shard_read::execute(services, context, (&index, 0), None, &ScriptTrial { script, is_filter, document, search }).await
+    shard_read::execute(
+        services,
+        context,
+        (&index, 0),
+        None,
+        &ScriptTrial {
+            script,
+            is_filter,
+            document,
+            search,
+        },
+    )
+    .await
 }
 
 fn run_alone(script: &Script) -> Result<Value> {
-    script.compile(&contexts::PAINLESS_TEST, &StoredScripts::new())?.runner().run(&mut NoDocument)?.to_text().map(Value::from)
+    script
+        .compile(&contexts::PAINLESS_TEST, &StoredScripts::new())?
+        .runner()
+        .run(&mut NoDocument)?
+        .to_text()
+        .map(Value::from)
 }
 
 impl ShardRead for ScriptTrial {

@@ -39,8 +39,15 @@ pub struct ExplainResponse {
 /// # Errors
 /// No such index, missing routing, or a query that is missing or does not fit the mapping.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, request: ExplainRequest) -> Result<ExplainResponse> {
-    let ExplainRequest { document, mut source } = request;
+pub async fn execute(
+    services: &Services,
+    context: &Context,
+    request: ExplainRequest,
+) -> Result<ExplainResponse> {
+    let ExplainRequest {
+        document,
+        mut source,
+    } = request;
     if source.query.is_none() {
         return Err(Error::invalid_request("query is missing"));
     }
@@ -50,23 +57,62 @@ pub async fn execute(services: &Services, context: &Context, request: ExplainReq
         None => document.routing.clone(),
     };
     if routing.is_none() && index.mapping.routing_required() {
-        return Err(Error::RoutingMissing { index: index.name.clone(), id: document.id });
+        return Err(Error::RoutingMissing {
+            index: index.name.clone(),
+            id: document.id,
+        });
     }
-    let names = IndexNames { names: vec![document.index.clone()], ..IndexNames::default() };
+    let names = IndexNames {
+        names: vec![document.index.clone()],
+        ..IndexNames::default()
+    };
     lookups::resolve(services, context, &names, &mut source).await?;
     // The source of every target has the alias filter applied.
-    let source = shards::targets(services, &names, &source, None)?.first().map_or(source, |target| SearchSource::clone(&target.source));
-    let read = Explain { id: document.id.clone(), source, now_millis: clock::wall_millis() };
+    let source = shards::targets(services, &names, &source, None)?
+        .first()
+        .map_or(source, |target| SearchSource::clone(&target.source));
+    let read = Explain {
+        id: document.id.clone(),
+        source,
+        now_millis: clock::wall_millis(),
+    };
     let shard = resolve::shard_of(&index, &document.id, routing.as_deref());
-    let (matched, explanation) =
-        shard_read::execute(services, context, (&index, shard), document.preference.as_deref(), &read).await?.unzip();
+    let (matched, explanation) = shard_read::execute(
+        services,
+        context,
+        (&index, shard),
+        document.preference.as_deref(),
+        &read,
+    )
+    .await?
+    .unzip();
 
-    let is_wanted = document.stored_fields.is_some() || document.source_filter.as_ref().is_some_and(|filter| !filter.is_off());
+    let is_wanted = document.stored_fields.is_some()
+        || document
+            .source_filter
+            .as_ref()
+            .is_some_and(|filter| !filter.is_off());
     let document = match is_wanted && explanation.is_some() {
-        true => Some(get::read(services, context, Explain::ACTION, GetRequest { realtime: false, ..document }).await?),
+        true => Some(
+            get::read(
+                services,
+                context,
+                Explain::ACTION,
+                GetRequest {
+                    realtime: false,
+                    ..document
+                },
+            )
+            .await?,
+        ),
         false => None,
     };
-    Ok(ExplainResponse { index: index.name.clone(), matched: matched.unwrap_or(false), explanation, document })
+    Ok(ExplainResponse {
+        index: index.name.clone(),
+        matched: matched.unwrap_or(false),
+        explanation,
+        document,
+    })
 }
 
 #[derive(Serialize, Deserialize)]

@@ -35,7 +35,15 @@ pub struct FieldCapsRequest {
 impl FieldCapsRequest {
     /// Leaves only the indices whose fields the user may list.
     pub(super) fn cut(self, services: &Services, context: &Context) -> Result<Self> {
-        Ok(Self { indices: access::cut(&services.access, context, &[IndexFilter::ACTION], &self.indices)?, ..self })
+        Ok(Self {
+            indices: access::cut(
+                &services.access,
+                context,
+                &[IndexFilter::ACTION],
+                &self.indices,
+            )?,
+            ..self
+        })
     }
 }
 
@@ -66,19 +74,38 @@ pub struct MergedCapability {
 /// # Errors
 /// No fields, no such index, or an invalid filter.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, request: FieldCapsRequest) -> Result<FieldCapsResponse> {
+pub async fn execute(
+    services: &Services,
+    context: &Context,
+    request: FieldCapsRequest,
+) -> Result<FieldCapsResponse> {
     if request.fields.is_empty() {
-        return Err(Error::illegal_argument("specified fields can't be null or empty"));
+        return Err(Error::illegal_argument(
+            "specified fields can't be null or empty",
+        ));
     }
     if let Some(filter) = &request.index_filter {
         SearchSource::parse(&json!({"query": filter}))?;
     }
     let request = request.cut(services, context)?;
     let (local, remotes) = remote::split(services, &request.indices.names);
-    let part = |names| FieldCapsRequest { indices: IndexNames { names, options: request.indices.options }, ..request.clone() };
+    let part = |names| FieldCapsRequest {
+        indices: IndexNames {
+            names,
+            options: request.indices.options,
+        },
+        ..request.clone()
+    };
     let is_only_remote = local.is_empty() && !remotes.is_empty();
-    let mut response = if is_only_remote { FieldCapsResponse::default() } else { in_cluster(services, context, part(local)).await? };
-    let asked: Vec<_> = remotes.iter().map(|(cluster, names)| remote::field_caps(context, cluster, part(names.clone()))).collect();
+    let mut response = if is_only_remote {
+        FieldCapsResponse::default()
+    } else {
+        in_cluster(services, context, part(local)).await?
+    };
+    let asked: Vec<_> = remotes
+        .iter()
+        .map(|(cluster, names)| remote::field_caps(context, cluster, part(names.clone())))
+        .collect();
     for (outcome, (cluster, _)) in join_all(asked).await.into_iter().zip(&remotes) {
         match outcome {
             Ok(theirs) => response.add_remote(cluster.alias(), theirs),
@@ -93,27 +120,49 @@ pub async fn execute(services: &Services, context: &Context, request: FieldCapsR
 }
 
 /// Describes the mapped fields of this cluster's indices.
-pub(super) async fn in_cluster(services: &Services, context: &Context, request: FieldCapsRequest) -> Result<FieldCapsResponse> {
-    let mut indices = resolve::indices(&services.cluster.state(), &request.indices, Purpose::Metadata)?;
+pub(super) async fn in_cluster(
+    services: &Services,
+    context: &Context,
+    request: FieldCapsRequest,
+) -> Result<FieldCapsResponse> {
+    let mut indices = resolve::indices(
+        &services.cluster.state(),
+        &request.indices,
+        Purpose::Metadata,
+    )?;
     // As in OpenSearch, a closed index is left out even if it is named.
     indices.retain(|index| index.state == IndexState::Open);
     indices.sort_by(|a, b| a.name.cmp(&b.name));
     if let Some(query) = request.index_filter {
-        let filter = IndexFilter { query, now_millis: clock::wall_millis() };
+        let filter = IndexFilter {
+            query,
+            now_millis: clock::wall_millis(),
+        };
         let mut kept = Vec::new();
         for batch in indices.chunks(msearch::concurrency(&services.cluster, None)) {
-            let asked: Vec<_> = batch.iter().map(|index| filter.keep(services, context, index)).collect();
+            let asked: Vec<_> = batch
+                .iter()
+                .map(|index| filter.keep(services, context, index))
+                .collect();
             kept.extend(join_all(asked).await.into_iter().flatten());
         }
         indices = kept;
     }
     let mut described = Vec::with_capacity(indices.len());
     for index in indices {
-        access::require_index(&services.access, context, &[IndexFilter::ACTION], &index.name)?;
+        access::require_index(
+            &services.access,
+            context,
+            &[IndexFilter::ACTION],
+            &index.name,
+        )?;
         let rules = access::restrictions(&services.access, context, &index)?;
         described.push((index, rules));
     }
-    blocking::run_stoppable(Lane::Short, move || FieldCapsResponse::of(&described, &request.fields)).await
+    blocking::run_stoppable(Lane::Short, move || {
+        FieldCapsResponse::of(&described, &request.fields)
+    })
+    .await
 }
 
 /// Asks a shard whether a query may match in it.
@@ -125,9 +174,17 @@ pub(super) struct IndexFilter {
 
 impl IndexFilter {
     /// Returns the index unless every shard rules the query out.
-    async fn keep(&self, services: &Services, context: &Context, index: &Arc<IndexMetadata>) -> Option<Arc<IndexMetadata>> {
+    async fn keep(
+        &self,
+        services: &Services,
+        context: &Context,
+        index: &Arc<IndexMetadata>,
+    ) -> Option<Arc<IndexMetadata>> {
         for shard in 0..index.number_of_shards() {
-            if shard_read::execute(services, context, (index, shard), None, self).await.unwrap_or(true) {
+            if shard_read::execute(services, context, (index, shard), None, self)
+                .await
+                .unwrap_or(true)
+            {
                 return Some(Arc::clone(index));
             }
         }
@@ -141,22 +198,41 @@ impl ShardRead for IndexFilter {
     type Response = bool;
 
     fn run(self, searcher: &ShardSearcher, settings: &Settings) -> Result<bool> {
-        Ok(Query::parse(&self.query).ok().is_none_or(|query| query.can_match(searcher, settings, self.now_millis)))
+        Ok(Query::parse(&self.query)
+            .ok()
+            .is_none_or(|query| query.can_match(searcher, settings, self.now_millis)))
     }
 }
 
 impl FieldCapsResponse {
-    fn of(indices: &[(Arc<IndexMetadata>, Option<Arc<Restrictions>>)], patterns: &[String]) -> Result<Self> {
+    fn of(
+        indices: &[(Arc<IndexMetadata>, Option<Arc<Restrictions>>)],
+        patterns: &[String],
+    ) -> Result<Self> {
         let mut response = Self::default();
         for (index, restrictions) in indices {
             let name = Arc::from(index.name.as_str());
-            let rules = restrictions.as_deref().map(FieldRules::of).transpose().map_err(Restriction::failed)?.flatten();
+            let rules = restrictions
+                .as_deref()
+                .map(FieldRules::of)
+                .transpose()
+                .map_err(Restriction::failed)?
+                .flatten();
             let narrowed = rules.as_ref().map(|rules| rules.narrow(&index.mapping));
             let mapping: &Mapping = narrowed.as_ref().unwrap_or(&index.mapping);
             for (field, mut capability) in mapping.capabilities(patterns) {
-                capability.searchable &=
-                    !rules.as_ref().is_some_and(|rules| mapping.field(&field).is_some_and(|(_, leaf)| rules.masks(leaf)));
-                response.fields.entry(field).or_default().entry(capability.type_name.to_owned()).or_default().add(&name, capability);
+                capability.searchable &= !rules.as_ref().is_some_and(|rules| {
+                    mapping
+                        .field(&field)
+                        .is_some_and(|(_, leaf)| rules.masks(leaf))
+                });
+                response
+                    .fields
+                    .entry(field)
+                    .or_default()
+                    .entry(capability.type_name.to_owned())
+                    .or_default()
+                    .add(&name, capability);
             }
             response.indices.push(name);
         }
@@ -165,7 +241,11 @@ impl FieldCapsResponse {
 
     fn add_remote(&mut self, alias: &str, remote: Self) {
         let append = |own: &mut Vec<Arc<str>>, theirs: Vec<Arc<str>>| {
-            own.extend(theirs.iter().map(|index| Arc::from(format!("{alias}:{index}"))));
+            own.extend(
+                theirs
+                    .iter()
+                    .map(|index| Arc::from(format!("{alias}:{index}"))),
+            );
             own.sort();
         };
         append(&mut self.indices, remote.indices);
@@ -176,16 +256,26 @@ impl FieldCapsResponse {
                 append(&mut own.indices, theirs.indices);
                 append(&mut own.non_searchable, theirs.non_searchable);
                 append(&mut own.non_aggregatable, theirs.non_aggregatable);
-                theirs.meta.into_iter().for_each(|(key, values)| own.meta.entry(key).or_default().extend(values));
+                theirs
+                    .meta
+                    .into_iter()
+                    .for_each(|(key, values)| own.meta.entry(key).or_default().extend(values));
             }
         }
     }
 
     fn with_unmapped(mut self) -> Self {
         for types in self.fields.values_mut() {
-            let mapped: BTreeSet<Arc<str>> = types.values().flat_map(|merged| &merged.indices).cloned().collect();
+            let mapped: BTreeSet<Arc<str>> = types
+                .values()
+                .flat_map(|merged| &merged.indices)
+                .cloned()
+                .collect();
             for index in self.indices.iter().filter(|index| !mapped.contains(*index)) {
-                types.entry("unmapped".to_owned()).or_default().add(index, FieldCapability::default());
+                types
+                    .entry("unmapped".to_owned())
+                    .or_default()
+                    .add(index, FieldCapability::default());
             }
         }
         self

@@ -1,6 +1,8 @@
-//! Decides which searches run inline, on the thread that read the request, and so save two hand-offs between threads.
+//! Decides which searches run inline, on the thread that read the request, and so save two
+//! hand-offs between threads.
 //!
-//! A *light* search takes hardly longer than the hand-offs. A *short* one runs inline only while searches arrive one at a time.
+//! A *light* search takes hardly longer than the hand-offs. A *short* one runs inline only while
+//! searches arrive one at a time.
 
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::atomic::{AtomicU8, AtomicU64, AtomicUsize, Ordering};
@@ -8,25 +10,29 @@ use std::time::Duration;
 use tandem_common::ShardId;
 use tandem_query::{Aggregations, Query, SearchSource};
 
-/// The time limit of a light search on a network thread. After it, the search restarts on another thread.
+/// The time limit of a light search on a network thread. After it, the search restarts on another
+/// thread.
 const LIGHT_TIMEOUT: Duration = Duration::from_millis(2);
 /// A search that takes less than this is light.
 const LIGHT: Duration = Duration::from_micros(500);
-/// The time limit of a short search on a network thread. It is far below the interval of Raft's heartbeats.
+/// The time limit of a short search on a network thread. It is far below the interval of Raft's
+/// heartbeats.
 const SHORT_TIMEOUT: Duration = Duration::from_millis(20);
 /// A search that takes less than this is short.
 const SHORT: Duration = Duration::from_millis(15);
 /// The most hits of a short search, because the time limit does not cover the fetch phase.
 const SHORT_HITS_MAX: usize = 100;
-/// After this much time inline, the next short search runs on the pool. During an inline search, possibly no thread watches the sockets,
-/// so other clients would wait in turn and never be seen to overlap.
+/// After this much time inline, the next short search runs on the pool. During an inline search,
+/// possibly no thread watches the sockets, so other clients would wait in turn and never be seen to
+/// overlap.
 const INLINE_MICROS_MAX: u64 = 20_000;
 /// What was true of this many searches in a row is expected of the next one.
 const IN_A_ROW: u8 = 5;
 /// The number of slots for kinds of searches. A collision only makes a kind look heavier.
 const KINDS: usize = 4_096;
 
-/// The queries and options whose cost depends on their values, and which may run to completion without checking the time limit.
+/// The queries and options whose cost depends on their values, and which may run to completion
+/// without checking the time limit.
 const UNBOUNDED: &[&str] = &[
     "fuzzy",
     "geo_shape",
@@ -45,13 +51,20 @@ const UNBOUNDED: &[&str] = &[
 /// Whether a search has no part that could keep a network thread for long, such as a script.
 pub(super) fn is_bounded(source: &SearchSource) -> bool {
     let mut is_bounded = source.has_light_fetch() && source.resolved.documents.is_empty();
-    let mut check = |query: &Query| is_bounded &= !query.contains_any(UNBOUNDED) && query.scripts().is_empty();
+    let mut check =
+        |query: &Query| is_bounded &= !query.contains_any(UNBOUNDED) && query.scripts().is_empty();
     source.visit_queries(&mut check);
-    source.aggregations.iter().for_each(|aggregations| aggregations.visit_queries(&mut check));
+    source
+        .aggregations
+        .iter()
+        .for_each(|aggregations| aggregations.visit_queries(&mut check));
     is_bounded
         && source.sort.iter().all(|sort| sort.field != "_script")
         && source.suggest.iter().all(|suggest| suggest.is_completion())
-        && !source.aggregations.as_ref().is_some_and(Aggregations::has_scripts)
+        && !source
+            .aggregations
+            .as_ref()
+            .is_some_and(Aggregations::has_scripts)
 }
 
 /// Returns the hash that identifies the kind of a search on a shard.
@@ -66,7 +79,11 @@ struct Streak(AtomicU8);
 impl Streak {
     fn record(&self, is_met: bool) {
         // An update that is lost in a race does not matter.
-        let length = if is_met { self.0.load(Ordering::Relaxed).saturating_add(1) } else { 0 };
+        let length = if is_met {
+            self.0.load(Ordering::Relaxed).saturating_add(1)
+        } else {
+            0
+        };
         self.0.store(length, Ordering::Relaxed);
     }
 
@@ -110,7 +127,8 @@ impl LightSearches {
 
     /// Counts a search of a shard as running until the guard is dropped.
     pub(super) fn begin(&self) -> RunningSearch<'_> {
-        self.alone.record(self.running.fetch_add(1, Ordering::Relaxed) == 0);
+        self.alone
+            .record(self.running.fetch_add(1, Ordering::Relaxed) == 0);
         RunningSearch(&self.running)
     }
 
@@ -131,18 +149,26 @@ impl LightSearches {
     }
 
     pub(super) fn ran_inline(&self, duration: Duration) {
-        self.inline_micros.fetch_add(duration.as_micros() as u64, Ordering::Relaxed);
+        self.inline_micros
+            .fetch_add(duration.as_micros() as u64, Ordering::Relaxed);
     }
 
     pub(super) fn ran_on_pool(&self) {
         self.inline_micros.store(0, Ordering::Relaxed);
     }
 
-    /// Records how long a search took. `None` if that predicts nothing, because it was stopped or has read from the disk.
+    /// Records how long a search took. `None` if that predicts nothing, because it was stopped or
+    /// has read from the disk.
     pub(super) fn took(&self, kind: u64, duration: Option<Duration>) {
-        let Some(streaks) = self.streaks(kind) else { return };
-        streaks.light.record(duration.is_some_and(|duration| duration < LIGHT));
-        streaks.short.record(duration.is_some_and(|duration| duration < SHORT));
+        let Some(streaks) = self.streaks(kind) else {
+            return;
+        };
+        streaks
+            .light
+            .record(duration.is_some_and(|duration| duration < LIGHT));
+        streaks
+            .short
+            .record(duration.is_some_and(|duration| duration < SHORT));
     }
 }
 

@@ -10,7 +10,11 @@ const CONCURRENT_MAX: usize = 64;
 
 /// Gets each document. The results, including failures, are in the order of the request.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, requests: Vec<GetRequest>) -> Result<Vec<Result<GetResponse>>> {
+pub async fn execute(
+    services: &Services,
+    context: &Context,
+    requests: Vec<GetRequest>,
+) -> Result<Vec<Result<GetResponse>>> {
     if requests.is_empty() {
         return Err(Error::invalid_request("no documents to get"));
     }

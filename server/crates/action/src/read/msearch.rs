@@ -15,10 +15,13 @@ const CONCURRENT_MAX: usize = 256;
 
 /// Returns how many searches run at once, given the number that the request asks for.
 pub(super) fn concurrency(cluster: &ClusterService, asked: Option<usize>) -> usize {
-    asked.unwrap_or_else(|| cluster.state().nodes.len() * CONCURRENT_PER_NODE).clamp(1, CONCURRENT_MAX)
+    asked
+        .unwrap_or_else(|| cluster.state().nodes.len() * CONCURRENT_PER_NODE)
+        .clamp(1, CONCURRENT_MAX)
 }
 
-/// Yields the outcome of each search in the order of `requests`. Each has the full timeout, from its own start.
+/// Yields the outcome of each search in the order of `requests`. Each has the full timeout, from
+/// its own start.
 pub fn stream<'a>(
     services: &'a Services,
     context: &'a Context,
@@ -32,9 +35,19 @@ pub fn stream<'a>(
         // Light searches run inline, and many in a row would occupy a network thread.
         tokio::task::yield_now().await;
         let _counted = services.requests.begin_search();
-        search::execute(services, &Context { deadline: clock::now() + context.timeout, ..context.clone() }, request?).await
+        search::execute(
+            services,
+            &Context {
+                deadline: clock::now() + context.timeout,
+                ..context.clone()
+            },
+            request?,
+        )
+        .await
     });
-    searches.buffered(concurrency(&services.cluster, max_concurrent)).boxed()
+    searches
+        .buffered(concurrency(&services.cluster, max_concurrent))
+        .boxed()
 }
 
 /// Collects [`stream`].
@@ -45,5 +58,7 @@ pub async fn execute(
     requests: Vec<Result<SearchRequest>>,
     max_concurrent: Option<usize>,
 ) -> Vec<Result<SearchResponse>> {
-    stream(services, context, requests, max_concurrent).collect().await
+    stream(services, context, requests, max_concurrent)
+        .collect()
+        .await
 }

@@ -1,7 +1,8 @@
 //! Decides whether a user may read an index, and which of its documents and fields are hidden.
 //!
-//! An action first narrows its expression with `access::cut`, so that a forbidden index looks like a missing one. Then every request to a
-//! shard gets its restriction from [`admit`], which authorizes the concrete index again.
+//! An action first narrows its expression with `access::cut`, so that a forbidden index looks like
+//! a missing one. Then every request to a shard gets its restriction from [`admit`], which
+//! authorizes the concrete index again.
 
 use super::lookups;
 use crate::Services;
@@ -21,7 +22,12 @@ pub(super) const SEARCH: &str = "indices:data/read/search";
 ///
 /// # Errors
 /// `security_exception`.
-pub(super) async fn admit(services: &Services, context: &Context, action: &str, index: &IndexMetadata) -> Result<Option<Arc<Restriction>>> {
+pub(super) async fn admit(
+    services: &Services,
+    context: &Context,
+    action: &str,
+    index: &IndexMetadata,
+) -> Result<Option<Arc<Restriction>>> {
     access::require_index(&services.access, context, &[action], &index.name)?;
     audit::index_read(&services.cluster.state(), context, action, &index.name);
     match access::restrictions(&services.access, context, index)? {
@@ -30,16 +36,30 @@ pub(super) async fn admit(services: &Services, context: &Context, action: &str, 
     }
 }
 
-/// Resolves the lookups in the queries of a role. This runs as the node, because the user may not be allowed to read those documents.
+/// Resolves the lookups in the queries of a role. This runs as the node, because the user may not
+/// be allowed to read those documents.
 #[tandem_common::boxed]
-async fn resolved(services: &Services, context: &Context, index: &IndexMetadata, rules: Arc<Restrictions>) -> Result<Arc<Restriction>> {
+async fn resolved(
+    services: &Services,
+    context: &Context,
+    index: &IndexMetadata,
+    rules: Arc<Restrictions>,
+) -> Result<Arc<Restriction>> {
     let mut search = Restriction::references_of(&rules).map_err(Restriction::failed)?;
     if !rules.dls.is_empty() {
-        let as_node = Context { subject: Subject::Node, ..context.clone() };
-        lookups::resolve_in(services, &as_node, &[&index.name], &[], &mut search).await.map_err(Restriction::failed)?;
+        let as_node = Context {
+            subject: Subject::Node,
+            ..context.clone()
+        };
+        lookups::resolve_in(services, &as_node, &[&index.name], &[], &mut search)
+            .await
+            .map_err(Restriction::failed)?;
         Arc::make_mut(&mut search.resolved).refuses_expensive = false;
     }
-    Ok(Arc::new(Restriction { rules, resolved: search.resolved }))
+    Ok(Arc::new(Restriction {
+        rules,
+        resolved: search.resolved,
+    }))
 }
 
 /// Whether an error concerns the user rather than a shard, so that it fails the whole request.
@@ -62,5 +82,9 @@ pub(super) fn to_wire(restriction: Option<&Arc<Restriction>>) -> Result<Bytes> {
 }
 
 pub(super) fn from_wire(bytes: &Bytes) -> Result<Option<Arc<Restriction>>> {
-    if bytes.is_empty() { Ok(None) } else { crate::decode::decode(bytes).map(Some) }
+    if bytes.is_empty() {
+        Ok(None)
+    } else {
+        crate::decode::decode(bytes).map(Some)
+    }
 }

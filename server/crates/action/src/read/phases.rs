@@ -18,7 +18,9 @@ use tandem_common::json::to_bytes;
 use tandem_common::{Checkpoint, Context, Error, IndexUuid, NodeId, Result, budget, log};
 use tandem_index::searcher::ShardSearcher;
 use tandem_proto::shard as wire;
-use tandem_query::{Hit, QueryResult, Restriction, SearchSource, Suggested, TopDoc, fetch_phase, from_wire, to_wire};
+use tandem_query::{
+    Hit, QueryResult, Restriction, SearchSource, Suggested, TopDoc, fetch_phase, from_wire, to_wire,
+};
 use tandem_shard::IndexShard;
 use tandem_state::IndexMetadata;
 
@@ -29,7 +31,8 @@ pub(super) struct Found {
     pub(super) skipped: bool,
     /// The searcher's checkpoint, if requested.
     pub(super) checkpoint: Option<Checkpoint>,
-    /// How many of the awaited operations belong to this shard. All of those are visible to the searcher.
+    /// How many of the awaited operations belong to this shard. All of those are visible to the
+    /// searcher.
     pub(super) awaited: usize,
     pub(super) result: QueryResult,
     pub(super) suggested: Vec<Suggested>,
@@ -39,7 +42,15 @@ impl Found {
     /// The result of a copy that the pre-filter round has ruled out.
     pub(super) fn skipped(node: NodeId) -> Self {
         let result = QueryResult::nothing();
-        Self { snapshot: Snapshot::None, node, skipped: true, checkpoint: None, awaited: 0, result, suggested: Vec::new() }
+        Self {
+            snapshot: Snapshot::None,
+            node,
+            skipped: true,
+            checkpoint: None,
+            awaited: 0,
+            result,
+            suggested: Vec::new(),
+        }
     }
 }
 
@@ -67,7 +78,8 @@ pub(super) enum Keep {
     Nothing,
     /// The searcher, for the fetch phase.
     Searcher,
-    /// For a single-shard search: a local copy fetches the hits immediately, a remote one keeps its searcher.
+    /// For a single-shard search: a local copy fetches the hits immediately, a remote one keeps its
+    /// searcher.
     Hits,
 }
 
@@ -86,19 +98,35 @@ pub(super) struct ShardRequestParams<'a> {
     pub(super) pre_filter: bool,
 }
 
-/// Tries the query phase on each copy of a shard until one succeeds. Retries briefly if no copy is available.
+/// Tries the query phase on each copy of a shard until one succeeds. Retries briefly if no copy is
+/// available.
 pub(super) async fn query_any(
     asking: &ShardRequestParams<'_>,
     target: &Target,
     restriction: Option<&Arc<Restriction>>,
 ) -> Result<Found, ShardFailure> {
-    let ShardRequestParams { services, context, preference, .. } = *asking;
+    let ShardRequestParams {
+        services,
+        context,
+        preference,
+        ..
+    } = *asking;
     let shard = (&*target.index, target.shard);
-    let failure = |error| shards::failure(&services.cluster, target.index.name.clone(), target.shard, error);
+    let failure = |error| {
+        shards::failure(
+            &services.cluster,
+            target.index.name.clone(),
+            target.shard,
+            error,
+        )
+    };
     if !asking.is_one_index {
-        copies::refuse_unrestored(services, context, &target.index, target.shard).await.map_err(failure)?;
+        copies::refuse_unrestored(services, context, &target.index, target.shard)
+            .await
+            .map_err(failure)?;
     }
-    let mut copies = copies::CopyIterator::new(services, context, shard, preference, copies::NO_COPY_WAIT);
+    let mut copies =
+        copies::CopyIterator::new(services, context, shard, preference, copies::NO_COPY_WAIT);
     loop {
         let copy = copies.next().await.map_err(failure)?;
         let asked = services.response_times.ask(&copy.node);
@@ -111,7 +139,9 @@ pub(super) async fn query_any(
         match outcome {
             Ok(found) => return Ok(found),
             // The `wait_for_checkpoint` timeout has expired, so do not try another copy.
-            Err(error @ Error::Timeout { .. }) if target.source.awaited.is_some() => return Err(failure(error)),
+            Err(error @ Error::Timeout { .. }) if target.source.awaited.is_some() => {
+                return Err(failure(error));
+            }
             Err(error) => copies.missed(error).map_err(failure)?,
         }
     }
@@ -125,26 +155,61 @@ async fn query(
     source: &Arc<SearchSource>,
     restriction: Option<&Arc<Restriction>>,
 ) -> Result<Found> {
-    let ShardRequestParams { services, context, now_millis, keep, pre_filter, .. } = *asking;
+    let ShardRequestParams {
+        services,
+        context,
+        now_millis,
+        keep,
+        pre_filter,
+        ..
+    } = *asking;
     let node = copy.node.clone();
     let Some(address) = &copy.address else {
-        let shard = services.indices.serving(context, &(index.uuid.clone(), number)).await?;
-        let query = LocalQuery::new(services, shard, Arc::clone(source), now_millis, Arc::clone(&index.settings));
-        let query = LocalQuery { with_hits: keep == Keep::Hits, pre_filter, restriction: restriction.cloned(), ..query };
+        let shard = services
+            .indices
+            .serving(context, &(index.uuid.clone(), number))
+            .await?;
+        let query = LocalQuery::new(
+            services,
+            shard,
+            Arc::clone(source),
+            now_millis,
+            Arc::clone(&index.settings),
+        );
+        let query = LocalQuery {
+            with_hits: keep == Keep::Hits,
+            pre_filter,
+            restriction: restriction.cloned(),
+            ..query
+        };
         let query = LocalQuery {
             may_run_inline: asking.is_single,
             freshness: shards::freshness(asking.preference),
             time_left: context.remaining(),
             ..query
         };
-        let QueriedHere { shard, searcher, hits, skipped, answer: (result, suggested, checkpoint, awaited), .. } =
-            query.run(&services.light_searches).await?;
+        let QueriedHere {
+            shard,
+            searcher,
+            hits,
+            skipped,
+            answer: (result, suggested, checkpoint, awaited),
+            ..
+        } = query.run(&services.light_searches).await?;
         let snapshot = match keep {
             Keep::Nothing => Snapshot::None,
             Keep::Searcher => Snapshot::Here { shard, searcher },
             Keep::Hits => Snapshot::Fetched(hits),
         };
-        return Ok(Found { snapshot, node, skipped, checkpoint, awaited, result, suggested });
+        return Ok(Found {
+            snapshot,
+            node,
+            skipped,
+            checkpoint,
+            awaited,
+            result,
+            suggested,
+        });
     };
     let keep = keep != Keep::Nothing;
     let request = wire::QueryRequest {
@@ -157,17 +222,36 @@ async fn query(
         restriction: permission::to_wire(restriction)?,
     };
     let calls = services.cluster.peers().shards(address);
-    let response = services.cluster.while_member(address, calls.query(request, context.remaining())).await?;
+    let response = services
+        .cluster
+        .while_member(address, calls.query(request, context.remaining()))
+        .await?;
     budget::adopt(response.result.len() + response.aggregations.len());
     let (mut result, suggested, checkpoint, awaited): Answered = decode(&response.result)?;
     if source.aggregations.is_some() {
         result.aggregations = Some(from_wire(&response.aggregations)?);
     }
-    let snapshot = if keep { Snapshot::There { calls, context_id: response.context_id } } else { Snapshot::None };
-    Ok(Found { snapshot, node, skipped: response.skipped, checkpoint, awaited, result, suggested })
+    let snapshot = if keep {
+        Snapshot::There {
+            calls,
+            context_id: response.context_id,
+        }
+    } else {
+        Snapshot::None
+    };
+    Ok(Found {
+        snapshot,
+        node,
+        skipped: response.skipped,
+        checkpoint,
+        awaited,
+        result,
+        suggested,
+    })
 }
 
-/// Loads the top docs from the searcher that found them, in their order. The first `hits` are hits, the others suggestions.
+/// Loads the top docs from the searcher that found them, in their order. The first `hits` are hits,
+/// the others suggestions.
 pub(super) async fn fetch(
     services: &Services,
     context: &Context,
@@ -178,16 +262,44 @@ pub(super) async fn fetch(
 ) -> Result<Vec<Hit>> {
     match snapshot {
         Snapshot::Here { shard, searcher } => {
-            fetch_here(&services.cluster, shard, searcher, Arc::clone(source), top_docs, now_millis).await
+            fetch_here(
+                &services.cluster,
+                shard,
+                searcher,
+                Arc::clone(source),
+                top_docs,
+                now_millis,
+            )
+            .await
         }
         Snapshot::There { calls, context_id } => {
-            let request = wire::FetchRequest { context_id, top_docs: to_bytes(&top_docs)?, source: to_bytes(&**source)?, now_millis };
-            let fetched = services.cluster.while_member(calls.address(), calls.fetch(request, context.remaining())).await?;
+            let request = wire::FetchRequest {
+                context_id,
+                top_docs: to_bytes(&top_docs)?,
+                source: to_bytes(&**source)?,
+                now_millis,
+            };
+            let fetched = services
+                .cluster
+                .while_member(calls.address(), calls.fetch(request, context.remaining()))
+                .await?;
             budget::adopt(fetched.hits.len());
             decode(&fetched.hits)
         }
         Snapshot::Reader(reader) => {
-            match reader.run(services, context, Step::Fetch { source: Arc::clone(source), now_millis, top_docs, hits }).await? {
+            match reader
+                .run(
+                    services,
+                    context,
+                    Step::Fetch {
+                        source: Arc::clone(source),
+                        now_millis,
+                        top_docs,
+                        hits,
+                    },
+                )
+                .await?
+            {
                 ContextResponse::Hits(hits) => Ok(hits),
                 _ => Err(ContextResponse::unexpected()),
             }
@@ -206,11 +318,17 @@ pub(super) async fn fetch_here(
     now_millis: i64,
 ) -> Result<Vec<Hit>> {
     let state = cluster.state();
-    let settings = state.indices.get(&shard.shard_id().index).map(|index| Arc::clone(&index.settings)).unwrap_or_default();
+    let settings = state
+        .indices
+        .get(&shard.shard_id().index)
+        .map(|index| Arc::clone(&index.settings))
+        .unwrap_or_default();
     blocking::run_in(Lane::Requests, move || {
         let began = clock::now();
         let _running = shard.running_fetch();
-        let found = shard.unless_damaged(fetch_phase(&searcher, &source, &top_docs, now_millis, &settings))?;
+        let found = shard.unless_damaged(fetch_phase(
+            &searcher, &source, &top_docs, now_millis, &settings,
+        ))?;
         let took = clock::now().saturating_duration_since(began);
         shard.count_fetch(took, &source.stats_groups);
         slow_log::fetch(shard.shard_id(), &settings, &source, took);
@@ -219,12 +337,21 @@ pub(super) async fn fetch_here(
     .await
 }
 
-/// Releases a remote searcher that has nothing to fetch. If the request is lost, the searcher expires.
+/// Releases a remote searcher that has nothing to fetch. If the request is lost, the searcher
+/// expires.
 pub(super) fn release(services: &Services, snapshot: Snapshot) {
-    let Snapshot::There { calls, context_id } = snapshot else { return };
+    let Snapshot::There { calls, context_id } = snapshot else {
+        return;
+    };
     services.tasks.spawn("release-searcher", async move {
-        let request = wire::FetchRequest { context_id, ..wire::FetchRequest::default() };
-        if let Err(error) = calls.fetch(request, std::time::Duration::from_secs(1)).await {
+        let request = wire::FetchRequest {
+            context_id,
+            ..wire::FetchRequest::default()
+        };
+        if let Err(error) = calls
+            .fetch(request, std::time::Duration::from_secs(1))
+            .await
+        {
             log::debug!(%error, "a searcher was not released");
         }
     });
@@ -235,19 +362,56 @@ pub(super) fn release(services: &Services, snapshot: Snapshot) {
 /// # Errors
 /// The copy is not open on this node, or the query fails.
 #[tandem_common::boxed]
-pub async fn answer_query(services: &Services, context: &Context, request: wire::QueryRequest) -> Result<wire::QueryResponse> {
+pub async fn answer_query(
+    services: &Services,
+    context: &Context,
+    request: wire::QueryRequest,
+) -> Result<wire::QueryResponse> {
     let key = (IndexUuid(request.index_uuid), request.shard);
     let settings = shards::index_settings(&services.cluster, &key.0)?;
     let shard = services.indices.serving(context, &key).await?;
-    let query = LocalQuery::new(services, shard, Arc::new(decode(&request.source)?), request.now_millis, settings);
-    let query = LocalQuery { pre_filter: request.pre_filter, restriction: permission::from_wire(&request.restriction)?, ..query };
+    let query = LocalQuery::new(
+        services,
+        shard,
+        Arc::new(decode(&request.source)?),
+        request.now_millis,
+        settings,
+    );
+    let query = LocalQuery {
+        pre_filter: request.pre_filter,
+        restriction: permission::from_wire(&request.restriction)?,
+        ..query
+    };
     let source = Arc::clone(&query.source);
-    let QueriedHere { shard, searcher, answer, skipped, .. } = query.run(&services.light_searches).await?;
-    let aggregations = answer.0.aggregations.as_deref().map(to_wire).transpose()?.unwrap_or_default();
+    let QueriedHere {
+        shard,
+        searcher,
+        answer,
+        skipped,
+        ..
+    } = query.run(&services.light_searches).await?;
+    let aggregations = answer
+        .0
+        .aggregations
+        .as_deref()
+        .map(to_wire)
+        .transpose()?
+        .unwrap_or_default();
     let mut reader = ReaderContext::new(key.0, shard, searcher);
     reader.expanded = source.fetch_reuses_expansions().then_some(source);
-    let context_id = if request.keep { services.contexts.insert(services, Kind::Search, None, reader)? } else { 0 };
-    Ok(wire::QueryResponse { context_id, result: to_bytes(&answer)?, aggregations: aggregations.into(), skipped })
+    let context_id = if request.keep {
+        services
+            .contexts
+            .insert(services, Kind::Search, None, reader)?
+    } else {
+        0
+    };
+    Ok(wire::QueryResponse {
+        context_id,
+        result: to_bytes(&answer)?,
+        aggregations: aggregations.into(),
+        skipped,
+    })
 }
 
 /// Handles a fetch phase request from another node.
@@ -255,7 +419,11 @@ pub async fn answer_query(services: &Services, context: &Context, request: wire:
 /// # Errors
 /// The searcher is no longer held, or the fetch fails.
 #[tandem_common::boxed]
-pub async fn answer_fetch(services: &Services, _context: &Context, request: wire::FetchRequest) -> Result<wire::FetchResponse> {
+pub async fn answer_fetch(
+    services: &Services,
+    _context: &Context,
+    request: wire::FetchRequest,
+) -> Result<wire::FetchResponse> {
     let reader = services.contexts.take(Kind::Search, request.context_id)?;
     if request.top_docs.is_empty() {
         return Ok(wire::FetchResponse::default());
@@ -266,6 +434,16 @@ pub async fn answer_fetch(services: &Services, _context: &Context, request: wire
     };
     let shard = Arc::clone(&reader.shard);
     let searcher = reader.searcher.clone();
-    let hits = fetch_here(&services.cluster, shard, searcher, source, decode(&request.top_docs)?, request.now_millis).await?;
-    Ok(wire::FetchResponse { hits: to_bytes(&hits)? })
+    let hits = fetch_here(
+        &services.cluster,
+        shard,
+        searcher,
+        source,
+        decode(&request.top_docs)?,
+        request.now_millis,
+    )
+    .await?;
+    Ok(wire::FetchResponse {
+        hits: to_bytes(&hits)?,
+    })
 }

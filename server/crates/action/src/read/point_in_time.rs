@@ -1,6 +1,9 @@
-//! `indices:data/read/point_in_time/*`: the lifecycle of a point in time. A search with `pit` reads it.
+//! `indices:data/read/point_in_time/*`: the lifecycle of a point in time. A search with `pit` reads
+//! it.
 
-use super::contexts::{self, ContextRequest, ContextResponse, Kind, OpenRequest, PitInfo, Reader, Step};
+use super::contexts::{
+    self, ContextRequest, ContextResponse, Kind, OpenRequest, PitInfo, Reader, Step,
+};
 use super::permission;
 use crate::monitor::segments::ShardSegments;
 use crate::{Services, ShardsHeader};
@@ -32,22 +35,61 @@ pub struct CreatePitRequest {
 /// # Errors
 /// No such index, a limit is exceeded, or shards fail.
 #[tandem_common::boxed]
-pub async fn create(services: &Services, context: &Context, request: CreatePitRequest) -> Result<(PitInfo, ShardsHeader)> {
-    let CreatePitRequest { indices, keep_alive, routing, preference, allow_partial } = request;
-    let indices = access::cut(&services.access, context, &[Kind::PointInTime.action()], &indices)?;
+pub async fn create(
+    services: &Services,
+    context: &Context,
+    request: CreatePitRequest,
+) -> Result<(PitInfo, ShardsHeader)> {
+    let CreatePitRequest {
+        indices,
+        keep_alive,
+        routing,
+        preference,
+        allow_partial,
+    } = request;
+    let indices = access::cut(
+        &services.access,
+        context,
+        &[Kind::PointInTime.action()],
+        &indices,
+    )?;
     let kind = Kind::PointInTime;
     kind.check_keep_alive(services, keep_alive)?;
-    let request =
-        OpenRequest { kind, keep_alive: Some(keep_alive), indices, routing, preference, slice: None, awaited: None, cluster: None };
+    let request = OpenRequest {
+        kind,
+        keep_alive: Some(keep_alive),
+        indices,
+        routing,
+        preference,
+        slice: None,
+        awaited: None,
+        cluster: None,
+    };
     let opened = contexts::open(services, context, request).await?;
     let shards = ShardsHeader::of(opened.readers.len(), opened.failures.clone());
     if shards.failed > 0 && (shards.successful == 0 || !allow_partial) {
-        return Err(Error::SearchPhaseExecution { phase: "create_pit".into(), failures: shards.failures });
+        return Err(Error::SearchPhaseExecution {
+            phase: "create_pit".into(),
+            failures: shards.failures,
+        });
     }
-    let pit = PitInfo { id: contexts::encode_id(&opened.readers)?.into(), creation_millis: clock::wall_millis(), keep_alive };
+    let pit = PitInfo {
+        id: contexts::encode_id(&opened.readers)?.into(),
+        creation_millis: clock::wall_millis(),
+        keep_alive,
+    };
     // Other clusters do not list it: its id contains aliases that only this cluster knows.
-    let local = contexts::by_node(&opened.readers).into_iter().filter(|(host, _)| host.cluster.is_none());
-    try_join_all(local.map(|(host, ids)| host.ask(services, context, ContextRequest::Register(ids, pit.clone())))).await?;
+    let local = contexts::by_node(&opened.readers)
+        .into_iter()
+        .filter(|(host, _)| host.cluster.is_none());
+    try_join_all(local.map(|(host, ids)| {
+        host.ask(
+            services,
+            context,
+            ContextRequest::Register(ids, pit.clone()),
+        )
+    }))
+    .await?;
     opened.keep();
     Ok((pit, shards))
 }
@@ -58,18 +100,26 @@ pub async fn list(services: &Services, context: &Context) -> Vec<PitInfo> {
     let mut found = BTreeMap::new();
     for response in contexts::ask_all(services, context, ContextRequest::PointsInTime).await {
         if let Ok(ContextResponse::PointsInTime(pits)) = response {
-            found.extend(pits.into_iter().map(|pit| ((pit.creation_millis, pit.id.to_string()), pit)));
+            found.extend(
+                pits.into_iter()
+                    .map(|pit| ((pit.creation_millis, pit.id.to_string()), pit)),
+            );
         }
     }
     found.into_values().collect()
 }
 
-/// Deletes points in time, and returns for each id whether all its nodes responded. The single id `_all` deletes all of them.
+/// Deletes points in time, and returns for each id whether all its nodes responded. The single id
+/// `_all` deletes all of them.
 ///
 /// # Errors
 /// No id, or a malformed one.
 #[tandem_common::boxed]
-pub async fn delete(services: &Services, context: &Context, ids: Vec<String>) -> Result<Vec<(String, bool)>> {
+pub async fn delete(
+    services: &Services,
+    context: &Context,
+    ids: Vec<String>,
+) -> Result<Vec<(String, bool)>> {
     let is_all = ids == ["_all"];
     let mut deleted = Vec::new();
     for id in expanded(services, context, ids).await? {
@@ -79,7 +129,12 @@ pub async fn delete(services: &Services, context: &Context, ids: Vec<String>) ->
     }
     if is_all {
         // These were opened by other clusters.
-        contexts::ask_all(services, context, ContextRequest::FreeAll(Kind::PointInTime)).await;
+        contexts::ask_all(
+            services,
+            context,
+            ContextRequest::FreeAll(Kind::PointInTime),
+        )
+        .await;
     }
     Ok(deleted)
 }
@@ -89,7 +144,11 @@ pub async fn delete(services: &Services, context: &Context, ids: Vec<String>) ->
 /// # Errors
 /// No id, or a malformed one.
 #[tandem_common::boxed]
-pub async fn segments(services: &Services, context: &Context, ids: Vec<String>) -> Result<Vec<ShardSegments>> {
+pub async fn segments(
+    services: &Services,
+    context: &Context,
+    ids: Vec<String>,
+) -> Result<Vec<ShardSegments>> {
     let state = services.cluster.state();
     let mut found = Vec::new();
     for id in expanded(services, context, ids).await? {
@@ -102,9 +161,21 @@ pub async fn segments(services: &Services, context: &Context, ids: Vec<String>) 
             let index = reader.qualified_index();
             let shard = reader.shard;
             let node = reader.host.node;
-            let copies = state.indices.get(&index).map(|index| state.copies(&index.uuid, shard)).unwrap_or_default();
-            let primary = copies.iter().any(|copy| copy.primary && copy.node.as_ref() == Some(&node));
-            found.push(ShardSegments { index, shard, primary, node, segments });
+            let copies = state
+                .indices
+                .get(&index)
+                .map(|index| state.copies(&index.uuid, shard))
+                .unwrap_or_default();
+            let primary = copies
+                .iter()
+                .any(|copy| copy.primary && copy.node.as_ref() == Some(&node));
+            found.push(ShardSegments {
+                index,
+                shard,
+                primary,
+                node,
+                segments,
+            });
         }
     }
     Ok(found)
@@ -113,11 +184,16 @@ pub async fn segments(services: &Services, context: &Context, ids: Vec<String>) 
 async fn expanded(services: &Services, context: &Context, ids: Vec<String>) -> Result<Vec<String>> {
     match ids.as_slice() {
         [] => Err(Error::invalid_request("no pit ids specified")),
-        [all] if all == "_all" => Ok(list(services, context).await.iter().map(|pit| pit.id.to_string()).collect()),
+        [all] if all == "_all" => Ok(list(services, context)
+            .await
+            .iter()
+            .map(|pit| pit.id.to_string())
+            .collect()),
         _ => Ok(ids),
     }
 }
 
 pub(super) fn readers_of(id: &str) -> Result<Vec<Reader>> {
-    contexts::decode_id(Kind::PointInTime, id).ok_or_else(|| Error::illegal_argument(format!("invalid id: [{id}]")))
+    contexts::decode_id(Kind::PointInTime, id)
+        .ok_or_else(|| Error::illegal_argument(format!("invalid id: [{id}]")))
 }

@@ -1,4 +1,5 @@
-//! The searches with which the node's own work looks into an index. They see what is refreshed, and no rule of a user applies to them.
+//! The searches with which the node's own work looks into an index. They see what is refreshed, and
+//! no rule of a user applies to them.
 
 use super::search::{self, SearchRequest};
 use crate::Services;
@@ -17,7 +18,11 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// # Errors
 /// A shard does not answer, or the field cannot be searched.
 #[tandem_common::boxed]
-pub async fn document_with_field(services: &Services, index: &str, field: &str) -> Result<Option<Hit>> {
+pub async fn document_with_field(
+    services: &Services,
+    index: &str,
+    field: &str,
+) -> Result<Option<Hit>> {
     let query = object("exists", object("field", field));
     let body = Value::from_iter([("query", query), ("size", 1.into())]);
     Ok(hits(services, index, None, &body).await?.pop())
@@ -36,9 +41,16 @@ pub async fn ids_written(
     seq_nos: RangeInclusive<SeqNo>,
 ) -> Result<Vec<String>> {
     let bounds = Value::from_iter([("gte", seq_nos.start().0), ("lte", seq_nos.end().0)]);
-    let filters = vec![object("ids", object("values", ids)), object("range", object("_seq_no", bounds))];
+    let filters = vec![
+        object("ids", object("values", ids)),
+        object("range", object("_seq_no", bounds)),
+    ];
     let query = object("bool", object("filter", filters));
-    let body = Value::from_iter([("query", query), ("size", ids.len().into()), ("_source", false.into())]);
+    let body = Value::from_iter([
+        ("query", query),
+        ("size", ids.len().into()),
+        ("_source", false.into()),
+    ]);
 
     let found = hits(services, index, Some(format!("_shards:{shard}")), &body).await?;
     Ok(found.into_iter().map(|hit| hit.id).collect())
@@ -48,17 +60,32 @@ fn object(key: &str, value: impl Into<Value>) -> Value {
     Value::from_iter([(key, value)])
 }
 
-async fn hits(services: &Services, index: &str, preference: Option<String>, body: &Value) -> Result<Vec<Hit>> {
-    let indices = IndexNames { names: vec![index.to_owned()], ..IndexNames::default() };
+async fn hits(
+    services: &Services,
+    index: &str,
+    preference: Option<String>,
+    body: &Value,
+) -> Result<Vec<Hit>> {
+    let indices = IndexNames {
+        names: vec![index.to_owned()],
+        ..IndexNames::default()
+    };
     let request = SearchRequest {
         preference,
         allow_partial_results: Some(false),
         pipeline: Some("_none".to_owned()),
         ..SearchRequest::new(indices, SearchSource::parse(body)?)
     };
-    let response = search::execute(services, &Context::with_timeout(Subject::Node, SEARCH, TIMEOUT), request).await?;
+    let response = search::execute(
+        services,
+        &Context::with_timeout(Subject::Node, SEARCH, TIMEOUT),
+        request,
+    )
+    .await?;
     if response.timed_out {
-        return Err(Error::Timeout { reason: format!("a search of [{index}] has timed out") });
+        return Err(Error::Timeout {
+            reason: format!("a search of [{index}] has timed out"),
+        });
     }
     Ok(response.hits.into_iter().map(|(_, hit)| hit).collect())
 }

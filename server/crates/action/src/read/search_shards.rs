@@ -56,22 +56,52 @@ pub async fn execute(
     preference: Option<&str>,
     slice: Option<Slice>,
 ) -> Result<SearchShardsResponse> {
-    let indices = access::cut(&services.access, context, &["indices:admin/shards/search_shards"], &indices)?;
+    let indices = access::cut(
+        &services.access,
+        context,
+        &["indices:admin/shards/search_shards"],
+        &indices,
+    )?;
     let state = services.cluster.state();
-    let mut found = SearchShardsResponse { state: Arc::clone(&state), indices: BTreeMap::new(), shards: Vec::new() };
-    let mut targets = shards::targets_for(Purpose::Metadata, services, &indices, &SearchSource::default(), routing)?;
+    let mut found = SearchShardsResponse {
+        state: Arc::clone(&state),
+        indices: BTreeMap::new(),
+        shards: Vec::new(),
+    };
+    let mut targets = shards::targets_for(
+        Purpose::Metadata,
+        services,
+        &indices,
+        &SearchSource::default(),
+        routing,
+    )?;
     copies::retain_named(&mut targets, preference)?;
     Preference::parse(preference)?;
     for (target, _) in shards::in_slice(targets, slice.as_ref()) {
         let index = &target.index;
-        found.indices.entry(index.name.clone()).or_insert_with(|| searched(&state, &indices, index));
-        let copies = state.copies(&index.uuid, target.shard).iter().filter(|copy| copy.node.is_some()).cloned().collect();
-        found.shards.push(SearchedShard { index: index.name.clone(), shard: target.shard, copies });
+        found
+            .indices
+            .entry(index.name.clone())
+            .or_insert_with(|| searched(&state, &indices, index));
+        let copies = state
+            .copies(&index.uuid, target.shard)
+            .iter()
+            .filter(|copy| copy.node.is_some())
+            .cloned()
+            .collect();
+        found.shards.push(SearchedShard {
+            index: index.name.clone(),
+            shard: target.shard,
+            copies,
+        });
     }
     Ok(found)
 }
 
 fn searched(state: &ClusterState, names: &IndexNames, index: &IndexMetadata) -> SearchedIndex {
     let named = |alias: &&String| names.names.iter().any(|name| pattern::matches(name, alias));
-    SearchedIndex { aliases: index.aliases.keys().filter(named).cloned().collect(), filter: alias_filter(state, names, index) }
+    SearchedIndex {
+        aliases: index.aliases.keys().filter(named).cloned().collect(),
+        filter: alias_filter(state, names, index),
+    }
 }

@@ -36,15 +36,17 @@ pub(super) trait ShardRead: Serialize + DeserializeOwned + Sync {
     /// The response.
     type Response: Serialize + DeserializeOwned;
 
-    /// Runs on the blocking pool of the node that has the copy. `searcher` shows only what the user may see, and `settings` are the index
-    /// settings.
+    /// Runs on the blocking pool of the node that has the copy. `searcher` shows only what the user
+    /// may see, and `settings` are the index settings.
     fn run(self, searcher: &ShardSearcher, settings: &Settings) -> Result<Self::Response>;
 }
 
 type Handler = fn(&RawValue, &ShardSearcher, &Settings) -> Result<Box<RawValue>>;
 
 const fn entry<R: ShardRead>() -> (&'static str, Handler) {
-    (R::NAME, |read, searcher, settings| encode(&decode::<R>(read.get().as_bytes())?.run(searcher, settings)?))
+    (R::NAME, |read, searcher, settings| {
+        encode(&decode::<R>(read.get().as_bytes())?.run(searcher, settings)?)
+    })
 }
 
 fn encode(value: &impl Serialize) -> Result<Box<RawValue>> {
@@ -64,8 +66,19 @@ pub(super) async fn execute<R: ShardRead>(
     read: &R,
 ) -> Result<R::Response> {
     let restriction = permission::admit(services, context, R::ACTION, index).await?;
-    let request = ReadRequest { name: R::NAME.to_owned(), index: index.uuid.clone(), shard, read: encode(read)?, restriction };
-    decode(ask_any(services, context, index, preference, request).await?.get().as_bytes())
+    let request = ReadRequest {
+        name: R::NAME.to_owned(),
+        index: index.uuid.clone(),
+        shard,
+        read: encode(read)?,
+        restriction,
+    };
+    decode(
+        ask_any(services, context, index, preference, request)
+            .await?
+            .get()
+            .as_bytes(),
+    )
 }
 
 #[tandem_common::boxed]
@@ -77,10 +90,24 @@ async fn ask_any(
     request: ReadRequest,
 ) -> Result<Box<RawValue>> {
     let preference = Preference::parse(preference)?;
-    let mut copies = copies::CopyIterator::new(services, context, (index, request.shard), &preference, copies::NO_COPY_WAIT);
+    let mut copies = copies::CopyIterator::new(
+        services,
+        context,
+        (index, request.shard),
+        &preference,
+        copies::NO_COPY_WAIT,
+    );
     loop {
         let copy = copies.next().await?;
-        match ask(services, context, &copy.node, request.clone(), context.remaining()).await {
+        match ask(
+            services,
+            context,
+            &copy.node,
+            request.clone(),
+            context.remaining(),
+        )
+        .await
+        {
             Ok(response) => return Ok(response),
             Err(error) => copies.missed(error)?,
         }
@@ -103,16 +130,38 @@ impl Request for ReadRequest {
     type Response = Box<RawValue>;
     const RPC: Rpc = |calls, request, limit| calls.read(request, limit);
 
-    fn handle<'a>(self, services: &'a Services, context: &'a Context) -> BoxFuture<'a, Result<Self::Response>> {
+    fn handle<'a>(
+        self,
+        services: &'a Services,
+        context: &'a Context,
+    ) -> BoxFuture<'a, Result<Self::Response>> {
         Box::pin(async move {
-            let unknown = || Error::UnsupportedOperation { reason: format!("this node does not support [{}]", self.name) };
-            let (_, handler) = READS.iter().find(|(name, _)| *name == self.name).ok_or_else(unknown)?;
+            let unknown = || Error::UnsupportedOperation {
+                reason: format!("this node does not support [{}]", self.name),
+            };
+            let (_, handler) = READS
+                .iter()
+                .find(|(name, _)| *name == self.name)
+                .ok_or_else(unknown)?;
             let settings = super::shards::index_settings(&services.cluster, &self.index)?;
-            let shard = services.indices.serving(context, &(self.index, self.shard)).await?;
-            super::shards::begin_search(&services.cluster.state(), &shard, Freshness::Committed, context.remaining()).await?;
+            let shard = services
+                .indices
+                .serving(context, &(self.index, self.shard))
+                .await?;
+            super::shards::begin_search(
+                &services.cluster.state(),
+                &shard,
+                Freshness::Committed,
+                context.remaining(),
+            )
+            .await?;
             let searcher = super::shards::searcher(&services.cluster.state(), &shard);
             let read = blocking::run_in(Lane::Requests, move || match &self.restriction {
-                Some(restriction) => handler(&self.read, &restriction.apply(&searcher, &settings)?, &settings),
+                Some(restriction) => handler(
+                    &self.read,
+                    &restriction.apply(&searcher, &settings)?,
+                    &settings,
+                ),
                 None => handler(&self.read, &searcher, &settings),
             });
             shard.unless_damaged(read.await)

@@ -1,4 +1,5 @@
-//! Resolves the target shards of a search from its index expression and routing values, and applies alias filters.
+//! Resolves the target shards of a search from its index expression and routing values, and applies
+//! alias filters.
 
 use super::copies::Preference;
 use crate::Services;
@@ -23,8 +24,14 @@ pub(super) struct Target {
     pub(super) source: Arc<SearchSource>,
 }
 
-/// Returns the shards to search, sorted by shard number and then index name. This order breaks ties between hits, as in OpenSearch.
-pub(super) fn targets(services: &Services, names: &IndexNames, source: &SearchSource, routing: Option<&str>) -> Result<Vec<Target>> {
+/// Returns the shards to search, sorted by shard number and then index name. This order breaks ties
+/// between hits, as in OpenSearch.
+pub(super) fn targets(
+    services: &Services,
+    names: &IndexNames,
+    source: &SearchSource,
+    routing: Option<&str>,
+) -> Result<Vec<Target>> {
     targets_for(Purpose::Open, services, names, source, routing)
 }
 
@@ -48,18 +55,25 @@ pub(super) fn targets_for(
             None => Arc::clone(&shared),
         };
         let chosen: BTreeSet<u32> = match alias_routing(names, &index, routing).as_deref() {
-            Some(values) => {
-                values.split(',').inspect(|_| budget::tick()).map(|value| resolve::shard_of(&index, value, Some(value))).collect()
-            }
+            Some(values) => values
+                .split(',')
+                .inspect(|_| budget::tick())
+                .map(|value| resolve::shard_of(&index, value, Some(value)))
+                .collect(),
             None => (0..index.number_of_shards()).collect(),
         };
-        targets.extend(chosen.into_iter().map(|shard| Target { index: Arc::clone(&index), shard, source: Arc::clone(&source) }));
+        targets.extend(chosen.into_iter().map(|shard| Target {
+            index: Arc::clone(&index),
+            shard,
+            source: Arc::clone(&source),
+        }));
     }
     targets.sort_by(|a, b| (a.shard, &a.index.name).cmp(&(b.shard, &b.index.name)));
     Ok(targets)
 }
 
-/// Returns the targets that take part in the slice, each with its position among the targets of its index and the number of those targets.
+/// Returns the targets that take part in the slice, each with its position among the targets of its
+/// index and the number of those targets.
 pub(super) fn in_slice(targets: Vec<Target>, slice: Option<&Slice>) -> Vec<(Target, (u32, u32))> {
     let mut counts: BTreeMap<IndexUuid, u32> = BTreeMap::new();
     let mut placed = Vec::with_capacity(targets.len());
@@ -80,15 +94,27 @@ pub(super) fn clauses_max(services: &Services) -> Option<usize> {
     MAX_CLAUSE_COUNT.explicit(&services.cluster_settings())
 }
 
-/// Returns the combined alias filter for an index, or `None` if the expression matches it directly or through an unfiltered alias.
-pub(super) fn alias_filter(state: &ClusterState, names: &IndexNames, index: &IndexMetadata) -> Option<Value> {
+/// Returns the combined alias filter for an index, or `None` if the expression matches it directly
+/// or through an unfiltered alias.
+pub(super) fn alias_filter(
+    state: &ClusterState,
+    names: &IndexNames,
+    index: &IndexMetadata,
+) -> Option<Value> {
     let mut filters = Vec::new();
     for name in &names.names {
         if pattern::matches(name, &index.name) || name == "_all" {
             return None;
         }
-        for (alias, metadata) in index.aliases.iter().filter(|(alias, _)| pattern::matches(name, alias)) {
-            debug_assert!(!state.indices.contains_key(alias), "an alias has no index of its name");
+        for (alias, metadata) in index
+            .aliases
+            .iter()
+            .filter(|(alias, _)| pattern::matches(name, alias))
+        {
+            debug_assert!(
+                !state.indices.contains_key(alias),
+                "an alias has no index of its name"
+            );
             filters.push(metadata.filter.clone()?);
         }
     }
@@ -99,17 +125,28 @@ pub(super) fn alias_filter(state: &ClusterState, names: &IndexNames, index: &Ind
     }
 }
 
-/// Returns the routing values that restrict a search of an index. Alias routing applies only if every matching alias has it, and is
-/// intersected with the request's routing, `given`.
+/// Returns the routing values that restrict a search of an index. Alias routing applies only if
+/// every matching alias has it, and is intersected with the request's routing, `given`.
 fn alias_routing(names: &IndexNames, index: &IndexMetadata, given: Option<&str>) -> Option<String> {
     let mut values: Vec<&str> = Vec::new();
     for name in &names.names {
         let by_name = pattern::matches(name, &index.name) || name == "_all";
-        let aliases = index.aliases.iter().filter(|(alias, _)| pattern::matches(name, alias));
-        if by_name || aliases.clone().any(|(_, metadata)| metadata.search_routing.is_none()) {
+        let aliases = index
+            .aliases
+            .iter()
+            .filter(|(alias, _)| pattern::matches(name, alias));
+        if by_name
+            || aliases
+                .clone()
+                .any(|(_, metadata)| metadata.search_routing.is_none())
+        {
             return given.map(str::to_owned);
         }
-        values.extend(aliases.filter_map(|(_, metadata)| metadata.search_routing.as_deref()).flat_map(|routing| routing.split(',')));
+        values.extend(
+            aliases
+                .filter_map(|(_, metadata)| metadata.search_routing.as_deref())
+                .flat_map(|routing| routing.split(',')),
+        );
     }
     if values.is_empty() {
         return given.map(str::to_owned);
@@ -123,21 +160,31 @@ fn alias_routing(names: &IndexNames, index: &IndexMetadata, given: Option<&str>)
 
 /// Restricts a search by an alias filter.
 pub(super) fn filtered(source: &SearchSource, filter: &Query) -> Result<SearchSource> {
-    // A suggest-only search returns no hits, and adding a query would make it return some. As in OpenSearch, suggestions are not filtered.
+    // A suggest-only search returns no hits, and adding a query would make it return some. As in
+    // OpenSearch, suggestions are not filtered.
     if source.is_only_suggest() {
         return Ok(source.clone());
     }
-    Ok(SearchSource { query: Some(Query::filtered(source.query.as_ref(), filter)), alias_filter: Some(filter.clone()), ..source.clone() })
+    Ok(SearchSource {
+        query: Some(Query::filtered(source.query.as_ref(), filter)),
+        alias_filter: Some(filter.clone()),
+        ..source.clone()
+    })
 }
 
 /// Returns the settings of an index that another node has named.
 pub(super) fn index_settings(cluster: &ClusterService, uuid: &IndexUuid) -> Result<Arc<Settings>> {
-    let settings = cluster.state().index_by_uuid(uuid).map(|index| Arc::clone(&index.settings));
-    settings.ok_or_else(|| Error::ShardNotReady { reason: format!("the index [{uuid}] is not known here") })
+    let settings = cluster
+        .state()
+        .index_by_uuid(uuid)
+        .map(|index| Arc::clone(&index.settings));
+    settings.ok_or_else(|| Error::ShardNotReady {
+        reason: format!("the index [{uuid}] is not known here"),
+    })
 }
 
-/// Returns what a search with this `preference` waits for. One that asks for the local copies takes them as they are, so it still works on
-/// a node that has lost its cluster.
+/// Returns what a search with this `preference` waits for. One that asks for the local copies takes
+/// them as they are, so it still works on a node that has lost its cluster.
 pub(super) fn freshness(preference: &Preference) -> Freshness {
     match preference {
         Preference::Local { .. } => Freshness::Committed,
@@ -145,11 +192,16 @@ pub(super) fn freshness(preference: &Preference) -> Freshness {
     }
 }
 
-/// Waits until this node knows which copies have the acknowledged writes. Call it before a search resolves its names.
+/// Waits until this node knows which copies have the acknowledged writes. Call it before a search
+/// resolves its names.
 ///
 /// # Errors
 /// The node is cut off from its cluster.
-pub(super) async fn await_recent_state(services: &Services, context: &Context, preference: Option<&str>) -> Result<()> {
+pub(super) async fn await_recent_state(
+    services: &Services,
+    context: &Context,
+    preference: Option<&str>,
+) -> Result<()> {
     if freshness(&Preference::parse(preference)?) == Freshness::Committed {
         return Ok(());
     }
@@ -160,7 +212,12 @@ pub(super) async fn await_recent_state(services: &Services, context: &Context, p
 ///
 /// # Errors
 /// The refresh that the read needs takes longer than `timeout`, or fails.
-pub(super) async fn begin_search(state: &ClusterState, shard: &IndexShard, freshness: Freshness, timeout: Duration) -> Result<()> {
+pub(super) async fn begin_search(
+    state: &ClusterState,
+    shard: &IndexShard,
+    freshness: Freshness,
+    timeout: Duration,
+) -> Result<()> {
     crate::admin::put_mapping::apply_to_shard(state, shard);
     shard.begin_search(freshness, timeout).await
 }
@@ -168,16 +225,36 @@ pub(super) async fn begin_search(state: &ClusterState, shard: &IndexShard, fresh
 /// Returns the current searcher of a shard, with the aliases and the derived fields of its index.
 pub(super) fn searcher(state: &ClusterState, shard: &IndexShard) -> ShardSearcher {
     let mut searcher = shard.searcher();
-    let aliases = state.indices.get(&searcher.shard.index).into_iter().flat_map(|index| index.aliases.keys());
-    let stream = state.data_stream_of(&searcher.shard.index).map(|(name, _)| name);
+    let aliases = state
+        .indices
+        .get(&searcher.shard.index)
+        .into_iter()
+        .flat_map(|index| index.aliases.keys());
+    let stream = state
+        .data_stream_of(&searcher.shard.index)
+        .map(|(name, _)| name);
     searcher.aliases = aliases.chain(stream).cloned().collect();
-    if let Some(index) = state.indices.get(&searcher.shard.index).filter(|index| *index.mapping.derived() != *searcher.derived) {
+    if let Some(index) = state
+        .indices
+        .get(&searcher.shard.index)
+        .filter(|index| *index.mapping.derived() != *searcher.derived)
+    {
         searcher.derived = Arc::new(index.mapping.derived().clone());
     }
     searcher
 }
 
 /// The failure of one shard.
-pub(super) fn failure(cluster: &ClusterService, index: String, shard: u32, error: Error) -> ShardFailure {
-    ShardFailure { shard, index, node: Some(cluster.local_node().id.to_string()), reason: Box::new(error) }
+pub(super) fn failure(
+    cluster: &ClusterService,
+    index: String,
+    shard: u32,
+    error: Error,
+) -> ShardFailure {
+    ShardFailure {
+        shard,
+        index,
+        node: Some(cluster.local_node().id.to_string()),
+        reason: Box::new(error),
+    }
 }

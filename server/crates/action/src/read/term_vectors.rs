@@ -19,7 +19,8 @@ const CONCURRENT_MAX: usize = 16;
 /// A request for the term vectors of one document.
 #[derive(Clone, Debug)]
 pub struct TermVectorsRequest {
-    /// Identifies the stored document. For an artificial document, it selects the shard that supplies the statistics.
+    /// Identifies the stored document. For an artificial document, it selects the shard that
+    /// supplies the statistics.
     pub get: GetRequest,
     /// A document that is not in the index.
     pub artificial: Option<Value>,
@@ -62,8 +63,16 @@ impl ShardRead for TermVectorsRead {
 /// # Errors
 /// Those of a get, or an artificial document that does not fit the mapping.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, request: TermVectorsRequest) -> Result<TermVectorsResponse> {
-    let TermVectorsRequest { get, artificial, options } = request;
+pub async fn execute(
+    services: &Services,
+    context: &Context,
+    request: TermVectorsRequest,
+) -> Result<TermVectorsResponse> {
+    let TermVectorsRequest {
+        get,
+        artificial,
+        options,
+    } = request;
     let started = clock::now();
     let state = services.cluster.state();
     let index = get::permitted_index(services, context, TermVectorsRead::ACTION, &get.index)?;
@@ -75,22 +84,56 @@ pub async fn execute(services: &Services, context: &Context, request: TermVector
         vectors,
     };
     let (read, version, routing) = match artificial {
-        Some(document) => (TermVectorsRead { source: document.to_string(), seq_no: None, options }, 0, get.routing.clone()),
+        Some(document) => (
+            TermVectorsRead {
+                source: document.to_string(),
+                seq_no: None,
+                options,
+            },
+            0,
+            get.routing.clone(),
+        ),
         None => {
-            let Some(found) = get::read(services, context, TermVectorsRead::ACTION, get.clone()).await?.found else {
+            let Some(found) = get::read(services, context, TermVectorsRead::ACTION, get.clone())
+                .await?
+                .found
+            else {
                 return Ok(respond(0, None));
             };
             let source = String::from_utf8_lossy(&found.source.unwrap_or_default()).into_owned();
-            (TermVectorsRead { source, seq_no: Some(found.seq_no), options }, found.version, found.routing)
+            (
+                TermVectorsRead {
+                    source,
+                    seq_no: Some(found.seq_no),
+                    options,
+                },
+                found.version,
+                found.routing,
+            )
         }
     };
     let shard = resolve::shard_of(&index, &get.id, routing.as_deref());
-    let vectors = shard_read::execute(services, context, (&index, shard), get.preference.as_deref(), &read).await?;
+    let vectors = shard_read::execute(
+        services,
+        context,
+        (&index, shard),
+        get.preference.as_deref(),
+        &read,
+    )
+    .await?;
     Ok(respond(version, Some(vectors)))
 }
 
 /// Runs several requests, and returns their results in order.
 #[tandem_common::boxed]
-pub async fn execute_many(services: &Services, context: &Context, requests: Vec<TermVectorsRequest>) -> Vec<Result<TermVectorsResponse>> {
-    futures::stream::iter(requests).map(|request| execute(services, context, request)).buffered(CONCURRENT_MAX).collect().await
+pub async fn execute_many(
+    services: &Services,
+    context: &Context,
+    requests: Vec<TermVectorsRequest>,
+) -> Vec<Result<TermVectorsResponse>> {
+    futures::stream::iter(requests)
+        .map(|request| execute(services, context, request))
+        .buffered(CONCURRENT_MAX)
+        .collect()
+        .await
 }

@@ -45,14 +45,33 @@ pub struct Validation {
 /// # Errors
 /// No such index. An invalid query is not an error.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, mut request: ValidateRequest) -> Result<ValidateResponse> {
-    request.indices = access::cut(&services.access, context, &[Validate::ACTION], &request.indices)?;
+pub async fn execute(
+    services: &Services,
+    context: &Context,
+    mut request: ValidateRequest,
+) -> Result<ValidateResponse> {
+    request.indices = access::cut(
+        &services.access,
+        context,
+        &[Validate::ACTION],
+        &request.indices,
+    )?;
     let mut response = ValidateResponse::default();
     match lookups::resolve(services, context, &request.indices, &mut request.source).await {
         Ok(()) => {}
-        Err(error @ (Error::IndexNotFound { .. } | Error::IndexNotFoundForWrite { .. })) => return Err(error),
+        Err(error @ (Error::IndexNotFound { .. } | Error::IndexNotFoundForWrite { .. })) => {
+            return Err(error);
+        }
         Err(error) if permission::is_refusal(&error) => return Err(error),
-        Err(error) => return Ok(ValidateResponse { validations: vec![Validation { shard: None, outcome: Err(error) }], ..response }),
+        Err(error) => {
+            return Ok(ValidateResponse {
+                validations: vec![Validation {
+                    shard: None,
+                    outcome: Err(error),
+                }],
+                ..response
+            });
+        }
     }
     let mut targets = shards::targets(services, &request.indices, &request.source, None)?;
     if !request.all_shards {
@@ -62,8 +81,18 @@ pub async fn execute(services: &Services, context: &Context, mut request: Valida
     let now_millis = clock::wall_millis();
     let running = targets.into_iter().map(|target| async move {
         budget::tick();
-        let read = Validate { source: SearchSource::clone(&target.source), now_millis };
-        let answer = shard_read::execute(services, context, (&target.index, target.shard), None, &read).await;
+        let read = Validate {
+            source: SearchSource::clone(&target.source),
+            now_millis,
+        };
+        let answer = shard_read::execute(
+            services,
+            context,
+            (&target.index, target.shard),
+            None,
+            &read,
+        )
+        .await;
         (target.index.name.clone(), target.shard, answer)
     });
     for (index, shard, answer) in tandem_common::join_all(running).await {
@@ -71,11 +100,19 @@ pub async fn execute(services: &Services, context: &Context, mut request: Valida
         match answer {
             Ok(outcome) => {
                 response.shards.successful += 1;
-                response.validations.push(Validation { shard: Some((index, shard)), outcome });
+                response.validations.push(Validation {
+                    shard: Some((index, shard)),
+                    outcome,
+                });
             }
             Err(error) => {
                 response.shards.failed += 1;
-                response.shards.failures.push(shards::failure(&services.cluster, index, shard, error));
+                response.shards.failures.push(shards::failure(
+                    &services.cluster,
+                    index,
+                    shard,
+                    error,
+                ));
             }
         }
     }
@@ -94,6 +131,11 @@ impl ShardRead for Validate {
     type Response = Result<String>;
 
     fn run(self, searcher: &ShardSearcher, settings: &Settings) -> Result<Self::Response> {
-        Ok(describe_query(searcher, &self.source, self.now_millis, settings))
+        Ok(describe_query(
+            searcher,
+            &self.source,
+            self.now_millis,
+            settings,
+        ))
     }
 }

@@ -77,17 +77,30 @@ pub struct Status {
 impl Status {
     /// Returns the fields of the `status` of a task. It travels between nodes in this form.
     pub fn to_fields(&self) -> Map<String, Value> {
-        let sum = self.slices.iter().copied().reduce(Counts::plus).unwrap_or_default();
+        let sum = self
+            .slices
+            .iter()
+            .copied()
+            .reduce(Counts::plus)
+            .unwrap_or_default();
         let mut fields = self.fields_of(self.slice_id, &sum, 1);
         if self.slices.len() > 1 {
-            let each = (0..).zip(&self.slices).map(|(id, counts)| Value::Object(self.fields_of(Some(id), counts, self.slices.len())));
+            let each = (0..).zip(&self.slices).map(|(id, counts)| {
+                Value::Object(self.fields_of(Some(id), counts, self.slices.len()))
+            });
             fields.insert("slices".into(), each.collect());
         }
         fields
     }
 
-    fn fields_of(&self, slice_id: Option<u32>, counts: &Counts, sharers: usize) -> Map<String, Value> {
-        let millis = |time: Duration| Value::from(u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
+    fn fields_of(
+        &self,
+        slice_id: Option<u32>,
+        counts: &Counts,
+        sharers: usize,
+    ) -> Map<String, Value> {
+        let millis =
+            |time: Duration| Value::from(u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
         let rate = match self.requests_per_second {
             Some(rate) if self.cancelled.is_none() => rate / sharers as f64,
             _ => -1.0,
@@ -101,13 +114,20 @@ impl Status {
             ("batches", counts.batches.into()),
             ("version_conflicts", counts.version_conflicts.into()),
             ("noops", counts.noops.into()),
-            ("retries", json!({"bulk": counts.bulk_retries, "search": counts.search_retries})),
+            (
+                "retries",
+                json!({"bulk": counts.bulk_retries, "search": counts.search_retries}),
+            ),
             ("throttled_millis", millis(counts.throttled)),
             ("requests_per_second", rate.into()),
             ("canceled", self.cancelled.as_deref().into()),
             ("throttled_until_millis", millis(counts.throttled_until)),
         ];
-        fields.into_iter().filter(|(_, value)| !value.is_null()).map(|(name, value)| (name.to_owned(), value)).collect()
+        fields
+            .into_iter()
+            .filter(|(_, value)| !value.is_null())
+            .map(|(name, value)| (name.to_owned(), value))
+            .collect()
     }
 }
 
@@ -122,12 +142,18 @@ pub(super) struct SliceProgress {
 
 impl SliceProgress {
     pub(super) fn new(rate: Option<f64>, slice_id: Option<u32>) -> Self {
-        Self { slices: Mutex::default(), slice_id, rate: watch::Sender::new(rate) }
+        Self {
+            slices: Mutex::default(),
+            slice_id,
+            rate: watch::Sender::new(rate),
+        }
     }
 
     /// Sets the number of slices, before any of them begins.
     pub(super) fn divide(&self, slices: u32) {
-        self.slices.lock().resize(slices as usize, (Counts::default(), None));
+        self.slices
+            .lock()
+            .resize(slices as usize, (Counts::default(), None));
     }
 
     /// Changes the counts of a slice, and returns them.
@@ -140,21 +166,47 @@ impl SliceProgress {
 
     pub(super) fn snapshot(&self, cancelled: Option<String>) -> Status {
         let now = clock::now();
-        let left = |until: &Option<Instant>| until.map(|until| until.saturating_duration_since(now)).unwrap_or_default();
-        let slices = self.slices.lock().iter().map(|(counts, until)| Counts { throttled_until: left(until), ..*counts }).collect();
-        Status { slices, slice_id: self.slice_id, requests_per_second: *self.rate.borrow(), cancelled }
+        let left = |until: &Option<Instant>| {
+            until
+                .map(|until| until.saturating_duration_since(now))
+                .unwrap_or_default()
+        };
+        let slices = self
+            .slices
+            .lock()
+            .iter()
+            .map(|(counts, until)| Counts {
+                throttled_until: left(until),
+                ..*counts
+            })
+            .collect();
+        Status {
+            slices,
+            slice_id: self.slice_id,
+            requests_per_second: *self.rate.borrow(),
+            cancelled,
+        }
     }
 
     /// Returns how long a batch of one slice takes at the current rate.
     pub(super) fn time_for(&self, documents: usize) -> Duration {
-        let Some(rate) = *self.rate.borrow() else { return Duration::ZERO };
+        let Some(rate) = *self.rate.borrow() else {
+            return Duration::ZERO;
+        };
         let seconds = documents as f64 * self.slices.lock().len() as f64 / rate;
         Duration::try_from_secs_f64(seconds).map_or(PAUSE_MAX, |time| time.min(PAUSE_MAX))
     }
 
-    /// Waits until the batch that started at `began` has lasted as long as the rate requires. Raising the rate shortens the wait. Lowering
-    /// it applies from the next batch on, because the scroll is kept alive only for the `planned` time.
-    pub(super) async fn pause(&self, slice: u32, (began, documents): (Instant, usize), planned: Duration, cancelled: &CancellationToken) {
+    /// Waits until the batch that started at `began` has lasted as long as the rate requires.
+    /// Raising the rate shortens the wait. Lowering it applies from the next batch on, because the
+    /// scroll is kept alive only for the `planned` time.
+    pub(super) async fn pause(
+        &self,
+        slice: u32,
+        (began, documents): (Instant, usize),
+        planned: Duration,
+        cancelled: &CancellationToken,
+    ) {
         let mut rate = self.rate.subscribe();
         let since = clock::now();
         let mut until = began + planned;
@@ -181,7 +233,9 @@ impl SliceProgress {
 
 impl Progress for SliceProgress {
     fn status(&self, cancelled: Option<&str>) -> Value {
-        self.snapshot(cancelled.map(str::to_owned)).to_fields().into()
+        self.snapshot(cancelled.map(str::to_owned))
+            .to_fields()
+            .into()
     }
 
     fn rate(&self) -> Option<&watch::Sender<Option<f64>>> {
@@ -213,6 +267,9 @@ mod tests {
             progress.rate.send_replace(None);
         };
         futures::future::join(waiting, lifting).await;
-        assert_eq!(progress.snapshot(None).slices[0].throttled_until, Duration::ZERO);
+        assert_eq!(
+            progress.snapshot(None).slices[0].throttled_until,
+            Duration::ZERO
+        );
     }
 }

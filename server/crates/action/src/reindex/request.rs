@@ -95,8 +95,15 @@ impl ByScrollRequest {
     /// Runs the checks that need no cluster state.
     pub(super) fn validate(&self) -> Result<()> {
         let source = &self.search.source;
-        let count = if let Slices::Count(count) = self.slices { count } else { 1 };
-        if self.max_docs.is_some_and(|max_docs| max_docs < u64::from(count)) {
+        let count = if let Slices::Count(count) = self.slices {
+            count
+        } else {
+            1
+        };
+        if self
+            .max_docs
+            .is_some_and(|max_docs| max_docs < u64::from(count))
+        {
             return Err(Error::illegal_argument("[max_docs] should be >= [slices]"));
         }
         if count > SLICES_MAX {
@@ -110,63 +117,130 @@ impl ByScrollRequest {
         };
         let destination = self.destination();
         let is_sliced = self.slices != Slices::Count(1);
-        let slices = if self.slices == Slices::Auto { "auto".to_owned() } else { count.to_string() };
-        let remote_slices = format!("reindex from remote sources doesn't support slices > 1 but was [{slices}]");
+        let slices = if self.slices == Slices::Auto {
+            "auto".to_owned()
+        } else {
+            count.to_string()
+        };
+        let remote_slices =
+            format!("reindex from remote sources doesn't support slices > 1 but was [{slices}]");
         let problems = [
-            (source.from.is_some(), "from is not supported in this context"),
-            (source.stored_fields.is_some(), "stored_fields is not supported in this context"),
-            (source.slice.is_some() && is_sliced, "can't specify both manual and automatic slicing at the same time"),
-            (matches!(self.operation, Operation::Delete) && source.query.is_none(), "query is missing"),
+            (
+                source.from.is_some(),
+                "from is not supported in this context",
+            ),
+            (
+                source.stored_fields.is_some(),
+                "stored_fields is not supported in this context",
+            ),
+            (
+                source.slice.is_some() && is_sliced,
+                "can't specify both manual and automatic slicing at the same time",
+            ),
+            (
+                matches!(self.operation, Operation::Delete) && source.query.is_none(),
+                "query is missing",
+            ),
             (
                 destination.is_some() && self.search.indices.names.is_empty(),
                 "use _all if you really want to copy from all existing indexes",
             ),
-            (destination.is_some() && source.source.is_off(), "_source:false is not supported in this context"),
-            (destination.is_some_and(|to| to.index.is_none()), "index must be specified"),
+            (
+                destination.is_some() && source.source.is_off(),
+                "_source:false is not supported in this context",
+            ),
+            (
+                destination.is_some_and(|to| to.index.is_none()),
+                "index must be specified",
+            ),
             (
                 destination.is_some_and(|to| matches!(to.routing, Routing::Invalid)),
                 "routing must be unset, [keep], [discard] or [=<some new value>]",
             ),
             (self.remote.is_some() && is_sliced, remote_slices.as_str()),
         ];
-        reasons.extend(problems.iter().filter(|(found, _)| *found).map(|(_, reason)| (*reason).to_owned()));
-        if reasons.is_empty() { Ok(()) } else { Err(Error::ActionRequestValidation { reasons }) }
+        reasons.extend(
+            problems
+                .iter()
+                .filter(|(found, _)| *found)
+                .map(|(_, reason)| (*reason).to_owned()),
+        );
+        if reasons.is_empty() {
+            Ok(())
+        } else {
+            Err(Error::ActionRequestValidation { reasons })
+        }
     }
 
     /// Checks the indices, and returns the number of slices.
     pub(super) fn plan(&self, state: &ClusterState) -> Result<u32> {
         let sources = self.local_sources(state)?;
-        if let Some(Destination { index: Some(name), require_alias, .. }) = self.destination() {
+        if let Some(Destination {
+            index: Some(name),
+            require_alias,
+            ..
+        }) = self.destination()
+        {
             if *require_alias && state.alias(name).is_empty() {
-                let detail = format!("[require_alias] request flag is [true] and [{name}] is not an alias");
-                return Err(Error::IndexNotFoundBecause { index: name.clone(), detail });
+                let detail =
+                    format!("[require_alias] request flag is [true] and [{name}] is not an alias");
+                return Err(Error::IndexNotFoundBecause {
+                    index: name.clone(),
+                    detail,
+                });
             }
             if let Ok(target) = index_names::write_index(state, name)
                 && sources.iter().any(|index| index.uuid == target.uuid)
             {
-                return Err(Error::invalid_request(format!("reindex cannot write into an index its reading from [{}]", target.name)));
+                return Err(Error::invalid_request(format!(
+                    "reindex cannot write into an index its reading from [{}]",
+                    target.name
+                )));
             }
         }
         let Slices::Count(count) = self.slices else {
-            let shards = sources.iter().map(|index| index.number_of_shards()).min().unwrap_or(1);
-            let max_docs = self.max_docs.and_then(|max_docs| u32::try_from(max_docs).ok()).unwrap_or(u32::MAX);
+            let shards = sources
+                .iter()
+                .map(|index| index.number_of_shards())
+                .min()
+                .unwrap_or(1);
+            let max_docs = self
+                .max_docs
+                .and_then(|max_docs| u32::try_from(max_docs).ok())
+                .unwrap_or(u32::MAX);
             return Ok(shards.min(max_docs).clamp(1, AUTO_SLICES_MAX));
         };
         Ok(count)
     }
 
-    /// Returns the indices of this cluster that are read. Only `_reindex` may name those of another.
+    /// Returns the indices of this cluster that are read. Only `_reindex` may name those of
+    /// another.
     pub(super) fn local_sources(&self, state: &ClusterState) -> Result<Vec<Arc<IndexMetadata>>> {
         let IndexNames { names, options } = &self.search.indices;
-        let names: Vec<String> = names.iter().filter(|name| self.destination().is_none() || !name.contains(':')).cloned().collect();
+        let names: Vec<String> = names
+            .iter()
+            .filter(|name| self.destination().is_none() || !name.contains(':'))
+            .cloned()
+            .collect();
         if self.remote.is_some() || (names.is_empty() && self.destination().is_some()) {
             return Ok(Vec::new());
         }
-        resolve::indices(state, &IndexNames { names, options: *options }, Purpose::Open)
+        resolve::indices(
+            state,
+            &IndexNames {
+                names,
+                options: *options,
+            },
+            Purpose::Open,
+        )
     }
 
     pub(super) fn destination(&self) -> Option<&Destination> {
-        if let Operation::Reindex(destination) = &self.operation { Some(destination) } else { None }
+        if let Operation::Reindex(destination) = &self.operation {
+            Some(destination)
+        } else {
+            None
+        }
     }
 }
 
@@ -185,6 +259,8 @@ impl fmt::Display for ByScrollRequest {
         if let Some(script) = &self.script {
             write!(out, " updated with {script}")?;
         }
-        self.destination().and_then(|to| to.index.as_ref()).map_or(Ok(()), |index| write!(out, " to [{index}]"))
+        self.destination()
+            .and_then(|to| to.index.as_ref())
+            .map_or(Ok(()), |index| write!(out, " to [{index}]"))
     }
 }

@@ -27,7 +27,14 @@ const DYNAMIC: Fields = &[
     ("authc", Map),
     ("authz", Map),
     (LISTENERS, Map),
-    ("api_tokens", Object(&[("enabled", Flag), ("max_tokens", Integer), ("max_duration_seconds", Integer)])),
+    (
+        "api_tokens",
+        Object(&[
+            ("enabled", Flag),
+            ("max_tokens", Integer),
+            ("max_duration_seconds", Integer),
+        ]),
+    ),
     ("on_behalf_of", Map),
     ("kibana", Map),
     // The rest is stored without effect.
@@ -68,7 +75,11 @@ const AUDIT_EVENTS: Fields = &[
     ("resolve_indices", Flag),
     ("exclude_sensitive_headers", Flag),
 ];
-const AUDIT: Fields = &[("enabled", Flag), ("audit", Object(AUDIT_EVENTS)), ("compliance", Map)];
+const AUDIT: Fields = &[
+    ("enabled", Flag),
+    ("audit", Object(AUDIT_EVENTS)),
+    ("compliance", Map),
+];
 
 /// One of the two configurations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -92,12 +103,20 @@ impl Config {
         }
     }
 
-    /// Validates and stores the value of the key `config`. Returns (unsupported parts, notes for the user).
-    pub(super) fn put(self, document: &mut SecurityDocument, mut body: Value) -> Result<(Vec<String>, Vec<String>), Refusal> {
+    /// Validates and stores the value of the key `config`. Returns (unsupported parts, notes for
+    /// the user).
+    pub(super) fn put(
+        self,
+        document: &mut SecurityDocument,
+        mut body: Value,
+    ) -> Result<(Vec<String>, Vec<String>), Refusal> {
         if self == Config::Audit {
             shape::check(&body, AUDIT, &[])?;
-            let watches_writes = body["compliance"]["write_watched_indices"].as_array().is_some_and(|list| !list.is_empty());
-            let unusable = watches_writes.then(|| "[compliance]: writes of single documents are not audited".to_owned());
+            let watches_writes = body["compliance"]["write_watched_indices"]
+                .as_array()
+                .is_some_and(|list| !list.is_empty());
+            let unusable = watches_writes
+                .then(|| "[compliance]: writes of single documents are not audited".to_owned());
             document.audit = body;
             return Ok((unusable.into_iter().collect(), Vec::new()));
         }
@@ -106,12 +125,21 @@ impl Config {
         restore_secrets(&mut dynamic, &document.config)?;
         let parsed = SignInConfig::parse(&dynamic, Path::new(""));
         if !parsed.lets_somebody_in() {
-            let reasons: String = parsed.unusable.iter().flat_map(|reason| [" ", reason.as_str()]).collect();
-            return Err(Refusal::bad(format!("Nobody could sign in: no domain of [authc] can be used.{reasons}")));
+            let reasons: String = parsed
+                .unusable
+                .iter()
+                .flat_map(|reason| [" ", reason.as_str()])
+                .collect();
+            return Err(Refusal::bad(format!(
+                "Nobody could sign in: no domain of [authc] can be used.{reasons}"
+            )));
         }
         let note = tenancy::carry_over(&document.config, &mut dynamic);
         document.config = dynamic;
-        Ok((parsed.unusable, parsed.remarks.into_iter().chain(note).collect()))
+        Ok((
+            parsed.unusable,
+            parsed.remarks.into_iter().chain(note).collect(),
+        ))
     }
 
     fn shown(self, document: &SecurityDocument) -> Value {
@@ -120,7 +148,8 @@ impl Config {
         json!({"config": config})
     }
 
-    /// Like [`Self::put`], but refuses an unsupported part, unless the stored configuration already has it from an import.
+    /// Like [`Self::put`], but refuses an unsupported part, unless the stored configuration already
+    /// has it from an import.
     fn put_usable(self, document: &mut SecurityDocument, body: Value) -> Result<Edited, Refusal> {
         let current = self.get(document);
         let (known, _) = self.put(document, current).unwrap_or_default();
@@ -129,17 +158,25 @@ impl Config {
         refuse_new_loose_domains(&former_config, &document.config)?;
         match unusable.into_iter().find(|part| !known.contains(part)) {
             Some(part) => Err(Refusal::bad(part)),
-            None => Ok(Edited { notes, ..Edited::default() }),
+            None => Ok(Edited {
+                notes,
+                ..Edited::default()
+            }),
         }
     }
 
     fn require_level(self, services: &Services, context: &Context) -> Result<(), Refusal> {
         let is_open = self == Config::Audit || RESTAPI_CONFIG_MODIFICATION.get(&services.settings);
-        if is_open || Caller::of(services, context)?.is_admin(services, context, CONFIG_UPDATE) { Ok(()) } else { Err(Refusal::denied()) }
+        if is_open || Caller::of(services, context)?.is_admin(services, context, CONFIG_UPDATE) {
+            Ok(())
+        } else {
+            Err(Refusal::denied())
+        }
     }
 }
 
-/// Refuses a domain that begins to accept tokens which are meant for others. One that has done so before keeps working.
+/// Refuses a domain that begins to accept tokens which are meant for others. One that has done so
+/// before keeps working.
 pub(super) fn refuse_new_loose_domains(before: &Value, after: &Value) -> Result<(), Refusal> {
     let known = SignInConfig::parse(before, Path::new("")).loose_domains();
     let loose = SignInConfig::parse(after, Path::new("")).loose_domains();
@@ -149,8 +186,8 @@ pub(super) fn refuse_new_loose_domains(before: &Value, after: &Value) -> Result<
     }
 }
 
-/// Returns the issuers whose tokens any node has seen, and that their domains do not accept from feature level 14 on. A node that is
-/// silent, or of an earlier release, adds none.
+/// Returns the issuers whose tokens any node has seen, and that their domains do not accept from
+/// feature level 14 on. A node that is silent, or of an earlier release, adds none.
 #[tandem_common::boxed]
 pub async fn foreign_issuers(services: &Services, context: &Context) -> ForeignIssuers {
     let state = services.cluster.state();
@@ -159,8 +196,21 @@ pub async fn foreign_issuers(services: &Services, context: &Context) -> ForeignI
         return all;
     }
 
-    let upgraded = state.nodes.values().filter(|node| node.feature_level >= feature_level::DISCOVERED_ISSUERS);
-    let asked: Vec<_> = upgraded.map(|node| ask(services, context, &node.id, GetForeignIssuers, STATS_TIMEOUT)).collect();
+    let upgraded = state
+        .nodes
+        .values()
+        .filter(|node| node.feature_level >= feature_level::DISCOVERED_ISSUERS);
+    let asked: Vec<_> = upgraded
+        .map(|node| {
+            ask(
+                services,
+                context,
+                &node.id,
+                GetForeignIssuers,
+                STATS_TIMEOUT,
+            )
+        })
+        .collect();
     for (domain, seen) in join_all(asked).await.into_iter().flatten().flatten() {
         all.entry(domain).or_default().extend(seen);
     }
@@ -181,10 +231,19 @@ pub fn get(services: &Services, config: Config) -> Result<Value, Refusal> {
 /// # Errors
 /// It is invalid, or the caller lacks the admin level.
 #[tandem_common::boxed]
-pub async fn put(services: &Services, context: &Context, config: Config, body: Value) -> Result<Reply, Refusal> {
+pub async fn put(
+    services: &Services,
+    context: &Context,
+    config: Config,
+    body: Value,
+) -> Result<Reply, Refusal> {
     config.require_level(services, context)?;
     let editor = move |document: &mut SecurityDocument| config.put_usable(document, body.clone());
-    context.warnings.extend(edit(services, context, Mode::Guarded, Arc::new(editor)).await?.notes);
+    context.warnings.extend(
+        edit(services, context, Mode::Guarded, Arc::new(editor))
+            .await?
+            .notes,
+    );
     Ok(Reply::ok("'config' updated."))
 }
 
@@ -193,7 +252,12 @@ pub async fn put(services: &Services, context: &Context, config: Config, body: V
 /// # Errors
 /// As [`put`], or the patch does not apply.
 #[tandem_common::boxed]
-pub async fn patch(services: &Services, context: &Context, config: Config, body: Value) -> Result<Reply, Refusal> {
+pub async fn patch(
+    services: &Services,
+    context: &Context,
+    config: Config,
+    body: Value,
+) -> Result<Reply, Refusal> {
     config.require_level(services, context)?;
     let patch = Patch::parse(body)?;
     let editor = move |document: &mut SecurityDocument| {
@@ -211,7 +275,12 @@ pub async fn patch(services: &Services, context: &Context, config: Config, body:
 /// # Errors
 /// There is no security document yet.
 pub fn listeners(services: &Services) -> Result<Value, Refusal> {
-    Ok(Value::Object(document(services)?.config[LISTENERS].as_object().cloned().unwrap_or_default()))
+    Ok(Value::Object(
+        document(services)?.config[LISTENERS]
+            .as_object()
+            .cloned()
+            .unwrap_or_default(),
+    ))
 }
 
 /// Creates or replaces a failure listener or, without a body, deletes it.
@@ -219,17 +288,29 @@ pub fn listeners(services: &Services) -> Result<Value, Refusal> {
 /// # Errors
 /// The body is invalid, or there is nothing to delete.
 #[tandem_common::boxed]
-pub async fn set_listener(services: &Services, context: &Context, name: &str, body: Option<Value>) -> Result<Reply, Refusal> {
+pub async fn set_listener(
+    services: &Services,
+    context: &Context,
+    name: &str,
+    body: Option<Value>,
+) -> Result<Reply, Refusal> {
     if let Some(body) = &body {
         shape::check(body, LISTENER, &["type"])?;
     }
     let own = name.to_owned();
     let verb = if body.is_some() { "updated" } else { "deleted" };
     let editor = move |document: &mut SecurityDocument| {
-        let mut listeners = document.config[LISTENERS].as_object().cloned().unwrap_or_default();
+        let mut listeners = document.config[LISTENERS]
+            .as_object()
+            .cloned()
+            .unwrap_or_default();
         match &body {
             Some(body) => drop(listeners.insert(own.clone(), body.clone())),
-            None => drop(listeners.remove(&own).ok_or_else(|| Refusal::Status(404, "listener not found".into()))?),
+            None => drop(
+                listeners
+                    .remove(&own)
+                    .ok_or_else(|| Refusal::Status(404, "listener not found".into()))?,
+            ),
         }
         let mut config = Config::SignIn.get(document);
         config["dynamic"][LISTENERS] = Value::Object(listeners);
@@ -241,9 +322,17 @@ pub async fn set_listener(services: &Services, context: &Context, name: &str, bo
 
 fn is_secret(key: &str) -> bool {
     let key = key.to_ascii_lowercase();
-    ["password", "secret", "signing_key", "encryption_key", "exchange_key", "private_key", "pemkey_content"]
-        .iter()
-        .any(|end| key.ends_with(end))
+    [
+        "password",
+        "secret",
+        "signing_key",
+        "encryption_key",
+        "exchange_key",
+        "private_key",
+        "pemkey_content",
+    ]
+    .iter()
+    .any(|end| key.ends_with(end))
 }
 
 fn redact(value: &mut Value) {
@@ -259,7 +348,11 @@ fn redact(value: &mut Value) {
 fn restore_secrets(value: &mut Value, stored: &Value) -> Result<(), Refusal> {
     for (key, inner) in value.as_object_mut().into_iter().flatten() {
         if is_secret(key) && *inner == REDACTED {
-            let missing = || Refusal::bad(format!("[{key}] is {REDACTED}, but no secret is stored in its place."));
+            let missing = || {
+                Refusal::bad(format!(
+                    "[{key}] is {REDACTED}, but no secret is stored in its place."
+                ))
+            };
             *inner = stored.get(key).ok_or_else(missing)?.clone();
         } else {
             restore_secrets(inner, &stored[key.as_str()])?;
@@ -271,7 +364,8 @@ fn restore_secrets(value: &mut Value, stored: &Value) -> Result<(), Refusal> {
 crate::requests! {
     HANDLERS by ask, |services: &Services, context|
 
-    /// The issuers of tokens that the node has seen and their domains do not expect. From feature level 14 on.
+    /// The issuers of tokens that the node has seen and their domains do not expect. From feature
+    /// level 14 on.
     GetForeignIssuers -> ForeignIssuers, "Security/ForeignIssuers" => "Security/ForeignIssuers" {
         Ok(services.authenticator.foreign_issuers(&services.cluster.state()))
     }
@@ -286,7 +380,11 @@ mod tests {
         let stored = json!({"ldap": {"password": "one", "bind_dn": "cn=a"}, "jwt": {"signing_key": ["two"]}, "password": {"order": 1}});
         let mut shown = stored.clone();
         redact(&mut shown);
-        assert!(!shown.to_string().contains("one") && !shown.to_string().contains("two") && shown["password"]["order"] == 1);
+        assert!(
+            !shown.to_string().contains("one")
+                && !shown.to_string().contains("two")
+                && shown["password"]["order"] == 1
+        );
         assert!(restore_secrets(&mut json!({"moved": shown["ldap"]}), &stored).is_err());
         restore_secrets(&mut shown, &stored).unwrap();
         assert_eq!(shown, stored);

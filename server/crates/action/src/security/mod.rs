@@ -1,7 +1,8 @@
 //! The security API: reads and changes the security document, and creates it with the cluster.
 //!
-//! Every change goes through [`edit::edit`], which keeps callers below the admin level from gaining it, and administrators from
-//! locking themselves out. No function here returns a hash or a key, except [`transfer::export`].
+//! Every change goes through [`edit::edit`], which keeps callers below the admin level from gaining
+//! it, and administrators from locking themselves out. No function here returns a hash or a key,
+//! except [`transfer::export`].
 
 pub mod account;
 mod bootstrap;
@@ -44,7 +45,10 @@ pub struct Reply {
 
 impl Reply {
     fn ok(message: impl Into<String>) -> Self {
-        Self { status: 200, message: message.into() }
+        Self {
+            status: 200,
+            message: message.into(),
+        }
     }
 }
 
@@ -87,7 +91,9 @@ impl fmt::Display for Refusal {
             Self::Status(_, message) => f.write_str(message),
             Self::Body(reason, details) => {
                 f.write_str(reason)?;
-                details.iter().try_for_each(|(key, value)| write!(f, ", {key}: {}", value.get("keys").unwrap_or(value)))
+                details.iter().try_for_each(|(key, value)| {
+                    write!(f, ", {key}: {}", value.get("keys").unwrap_or(value))
+                })
             }
             Self::Failed(error) => write!(f, "{error}"),
         }
@@ -99,10 +105,18 @@ impl fmt::Display for Refusal {
 /// # Errors
 /// A node did not confirm it.
 #[tandem_common::boxed]
-pub async fn flush_cache(services: &Services, context: &Context, user: Option<String>) -> Result<()> {
+pub async fn flush_cache(
+    services: &Services,
+    context: &Context,
+    user: Option<String>,
+) -> Result<()> {
     let state = services.cluster.state();
     let request = FlushCredentials(user);
-    let asked: Vec<_> = state.nodes.keys().map(|node| ask(services, context, node, request.clone(), STATS_TIMEOUT)).collect();
+    let asked: Vec<_> = state
+        .nodes
+        .keys()
+        .map(|node| ask(services, context, node, request.clone(), STATS_TIMEOUT))
+        .collect();
     tandem_common::join_all(asked).await.into_iter().collect()
 }
 
@@ -118,17 +132,25 @@ pub fn start(services: &Services) {
     });
 }
 
-/// Starts fetching the keys of token issuers. It does not wait for the join, because a node without a cluster signs users in too.
+/// Starts fetching the keys of token issuers. It does not wait for the join, because a node without
+/// a cluster signs users in too.
 pub fn start_key_refresh(services: &Services) {
     if services.authenticator.is_enabled() {
         let own = services.clone();
-        services.tasks.spawn("provider-keys", async move { own.authenticator.refresh_keys(&own.cluster).await });
+        services.tasks.spawn("provider-keys", async move {
+            own.authenticator.refresh_keys(&own.cluster).await
+        });
     }
 }
 
 /// Returns this node's copy of the document.
 fn document(services: &Services) -> Result<Arc<SecurityDocument>, Refusal> {
-    services.cluster.state().security.clone().ok_or_else(not_initialized)
+    services
+        .cluster
+        .state()
+        .security
+        .clone()
+        .ok_or_else(not_initialized)
 }
 
 fn not_initialized() -> Refusal {

@@ -1,4 +1,5 @@
-//! GET, PUT, DELETE and PATCH of users, roles, role mappings, action groups, tenants and node subjects.
+//! GET, PUT, DELETE and PATCH of users, roles, role mappings, action groups, tenants and node
+//! subjects.
 
 use super::caller::Caller;
 use super::edit::{Edited, Mode, edit};
@@ -27,11 +28,19 @@ struct View {
 ///
 /// # Errors
 /// The entry does not exist or is hidden.
-pub fn get(services: &Services, context: &Context, kind: Kind, name: Option<&str>) -> Result<Map<String, Value>, Refusal> {
+pub fn get(
+    services: &Services,
+    context: &Context,
+    kind: Kind,
+    name: Option<&str>,
+) -> Result<Map<String, Value>, Refusal> {
     let view = View::of(services, context, kind)?;
     let document = document(services)?;
     match name {
-        Some(name) => Ok(Map::from_iter([(name.to_owned(), view.existing(&document, kind, name)?)])),
+        Some(name) => Ok(Map::from_iter([(
+            name.to_owned(),
+            view.existing(&document, kind, name)?,
+        )])),
         None => Ok(view.all(&document)),
     }
 }
@@ -41,13 +50,30 @@ pub fn get(services: &Services, context: &Context, kind: Kind, name: Option<&str
 /// # Errors
 /// The body is invalid, or the caller may not change the entry.
 #[tandem_common::boxed]
-pub async fn put(services: &Services, context: &Context, kind: Kind, name: &str, body: Value) -> Result<Reply, Refusal> {
+pub async fn put(
+    services: &Services,
+    context: &Context,
+    kind: Kind,
+    name: &str,
+    body: Value,
+) -> Result<Reply, Refusal> {
     let view = View::of(services, context, kind)?;
     let own = name.to_owned();
-    let editor =
-        move |document: &mut SecurityDocument| Ok(Edited { created: view.put(document, &own, body.clone())?, ..Edited::default() });
+    let editor = move |document: &mut SecurityDocument| {
+        Ok(Edited {
+            created: view.put(document, &own, body.clone())?,
+            ..Edited::default()
+        })
+    };
     let edited = edit(services, context, Mode::Guarded, Arc::new(editor)).await?;
-    Ok(if edited.created { Reply { status: 201, message: format!("'{name}' created.") } } else { Reply::ok(format!("'{name}' updated.")) })
+    Ok(if edited.created {
+        Reply {
+            status: 201,
+            message: format!("'{name}' created."),
+        }
+    } else {
+        Reply::ok(format!("'{name}' updated."))
+    })
 }
 
 /// Deletes an entry.
@@ -55,15 +81,25 @@ pub async fn put(services: &Services, context: &Context, kind: Kind, name: &str,
 /// # Errors
 /// It does not exist, the caller may not change it, or it is a user whose `tokens` are in the way.
 #[tandem_common::boxed]
-pub async fn delete(services: &Services, context: &Context, kind: Kind, name: &str, tokens: LiveTokens) -> Result<Reply, Refusal> {
+pub async fn delete(
+    services: &Services,
+    context: &Context,
+    kind: Kind,
+    name: &str,
+    tokens: LiveTokens,
+) -> Result<Reply, Refusal> {
     let view = View::of(services, context, kind)?;
     let own = name.to_owned();
-    let editor = move |document: &mut SecurityDocument| view.delete(document, &own, tokens).map(|()| Edited::default());
+    let editor = move |document: &mut SecurityDocument| {
+        view.delete(document, &own, tokens)
+            .map(|()| Edited::default())
+    };
     edit(services, context, Mode::Guarded, Arc::new(editor)).await?;
     Ok(Reply::ok(format!("'{name}' deleted.")))
 }
 
-/// Applies a JSON patch to one entry or, without a name, to all. Either every change is made or none.
+/// Applies a JSON patch to one entry or, without a name, to all. Either every change is made or
+/// none.
 ///
 /// # Errors
 /// The patch does not apply, or a changed entry is refused as by [`put`] and [`delete`].
@@ -78,15 +114,25 @@ pub async fn patch(
 ) -> Result<Reply, Refusal> {
     let view = View::of(services, context, kind)?;
     let operations = Patch::parse(body)?;
-    let message = name.as_ref().map_or_else(|| "Resource updated.".to_owned(), |name| format!("'{name}' updated."));
-    let editor =
-        move |document: &mut SecurityDocument| view.patch(document, name.as_deref(), &operations, tokens).map(|()| Edited::default());
+    let message = name.as_ref().map_or_else(
+        || "Resource updated.".to_owned(),
+        |name| format!("'{name}' updated."),
+    );
+    let editor = move |document: &mut SecurityDocument| {
+        view.patch(document, name.as_deref(), &operations, tokens)
+            .map(|()| Edited::default())
+    };
     let edited = edit(services, context, Mode::Guarded, Arc::new(editor)).await?;
     Ok(patched(&edited, message))
 }
 
 /// Requires that an entry exists, and that the caller may change it.
-pub(super) fn require_changeable(services: &Services, context: &Context, kind: Kind, name: &str) -> Result<(), Refusal> {
+pub(super) fn require_changeable(
+    services: &Services,
+    context: &Context,
+    kind: Kind,
+    name: &str,
+) -> Result<(), Refusal> {
     let view = View::of(services, context, kind)?;
     let document = document(services)?;
     if view.changeable(&document, kind, name)?.is_none() {
@@ -97,57 +143,106 @@ pub(super) fn require_changeable(services: &Services, context: &Context, kind: K
 
 /// Returns the reply to a patch.
 pub(super) fn patched(edited: &Edited, message: String) -> Reply {
-    if edited.changes.is_empty() { Reply::ok("No updates required") } else { Reply::ok(message) }
+    if edited.changes.is_empty() {
+        Reply::ok("No updates required")
+    } else {
+        Reply::ok(message)
+    }
 }
 
 impl View {
     fn of(services: &Services, context: &Context, kind: Kind) -> Result<Self, Refusal> {
         let is_admin = Caller::of(services, context)?.is_admin(services, context, kind.name());
         if kind == Kind::NodesDn && !RESTAPI_NODES_DN_ENABLED.get(&services.settings) {
-            return Err(Refusal::bad(format!("[{RESTAPI_NODES_DN_ENABLED}] is false.")));
+            return Err(Refusal::bad(format!(
+                "[{RESTAPI_NODES_DN_ENABLED}] is false."
+            )));
         }
         if kind == Kind::NodesDn && !is_admin {
             return Err(Refusal::denied());
         }
-        Ok(Self { kind, is_admin, settings: Arc::clone(&services.settings) })
+        Ok(Self {
+            kind,
+            is_admin,
+            settings: Arc::clone(&services.settings),
+        })
     }
 
     fn all(&self, document: &SecurityDocument) -> Map<String, Value> {
-        let entries = self.kind.names(document).into_iter().filter_map(|name| self.kind.get(document, &name).map(|entry| (name, entry)));
-        entries.filter(|(_, entry)| self.is_admin || entry["hidden"] != true).collect()
+        let entries = self
+            .kind
+            .names(document)
+            .into_iter()
+            .filter_map(|name| self.kind.get(document, &name).map(|entry| (name, entry)));
+        entries
+            .filter(|(_, entry)| self.is_admin || entry["hidden"] != true)
+            .collect()
     }
 
-    fn visible(&self, document: &SecurityDocument, kind: Kind, name: &str) -> Result<Option<Value>, Refusal> {
+    fn visible(
+        &self,
+        document: &SecurityDocument,
+        kind: Kind,
+        name: &str,
+    ) -> Result<Option<Value>, Refusal> {
         match kind.get(document, name) {
-            Some(entry) if entry["hidden"] == true && !self.is_admin => {
-                Err(Refusal::Status(404, format!("Resource '{name}' is not available.")))
-            }
+            Some(entry) if entry["hidden"] == true && !self.is_admin => Err(Refusal::Status(
+                404,
+                format!("Resource '{name}' is not available."),
+            )),
             entry => Ok(entry),
         }
     }
 
-    fn existing(&self, document: &SecurityDocument, kind: Kind, name: &str) -> Result<Value, Refusal> {
-        self.visible(document, kind, name)?.ok_or_else(|| kind.not_found(name))
+    fn existing(
+        &self,
+        document: &SecurityDocument,
+        kind: Kind,
+        name: &str,
+    ) -> Result<Value, Refusal> {
+        self.visible(document, kind, name)?
+            .ok_or_else(|| kind.not_found(name))
     }
 
-    fn changeable(&self, document: &SecurityDocument, kind: Kind, name: &str) -> Result<Option<Value>, Refusal> {
+    fn changeable(
+        &self,
+        document: &SecurityDocument,
+        kind: Kind,
+        name: &str,
+    ) -> Result<Option<Value>, Refusal> {
         match self.visible(document, kind, name)? {
-            Some(entry) if entry["static"] == true => Err(Refusal::Status(403, format!("Resource '{name}' is static."))),
-            Some(entry) if entry["reserved"] == true && !self.is_admin => {
-                Err(Refusal::Status(403, format!("Resource '{name}' is reserved.")))
-            }
+            Some(entry) if entry["static"] == true => Err(Refusal::Status(
+                403,
+                format!("Resource '{name}' is static."),
+            )),
+            Some(entry) if entry["reserved"] == true && !self.is_admin => Err(Refusal::Status(
+                403,
+                format!("Resource '{name}' is reserved."),
+            )),
             entry => Ok(entry),
         }
     }
 
     /// Returns whether the entry is new.
-    fn put(&self, document: &mut SecurityDocument, name: &str, mut body: Value) -> Result<bool, Refusal> {
-        let before = self.changeable(document, self.kind, name)?.unwrap_or_default();
-        let Some(fields) = body.as_object_mut() else { return Err(Refusal::body("Could not parse content of request.")) };
-        // An absent flag keeps its value, and an unchanged one is accepted, so that a GET response can be sent back.
+    fn put(
+        &self,
+        document: &mut SecurityDocument,
+        name: &str,
+        mut body: Value,
+    ) -> Result<bool, Refusal> {
+        let before = self
+            .changeable(document, self.kind, name)?
+            .unwrap_or_default();
+        let Some(fields) = body.as_object_mut() else {
+            return Err(Refusal::body("Could not parse content of request."));
+        };
+        // An absent flag keeps its value, and an unchanged one is accepted, so that a GET response
+        // can be sent back.
         for flag in ["reserved", "hidden", "static"] {
             let was = before[flag] == true;
-            if *fields.entry(flag).or_insert(Value::Bool(was)) != was && (flag == "static" || !self.is_admin) {
+            if *fields.entry(flag).or_insert(Value::Bool(was)) != was
+                && (flag == "static" || !self.is_admin)
+            {
                 return Err(invalid(&[("invalid_keys", [flag].as_slice())]));
             }
         }
@@ -160,45 +255,78 @@ impl View {
         Ok(is_new)
     }
 
-    fn check_references(&self, document: &SecurityDocument, name: &str, before: &Value, body: &Value) -> Result<(), Refusal> {
+    fn check_references(
+        &self,
+        document: &SecurityDocument,
+        name: &str,
+        before: &Value,
+        body: &Value,
+    ) -> Result<(), Refusal> {
         const LISTS: [&str; 4] = ["backend_roles", "and_backend_roles", "hosts", "users"];
         match self.kind {
             Kind::Users => {
                 let had = texts(&before["opendistro_security_roles"]);
-                for role in texts(&body["opendistro_security_roles"]).iter().filter(|role| !had.contains(role)) {
+                for role in texts(&body["opendistro_security_roles"])
+                    .iter()
+                    .filter(|role| !had.contains(role))
+                {
                     self.existing(document, Kind::Roles, role)?;
                     self.changeable(document, Kind::RoleMappings, role)?;
                 }
                 Ok(())
             }
-            Kind::RoleMappings if LISTS.iter().all(|list| body[*list].is_null()) => Err(invalid(&[("specify_one_of", LISTS.as_slice())])),
+            Kind::RoleMappings if LISTS.iter().all(|list| body[*list].is_null()) => {
+                Err(invalid(&[("specify_one_of", LISTS.as_slice())]))
+            }
             Kind::RoleMappings => self.existing(document, Kind::Roles, name).map(|_| ()),
             Kind::ActionGroups if before.is_null() && Kind::Roles.get(document, name).is_some() => {
-                Err(Refusal::bad(format!("{name} is an existing role. A action group cannot be named with an existing role name.")))
+                Err(Refusal::bad(format!(
+                    "{name} is an existing role. A action group cannot be named with an existing role name."
+                )))
             }
             Kind::ActionGroups | Kind::Roles | Kind::Tenants | Kind::NodesDn => Ok(()),
         }
     }
 
-    fn delete(&self, document: &mut SecurityDocument, name: &str, tokens: LiveTokens) -> Result<(), Refusal> {
-        self.changeable(document, self.kind, name)?.ok_or_else(|| self.kind.not_found(name))?;
+    fn delete(
+        &self,
+        document: &mut SecurityDocument,
+        name: &str,
+        tokens: LiveTokens,
+    ) -> Result<(), Refusal> {
+        self.changeable(document, self.kind, name)?
+            .ok_or_else(|| self.kind.not_found(name))?;
         if self.kind.is_default(document, name) {
-            return Err(Refusal::Status(403, format!("Resource '{name}' is built in.")));
+            return Err(Refusal::Status(
+                403,
+                format!("Resource '{name}' is built in."),
+            ));
         }
         self.kind.remove(document, name, tokens)?;
         self.kind.check_removed(document, name)
     }
 
-    fn patch(&self, document: &mut SecurityDocument, name: Option<&str>, patch: &Patch, tokens: LiveTokens) -> Result<(), Refusal> {
+    fn patch(
+        &self,
+        document: &mut SecurityDocument,
+        name: Option<&str>,
+        patch: &Patch,
+        tokens: LiveTokens,
+    ) -> Result<(), Refusal> {
         if let Some(name) = name {
-            let before = self.changeable(document, self.kind, name)?.ok_or_else(|| self.kind.not_found(name))?;
+            let before = self
+                .changeable(document, self.kind, name)?
+                .ok_or_else(|| self.kind.not_found(name))?;
             let mut after = patch.apply(before)?;
             patch.renew_listed_users(None, &mut after);
             return self.put(document, name, after).map(|_| ());
         }
         let before = self.all(document);
         let mut after = patch.apply(Value::Object(before.clone()))?;
-        for name in before.keys().filter(|name| after.get(name.as_str()).is_none()) {
+        for name in before
+            .keys()
+            .filter(|name| after.get(name.as_str()).is_none())
+        {
             self.delete(document, name, tokens)?;
         }
         for (name, entry) in after.as_object_mut().into_iter().flatten() {
@@ -216,9 +344,13 @@ pub(super) struct Patch(json_patch::Patch);
 
 impl Patch {
     pub(super) fn parse(mut body: Value) -> Result<Self, Refusal> {
-        let operations = body.as_array_mut().ok_or_else(|| Refusal::bad("Wrong request body"))?;
+        let operations = body
+            .as_array_mut()
+            .ok_or_else(|| Refusal::bad("Wrong request body"))?;
         if operations.len() > OPERATIONS_MAX {
-            return Err(Refusal::bad(format!("A patch may have at most {OPERATIONS_MAX} operations.")));
+            return Err(Refusal::bad(format!(
+                "A patch may have at most {OPERATIONS_MAX} operations."
+            )));
         }
         for operation in operations {
             let kind = operation["op"].as_str().unwrap_or_default();
@@ -228,7 +360,9 @@ impl Patch {
             }
             // Each operation could nest the value further, and a deep value overflows the stack.
             if !path.starts_with('/') || path.matches('/').count() > 12 {
-                return Err(Refusal::bad("The path of a patch operation must start with / and have at most 12 parts."));
+                return Err(Refusal::bad(
+                    "The path of a patch operation must start with / and have at most 12 parts.",
+                ));
             }
             // A password is never shown, so there is none to replace.
             if kind == "replace" && path.ends_with("/password") {
@@ -236,13 +370,19 @@ impl Patch {
             }
         }
         // The library's message could quote a value, which may be a password.
-        serde_json::from_value(body).map(Self).map_err(|_| Refusal::bad("Wrong request body"))
+        serde_json::from_value(body)
+            .map(Self)
+            .map_err(|_| Refusal::bad("Wrong request body"))
     }
 
-    /// Takes the users whom the patch lists anew in a role mapping out of its former users, unless it sets those itself. `name` is that of
-    /// the entry, in a patch of the whole collection.
+    /// Takes the users whom the patch lists anew in a role mapping out of its former users, unless
+    /// it sets those itself. `name` is that of the entry, in a patch of the whole collection.
     fn renew_listed_users(&self, name: Option<&str>, entry: &mut Value) {
-        let Some(former) = entry.get_mut(OWN_FIELDS).and_then(|own| own.get_mut(FORMER_USERS)).and_then(Value::as_array_mut) else {
+        let Some(former) = entry
+            .get_mut(OWN_FIELDS)
+            .and_then(|own| own.get_mut(FORMER_USERS))
+            .and_then(Value::as_array_mut)
+        else {
             return;
         };
 
@@ -267,7 +407,8 @@ impl Patch {
     }
 
     pub(super) fn apply(&self, mut value: Value) -> Result<Value, Refusal> {
-        json_patch::patch_unsafe(&mut value, &self.0).map_err(|error| Refusal::bad(error.to_string()))?;
+        json_patch::patch_unsafe(&mut value, &self.0)
+            .map_err(|error| Refusal::bad(error.to_string()))?;
         Ok(value)
     }
 }

@@ -1,4 +1,5 @@
-//! Service accounts: internal users with the attribute `service`, whose passwords only the cluster generates.
+//! Service accounts: internal users with the attribute `service`, whose passwords only the cluster
+//! generates.
 
 use super::edit::{Edited, Mode, edit};
 use super::{Kind, Refusal, resources};
@@ -16,13 +17,16 @@ pub(super) fn is_service(user: &Value) -> bool {
 
 /// Refuses a service account that comes with a password or a hash.
 pub(super) fn refuse_credentials(name: &str, user: &Value) -> Result<(), Refusal> {
-    let has = |key: &str| is_service(user) && user[key].as_str().is_some_and(|text| !text.is_empty());
+    let has =
+        |key: &str| is_service(user) && user[key].as_str().is_some_and(|text| !text.is_empty());
     let reason = match (has("password"), has("hash")) {
         (true, _) => "A password cannot be provided for a service account.",
         (_, true) => "A password hash cannot be provided for service account.",
         _ => return Ok(()),
     };
-    Err(Refusal::bad(format!("{reason} Failed to register service account: {name}")))
+    Err(Refusal::bad(format!(
+        "{reason} Failed to register service account: {name}"
+    )))
 }
 
 /// Keeps the users that `filterBy` asks for: `service`, `internal`, or else all.
@@ -39,14 +43,23 @@ pub fn filter(users: &mut Map<String, Value>, wanted: &str) {
 /// # Errors
 /// The user is missing or reserved, or is no enabled service account.
 #[tandem_common::boxed]
-pub async fn issue_password(services: &Services, context: &Context, name: &str) -> Result<String, Refusal> {
+pub async fn issue_password(
+    services: &Services,
+    context: &Context,
+    name: &str,
+) -> Result<String, Refusal> {
     resources::require_changeable(services, context, Kind::Users, name)?;
     let password = passwords::generate();
     let own_name = name.to_owned();
     let own_password = password.clone();
     let editor = move |document: &mut SecurityDocument| -> Result<Edited, Refusal> {
-        let account = document.users.get_mut(&own_name).filter(|user| user.is_enabled_service());
-        let account = account.ok_or_else(|| Refusal::bad("An auth token could not be generated for the specified account."))?;
+        let account = document
+            .users
+            .get_mut(&own_name)
+            .filter(|user| user.is_enabled_service());
+        let account = account.ok_or_else(|| {
+            Refusal::bad("An auth token could not be generated for the specified account.")
+        })?;
         account.hash = passwords::hash(&own_password)?;
         Ok(Edited::default())
     };

@@ -1,4 +1,5 @@
-//! Import and export of the security document, in the format of OpenSearch's YAML files, keyed by configuration type.
+//! Import and export of the security document, in the format of OpenSearch's YAML files, keyed by
+//! configuration type.
 
 use super::bootstrap::ADMIN;
 use super::caller::{CONFIG_UPDATE, Caller};
@@ -17,7 +18,15 @@ use tandem_state::security::SecurityDocument;
 use tandem_state::standby::OwnEntries;
 
 /// The users that OpenSearch ships, with their names as their passwords.
-const DEMO_USERS: [&str; 7] = ["admin", "anomalyadmin", "kibanaro", "kibanaserver", "logstash", "readall", "snapshotrestore"];
+const DEMO_USERS: [&str; 7] = [
+    "admin",
+    "anomalyadmin",
+    "kibanaro",
+    "kibanaserver",
+    "logstash",
+    "readall",
+    "snapshotrestore",
+];
 
 /// What an import does.
 #[derive(Debug)]
@@ -42,7 +51,8 @@ pub enum Run {
 pub enum Unlisted {
     /// They stay.
     Keep,
-    /// They are deleted, as by `securityadmin.sh`, except `admin` and the roles that replication runs under.
+    /// They are deleted, as by `securityadmin.sh`, except `admin` and the roles that replication
+    /// runs under.
     Delete(LiveTokens),
 }
 
@@ -51,7 +61,13 @@ pub enum Unlisted {
 /// # Errors
 /// An entry is invalid or cannot be deleted, or the caller lacks the admin level.
 #[tandem_common::boxed]
-pub async fn import(services: &Services, context: &Context, contents: Contents, unlisted: Unlisted, run: Run) -> Result<Imported, Refusal> {
+pub async fn import(
+    services: &Services,
+    context: &Context,
+    contents: Contents,
+    unlisted: Unlisted,
+    run: Run,
+) -> Result<Imported, Refusal> {
     require_admin(services, context)?;
     let settings = Arc::clone(&services.settings);
     let needed = OwnEntries::of(&services.cluster.state());
@@ -62,10 +78,26 @@ pub async fn import(services: &Services, context: &Context, contents: Contents, 
             Unlisted::Delete(tokens) => replace(document, &settings, &contents, &needed, tokens)?,
         };
         configs::refuse_new_loose_domains(&former_config, &document.config)?;
-        Ok(Edited { notes, ..Edited::default() })
+        Ok(Edited {
+            notes,
+            ..Edited::default()
+        })
     };
-    let edited = edit(services, context, if run == Run::Dry { Mode::DryRun } else { Mode::Trusted }, Arc::new(editor)).await?;
-    Ok(Imported { changes: edited.changes, notes: edited.notes })
+    let edited = edit(
+        services,
+        context,
+        if run == Run::Dry {
+            Mode::DryRun
+        } else {
+            Mode::Trusted
+        },
+        Arc::new(editor),
+    )
+    .await?;
+    Ok(Imported {
+        changes: edited.changes,
+        notes: edited.notes,
+    })
 }
 
 /// Returns everything that [`import`] takes, with hashes and keys.
@@ -80,7 +112,11 @@ pub fn export(services: &Services, context: &Context) -> Result<Contents, Refusa
 }
 
 fn require_admin(services: &Services, context: &Context) -> Result<(), Refusal> {
-    if Caller::of(services, context)?.is_admin(services, context, CONFIG_UPDATE) { Ok(()) } else { Err(Refusal::denied()) }
+    if Caller::of(services, context)?.is_admin(services, context, CONFIG_UPDATE) {
+        Ok(())
+    } else {
+        Err(Refusal::denied())
+    }
 }
 
 fn contents_of(document: &SecurityDocument) -> Contents {
@@ -88,7 +124,9 @@ fn contents_of(document: &SecurityDocument) -> Contents {
     for kind in Kind::ALL {
         let mut entries = Map::new();
         for name in kind.stored_names(document) {
-            let Some(mut entry) = kind.get(document, &name) else { continue };
+            let Some(mut entry) = kind.get(document, &name) else {
+                continue;
+            };
             if kind == Kind::Users
                 && let Some(user) = document.users.get(&name)
             {
@@ -102,8 +140,14 @@ fn contents_of(document: &SecurityDocument) -> Contents {
         }
         contents.insert(kind.name().into(), Value::Object(entries));
     }
-    contents.insert("config".into(), json!({"config": Config::SignIn.get(document)}));
-    contents.insert("audit".into(), json!({"config": Config::Audit.get(document)}));
+    contents.insert(
+        "config".into(),
+        json!({"config": Config::SignIn.get(document)}),
+    );
+    contents.insert(
+        "audit".into(),
+        json!({"config": Config::Audit.get(document)}),
+    );
     contents
 }
 
@@ -118,7 +162,9 @@ fn replace(
     let mut notes = Vec::new();
     let mut removed = Vec::new();
     for kind in Kind::ALL {
-        let Some(entries) = contents.get(kind.name()) else { continue };
+        let Some(entries) = contents.get(kind.name()) else {
+            continue;
+        };
         for name in kind.stored_names(document) {
             let is_admin = kind == Kind::Users && name == ADMIN;
             if entries.get(&name).is_some() || is_admin {
@@ -130,7 +176,10 @@ fn replace(
                 Kind::Users | Kind::RoleMappings | Kind::Tenants | Kind::NodesDn => false,
             };
             if is_needed {
-                notes.push(format!("{} [{name}]: kept, because replication runs under it", kind.name()));
+                notes.push(format!(
+                    "{} [{name}]: kept, because replication runs under it",
+                    kind.name()
+                ));
                 continue;
             }
             kind.remove(document, &name, tokens)?;
@@ -146,55 +195,107 @@ fn replace(
 }
 
 /// Merges `contents` into `document` and returns the notes. Blocks while it hashes passwords.
-pub(super) fn merge(document: &mut SecurityDocument, settings: &Settings, contents: &Contents) -> Result<Vec<String>, Refusal> {
+pub(super) fn merge(
+    document: &mut SecurityDocument,
+    settings: &Settings,
+    contents: &Contents,
+) -> Result<Vec<String>, Refusal> {
     let mut notes = Vec::new();
     for (kind, entries) in contents {
-        let entries = entries.as_object().ok_or_else(|| Refusal::bad(format!("[{kind}] must be an object")))?;
+        let entries = entries
+            .as_object()
+            .ok_or_else(|| Refusal::bad(format!("[{kind}] must be an object")))?;
         for (name, entry) in entries {
-            let entry = if entry.is_null() { json!({}) } else { entry.clone() };
+            let entry = if entry.is_null() {
+                json!({})
+            } else {
+                entry.clone()
+            };
             let merged = merge_entry(document, settings, kind, name, entry);
-            let found = merged.map_err(|refusal| Refusal::bad(format!("{kind} [{name}]: {refusal}")))?;
-            notes.extend(found.into_iter().map(|note| format!("{kind} [{name}]: {note}")));
+            let found =
+                merged.map_err(|refusal| Refusal::bad(format!("{kind} [{name}]: {refusal}")))?;
+            notes.extend(
+                found
+                    .into_iter()
+                    .map(|note| format!("{kind} [{name}]: {note}")),
+            );
         }
     }
     Ok(notes)
 }
 
-fn merge_entry(document: &mut SecurityDocument, settings: &Settings, kind: &str, name: &str, entry: Value) -> Result<Vec<String>, Refusal> {
+fn merge_entry(
+    document: &mut SecurityDocument,
+    settings: &Settings,
+    kind: &str,
+    name: &str,
+    entry: Value,
+) -> Result<Vec<String>, Refusal> {
     let note = |text: &str| Ok(vec![text.to_owned()]);
-    match (Kind::ALL.into_iter().find(|known| known.name() == kind), kind, name) {
+    match (
+        Kind::ALL.into_iter().find(|known| known.name() == kind),
+        kind,
+        name,
+    ) {
         (Some(kind), _, _) if kind.is_builtin(name) => note("left out, because it is built in"),
-        (Some(Kind::Users), _, _) if has_demo_hash(name, &entry) => note("refused, because its password is the well-known one of the demo"),
+        (Some(Kind::Users), _, _) if has_demo_hash(name, &entry) => {
+            note("refused, because its password is the well-known one of the demo")
+        }
         (Some(Kind::RoleMappings), _, _) => merge_mapping(document, settings, name, entry),
-        (Some(kind), _, _) => kind.put(document, settings, name, &entry).map(|()| Vec::new()),
+        (Some(kind), _, _) => kind
+            .put(document, settings, name, &entry)
+            .map(|()| Vec::new()),
         (None, "config" | "audit", "config") => {
-            let (unusable, remarks) = (if kind == "config" { Config::SignIn } else { Config::Audit }).put(document, entry)?;
-            Ok(unusable.into_iter().map(|part| format!("not used: {part}")).chain(remarks).collect())
+            let (unusable, remarks) = (if kind == "config" {
+                Config::SignIn
+            } else {
+                Config::Audit
+            })
+            .put(document, entry)?;
+            Ok(unusable
+                .into_iter()
+                .map(|part| format!("not used: {part}"))
+                .chain(remarks)
+                .collect())
         }
-        (None, "allowlist" | "whitelist", _) if entry["enabled"] == true => {
-            Err(Refusal::bad("an allowlist is not supported, so every endpoint would be open. Restrict users by roles, and disable it"))
-        }
+        (None, "allowlist" | "whitelist", _) if entry["enabled"] == true => Err(Refusal::bad(
+            "an allowlist is not supported, so every endpoint would be open. Restrict users by roles, and disable it",
+        )),
         (None, "allowlist" | "whitelist", _) => Ok(Vec::new()),
         (None, _, _) => Err(Refusal::bad("unknown type or key")),
     }
 }
 
-/// A file that still lists a deleted user is no decision to give the role to a new user of that name, unless it says so.
-fn merge_mapping(document: &mut SecurityDocument, settings: &Settings, role: &str, mut entry: Value) -> Result<Vec<String>, Refusal> {
+/// A file that still lists a deleted user is no decision to give the role to a new user of that
+/// name, unless it says so.
+fn merge_mapping(
+    document: &mut SecurityDocument,
+    settings: &Settings,
+    role: &str,
+    mut entry: Value,
+) -> Result<Vec<String>, Refusal> {
     if entry.is_object() && entry[OWN_FIELDS].is_null() {
         entry[OWN_FIELDS][FORMER_USERS] = document.former_users_in(role).into();
     }
     Kind::RoleMappings.put(document, settings, role, &entry)?;
 
     let note = |name: String| {
-        format!("[{name}] was listed for a deleted user, so a new one does not get the role. To give it, import once without the name")
+        format!(
+            "[{name}] was listed for a deleted user, so a new one does not get the role. To give it, import once without the name"
+        )
     };
-    Ok(document.former_users_in(role).into_iter().map(note).collect())
+    Ok(document
+        .former_users_in(role)
+        .into_iter()
+        .map(note)
+        .collect())
 }
 
 fn has_demo_hash(name: &str, entry: &Value) -> bool {
     let hash = entry["hash"].as_str().unwrap_or_default();
-    DEMO_USERS.contains(&name) && passwords::check_hash(hash).is_ok() && passwords::verify(name, hash)
+    DEMO_USERS.contains(&name)
+        && passwords::check_hash(hash).is_ok()
+        && passwords::verify(name, hash)
 }
 
 #[cfg(test)]
@@ -208,20 +309,40 @@ mod tests {
     #[test]
     fn a_replacement_keeps_the_role_of_replication() {
         let mut document = SecurityDocument::default();
-        merged(&mut document, &json!({"roles": {"follower": {}, "other": {}}})).unwrap();
-        let needed = OwnEntries { roles: ["follower".to_owned()].into(), ..OwnEntries::default() };
+        merged(
+            &mut document,
+            &json!({"roles": {"follower": {}, "other": {}}}),
+        )
+        .unwrap();
+        let needed = OwnEntries {
+            roles: ["follower".to_owned()].into(),
+            ..OwnEntries::default()
+        };
 
         let files = json!({"roles": {}});
-        let notes = replace(&mut document, &Settings::new(), files.as_object().unwrap(), &needed, LiveTokens::Refuse).unwrap();
+        let notes = replace(
+            &mut document,
+            &Settings::new(),
+            files.as_object().unwrap(),
+            &needed,
+            LiveTokens::Refuse,
+        )
+        .unwrap();
 
         assert_eq!(document.roles.keys().collect::<Vec<_>>(), ["follower"]);
-        assert_eq!(notes, ["roles [follower]: kept, because replication runs under it"]);
+        assert_eq!(
+            notes,
+            ["roles [follower]: kept, because replication runs under it"]
+        );
     }
 
     #[test]
     fn an_export_imports_to_the_same_document() {
         let hash = bcrypt::hash("readall", 4).unwrap();
-        let mut document = SecurityDocument { audit: audit::default_config(), ..SecurityDocument::default() };
+        let mut document = SecurityDocument {
+            audit: audit::default_config(),
+            ..SecurityDocument::default()
+        };
         let contents = json!({
             "internalusers": {"readall": {"hash": hash}, "ann": {"hash": hash, "hidden": true, "attributes": {"k8s-uid": 7}}},
             "roles": {"all_access": {}, "empty": null, "logs": {"index_permissions": [{"index_patterns": ["l*"], "fls": ["~a"], "dls": ""}]}},
@@ -232,12 +353,22 @@ mod tests {
             "config": {"config": {"dynamic": tandem_security::authentication::config::default_config()}},
         });
         let notes = merged(&mut document, &contents).unwrap();
-        assert!(notes.len() == 2 && notes[0].starts_with("internalusers [readall]: refused"), "{notes:?}");
+        assert!(
+            notes.len() == 2 && notes[0].starts_with("internalusers [readall]: refused"),
+            "{notes:?}"
+        );
         assert_eq!(document.users.keys().collect::<Vec<_>>(), ["ann"]);
         let mut again = SecurityDocument::default();
         merged(&mut again, &Value::Object(contents_of(&document))).unwrap();
         assert_eq!(again, document);
-        let refusal = merged(&mut again, &json!({"roles": {"r": {"cluster_permisions": []}}})).unwrap_err();
-        assert_eq!(refusal.to_string(), r#"roles [r]: Invalid configuration, invalid_keys: "cluster_permisions""#);
+        let refusal = merged(
+            &mut again,
+            &json!({"roles": {"r": {"cluster_permisions": []}}}),
+        )
+        .unwrap_err();
+        assert_eq!(
+            refusal.to_string(),
+            r#"roles [r]: Invalid configuration, invalid_keys: "cluster_permisions""#
+        );
     }
 }

@@ -10,7 +10,8 @@ use tandem_state::security::{Change, InternalUser, SecurityDocument};
 /// What the deletion of a user does with the unexpired API tokens that it has created.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum LiveTokens {
-    /// The deletion is refused if there are any. A program may depend on them, and so may the person who has left.
+    /// The deletion is refused if there are any. A program may depend on them, and so may the
+    /// person who has left.
     #[default]
     Refuse,
     /// They are revoked.
@@ -29,16 +30,25 @@ impl LiveTokens {
             None => Ok(Self::Refuse),
             Some("revoke") => Ok(Self::Revoke),
             Some("keep") => Ok(Self::Keep),
-            Some(other) => Err(Refusal::bad(format!("[api_tokens] must be [revoke] or [keep], not [{other}]."))),
+            Some(other) => Err(Refusal::bad(format!(
+                "[api_tokens] must be [revoke] or [keep], not [{other}]."
+            ))),
         }
     }
 }
 
-pub(super) fn delete(document: &mut SecurityDocument, name: &str, tokens: LiveTokens) -> Result<(), Refusal> {
+pub(super) fn delete(
+    document: &mut SecurityDocument,
+    name: &str,
+    tokens: LiveTokens,
+) -> Result<(), Refusal> {
     let live = document.live_tokens_of(name, clock::wall_millis());
     match tokens {
         LiveTokens::Refuse if !live.is_empty() => {
-            let names: Vec<&str> = live.iter().map(|id| document.api_tokens[id].name.as_str()).collect();
+            let names: Vec<&str> = live
+                .iter()
+                .map(|id| document.api_tokens[id].name.as_str())
+                .collect();
             let names = names.join(", ");
             let reason = format!(
                 "'{name}' has created API tokens that are still valid: [{names}]. Repeat the request with api_tokens=revoke or api_tokens=keep."
@@ -52,18 +62,33 @@ pub(super) fn delete(document: &mut SecurityDocument, name: &str, tokens: LiveTo
     Ok(())
 }
 
-/// Refuses to disable `admin`, on which a standby and a restored cluster rely, and a person whom an older node would still admit.
-pub(super) fn check_disabling(state: &ClusterState, before: &SecurityDocument, changes: &[Change]) -> Result<(), Refusal> {
+/// Refuses to disable `admin`, on which a standby and a restored cluster rely, and a person whom an
+/// older node would still admit.
+pub(super) fn check_disabling(
+    state: &ClusterState,
+    before: &SecurityDocument,
+    changes: &[Change],
+) -> Result<(), Refusal> {
     for change in changes {
-        let Change::User(name, Some(user)) = change else { continue };
-        if !user.is_disabled() || before.users.get(name).is_some_and(InternalUser::is_disabled) {
+        let Change::User(name, Some(user)) = change else {
+            continue;
+        };
+        if !user.is_disabled()
+            || before
+                .users
+                .get(name)
+                .is_some_and(InternalUser::is_disabled)
+        {
             continue;
         }
         if name == ADMIN {
             return Err(Refusal::bad(format!("'{ADMIN}' cannot be disabled.")));
         }
         if user.is_disabled_person() {
-            state.require_feature_level(feature_level::FORMER_USERS, "the disabling of a person's account")?;
+            state.require_feature_level(
+                feature_level::FORMER_USERS,
+                "the disabling of a person's account",
+            )?;
         }
     }
     Ok(())

@@ -1,4 +1,5 @@
-//! `cluster:admin/snapshot/get`: the snapshots of a repository, from its manifests and from the cluster state.
+//! `cluster:admin/snapshot/get`: the snapshots of a repository, from its manifests and from the
+//! cluster state.
 
 use super::missing;
 use crate::Services;
@@ -61,10 +62,17 @@ pub struct SnapshotInfo {
 
 impl SnapshotInfo {
     pub(super) fn finished(manifest: &Manifest) -> Self {
-        let shards = manifest.indices.values().fold(0u32, |sum, index| sum.saturating_add(index.shards));
+        let shards = manifest
+            .indices
+            .values()
+            .fold(0u32, |sum, index| sum.saturating_add(index.shards));
         Self {
             header: manifest.header.clone(),
-            state: if manifest.failures.is_empty() { SnapshotState::Success } else { SnapshotState::Partial },
+            state: if manifest.failures.is_empty() {
+                SnapshotState::Success
+            } else {
+                SnapshotState::Partial
+            },
             reason: None,
             indices: manifest.indices.keys().cloned().collect(),
             end_millis: Some(manifest.end_millis),
@@ -83,7 +91,10 @@ impl SnapshotInfo {
             end_millis: None,
             shards: count(snapshot.shards().count()),
             successful_shards: count(
-                snapshot.shards().filter(|(_, _, outcome)| matches!(outcome, Some(ShardOutcome::Done { .. }))).count(),
+                snapshot
+                    .shards()
+                    .filter(|(_, _, outcome)| matches!(outcome, Some(ShardOutcome::Done { .. })))
+                    .count(),
             ),
             failures: Vec::new(),
         }
@@ -104,12 +115,20 @@ impl SnapshotInfo {
 
     /// Returns the data streams that have a backing index in the snapshot.
     pub fn data_streams(&self) -> BTreeSet<&str> {
-        self.indices.iter().filter_map(|index| split_backing_name(index)).map(|(stream, _)| stream).collect()
+        self.indices
+            .iter()
+            .filter_map(|index| split_backing_name(index))
+            .map(|(stream, _)| stream)
+            .collect()
     }
 
     /// Returns the number of failed shards.
     pub fn failed_shards(&self) -> u32 {
-        if self.state == SnapshotState::InProgress { 0 } else { self.shards.saturating_sub(self.successful_shards) }
+        if self.state == SnapshotState::InProgress {
+            0
+        } else {
+            self.shards.saturating_sub(self.successful_shards)
+        }
     }
 }
 
@@ -117,10 +136,12 @@ fn count(number: usize) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }
 
-/// Returns the snapshots that match the names, oldest first. The names may be patterns, `_all` and `_current`.
+/// Returns the snapshots that match the names, oldest first. The names may be patterns, `_all` and
+/// `_current`.
 ///
 /// # Errors
-/// No such repository; `snapshot_missing_exception` for a name or pattern that matches nothing, unless `ignore_unavailable`.
+/// No such repository; `snapshot_missing_exception` for a name or pattern that matches nothing,
+/// unless `ignore_unavailable`.
 #[tandem_common::boxed]
 pub async fn execute(
     services: &Services,
@@ -143,8 +164,11 @@ pub async fn execute(
         wanted => pattern::matches(wanted, &info.header.name),
     };
     found.retain(|info| names.iter().any(|name| fits(name, info)));
-    let is_absent =
-        |name: &&String| *name != CURRENT && (found.is_empty() || !name.contains('*')) && !found.iter().any(|info| fits(name, info));
+    let is_absent = |name: &&String| {
+        *name != CURRENT
+            && (found.is_empty() || !name.contains('*'))
+            && !found.iter().any(|info| fits(name, info))
+    };
     match names.iter().find(is_absent) {
         Some(name) if !ignore_unavailable => Err(missing(repository, name)),
         _ => Ok(found),
@@ -156,32 +180,76 @@ pub async fn execute(
 /// # Errors
 /// No such repository; `snapshot_missing_exception`.
 #[tandem_common::boxed]
-pub async fn state_of(services: &Services, context: &Context, repository: &str, snapshot: &str) -> Result<SnapshotState> {
+pub async fn state_of(
+    services: &Services,
+    context: &Context,
+    repository: &str,
+    snapshot: &str,
+) -> Result<SnapshotState> {
     let state = services.cluster.read_index(context).await?;
-    if state.snapshots.running_in(repository).any(|running| running.header.name == snapshot) {
+    if state
+        .snapshots
+        .running_in(repository)
+        .any(|running| running.header.name == snapshot)
+    {
         return Ok(SnapshotState::InProgress);
     }
     let found = all(services, &state, repository).await?;
-    found.iter().rfind(|info| info.header.name == snapshot).map(|info| info.state).ok_or_else(|| missing(repository, snapshot))
+    found
+        .iter()
+        .rfind(|info| info.header.name == snapshot)
+        .map(|info| info.state)
+        .ok_or_else(|| missing(repository, snapshot))
 }
 
-/// Returns all snapshots of a repository, oldest first. `state` is read before the repository, so a snapshot that finishes in between is
-/// not missed.
-pub(super) async fn all(services: &Services, state: &ClusterState, repository: &str) -> Result<Vec<SnapshotInfo>> {
-    let manifests = services.repositories.get(state, repository).await?.snapshots().await?;
+/// Returns all snapshots of a repository, oldest first. `state` is read before the repository, so a
+/// snapshot that finishes in between is not missed.
+pub(super) async fn all(
+    services: &Services,
+    state: &ClusterState,
+    repository: &str,
+) -> Result<Vec<SnapshotInfo>> {
+    let manifests = services
+        .repositories
+        .get(state, repository)
+        .await?
+        .snapshots()
+        .await?;
     let mut found = merged(state, repository, &manifests);
-    let unlisted = |failed: &&Arc<FailedSnapshot>| manifests.iter().all(|manifest| manifest.header.uuid != failed.header.uuid);
-    let failed = state.snapshots.failed.iter().filter(|failed| failed.repository == repository).filter(unlisted);
+    let unlisted = |failed: &&Arc<FailedSnapshot>| {
+        manifests
+            .iter()
+            .all(|manifest| manifest.header.uuid != failed.header.uuid)
+    };
+    let failed = state
+        .snapshots
+        .failed
+        .iter()
+        .filter(|failed| failed.repository == repository)
+        .filter(unlisted);
     found.extend(failed.map(|failed| SnapshotInfo::failed(failed)));
     found.sort_by_key(|info| info.header.start_millis);
     Ok(found)
 }
 
-/// Returns the finished and the running snapshots. A snapshot that the cluster state lists counts as running, even if it has a manifest.
-fn merged(state: &ClusterState, repository: &str, manifests: &[Arc<Manifest>]) -> Vec<SnapshotInfo> {
-    let finished = manifests.iter().filter(|manifest| !state.snapshots.running.contains_key(&manifest.header.uuid));
-    let running = state.snapshots.running_in(repository).map(|snapshot| SnapshotInfo::running(snapshot));
-    let mut found: Vec<SnapshotInfo> = finished.map(|manifest| SnapshotInfo::finished(manifest)).chain(running).collect();
+/// Returns the finished and the running snapshots. A snapshot that the cluster state lists counts
+/// as running, even if it has a manifest.
+fn merged(
+    state: &ClusterState,
+    repository: &str,
+    manifests: &[Arc<Manifest>],
+) -> Vec<SnapshotInfo> {
+    let finished = manifests
+        .iter()
+        .filter(|manifest| !state.snapshots.running.contains_key(&manifest.header.uuid));
+    let running = state
+        .snapshots
+        .running_in(repository)
+        .map(|snapshot| SnapshotInfo::running(snapshot));
+    let mut found: Vec<SnapshotInfo> = finished
+        .map(|manifest| SnapshotInfo::finished(manifest))
+        .chain(running)
+        .collect();
     found.sort_by_key(|info| info.header.start_millis);
     found
 }

@@ -1,6 +1,8 @@
-//! The reconcile loop that runs one task for each snapshot job that the cluster state assigns to this node.
+//! The reconcile loop that runs one task for each snapshot job that the cluster state assigns to
+//! this node.
 //!
-//! A job is idempotent, and ends by committing a command that removes it from the cluster state. A job that fails is restarted.
+//! A job is idempotent, and ends by committing a command that removes it from the cluster state. A
+//! job that fails is restarted.
 
 use super::{copy_shard, finish, policies, submit};
 use crate::Services;
@@ -13,7 +15,8 @@ use tandem_state::ClusterState;
 use tandem_state::command::snapshots::{SnapshotCommand, restore_failures};
 use tandem_state::snapshot_policies::Workflow;
 
-/// The polling interval of the loop. A node can become cluster manager without a cluster state change.
+/// The polling interval of the loop. A node can become cluster manager without a cluster state
+/// change.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause before a job that failed is started again.
 const RESTART_PAUSE: Duration = Duration::from_millis(500);
@@ -53,9 +56,12 @@ pub(super) fn start(services: &Services) {
         let mut running = Reconciler::restarting(&services.tasks, "snapshot-job");
         loop {
             let state = states.borrow_and_update().clone();
-            running.reconcile(wanted(&services.cluster, &state).into_iter().map(|job| (job, ())), |job, ()| {
-                run(services.clone(), job.clone())
-            });
+            running.reconcile(
+                wanted(&services.cluster, &state)
+                    .into_iter()
+                    .map(|job| (job, ())),
+                |job, ()| run(services.clone(), job.clone()),
+            );
             drop(state);
             if let Some(Err(_)) = clock::timeout(LOOK_INTERVAL, states.changed()).await {
                 return;
@@ -68,24 +74,56 @@ fn wanted(cluster: &ClusterService, state: &ClusterState) -> BTreeSet<Job> {
     let all = &state.snapshots;
     let me = &cluster.local_node().id;
     let mut jobs = BTreeSet::new();
-    for (uuid, snapshot) in all.running.iter().filter(|(_, snapshot)| snapshot.stopped.is_none()) {
-        for (index, shard, _) in snapshot.shards().filter(|(_, _, outcome)| outcome.is_none()) {
-            let primary = snapshot.indices.get(index).and_then(|running| state.primary(&running.uuid, shard));
-            if let Some(primary) = primary.filter(|primary| primary.is_started() && primary.node.as_ref() == Some(me)) {
-                let shard = SnapshotShard { snapshot: uuid.clone(), index: index.to_owned(), shard };
+    for (uuid, snapshot) in all
+        .running
+        .iter()
+        .filter(|(_, snapshot)| snapshot.stopped.is_none())
+    {
+        for (index, shard, _) in snapshot
+            .shards()
+            .filter(|(_, _, outcome)| outcome.is_none())
+        {
+            let primary = snapshot
+                .indices
+                .get(index)
+                .and_then(|running| state.primary(&running.uuid, shard));
+            if let Some(primary) =
+                primary.filter(|primary| primary.is_started() && primary.node.as_ref() == Some(me))
+            {
+                let shard = SnapshotShard {
+                    snapshot: uuid.clone(),
+                    index: index.to_owned(),
+                    shard,
+                };
                 jobs.insert(Job::CopyShard(shard, primary.allocation_id.clone()));
             }
         }
     }
     if cluster.is_manager() {
         for (uuid, snapshot) in &all.running {
-            jobs.insert(if snapshot.stopped.is_none() { Job::Complete(uuid.clone()) } else { Job::Discard(uuid.clone()) });
+            jobs.insert(if snapshot.stopped.is_none() {
+                Job::Complete(uuid.clone())
+            } else {
+                Job::Discard(uuid.clone())
+            });
         }
-        let ready = all.deletions.iter().filter(|(_, deletion)| !deletion.snapshots.iter().any(|uuid| all.running.contains_key(uuid)));
+        let ready = all.deletions.iter().filter(|(_, deletion)| {
+            !deletion
+                .snapshots
+                .iter()
+                .any(|uuid| all.running.contains_key(uuid))
+        });
         jobs.extend(ready.map(|(id, _)| Job::Delete(id.clone())));
-        let ended = all.restores.iter().filter(|(_, restore)| restore_failures(state, restore).is_some());
+        let ended = all
+            .restores
+            .iter()
+            .filter(|(_, restore)| restore_failures(state, restore).is_some());
         jobs.extend(ended.map(|(id, _)| Job::EndRestore(id.clone())));
-        jobs.extend(policies::active(state).into_iter().map(|(name, seq_no, workflow)| Job::Policy(name, seq_no, workflow)));
+        jobs.extend(
+            policies::active(state)
+                .into_iter()
+                .map(|(name, seq_no, workflow)| Job::Policy(name, seq_no, workflow)),
+        );
     }
     jobs
 }
@@ -108,10 +146,17 @@ async fn attempt(services: &Services, job: &Job) -> Result<()> {
     }
 }
 
-/// Logs why closed indices have come back. Their shards no longer show it, and no request may be waiting.
+/// Logs why closed indices have come back. Their shards no longer show it, and no request may be
+/// waiting.
 async fn end_restore(services: &Services, id: &str) -> Result<()> {
     commit(services, SnapshotCommand::EndRestore(id.to_owned())).await?;
-    if let Some(reason) = services.cluster.state().snapshots.outcome(id).and_then(|outcome| outcome.error.as_ref()) {
+    if let Some(reason) = services
+        .cluster
+        .state()
+        .snapshots
+        .outcome(id)
+        .and_then(|outcome| outcome.error.as_ref())
+    {
         log::warn!(reason, "a restore has failed");
     }
     Ok(())

@@ -1,7 +1,8 @@
 //! Snapshots: the actions behind `_snapshot`, and the background work that carries them out.
 //!
-//! An action validates its request, commits a command and waits for the outcome. `jobs` derives the work from the cluster state, so the
-//! work continues if the coordinating node or the cluster manager dies.
+//! An action validates its request, commits a command and waits for the outcome. `jobs` derives the
+//! work from the cluster state, so the work continues if the coordinating node or the cluster
+//! manager dies.
 
 mod copy_shard;
 pub mod create;
@@ -37,7 +38,8 @@ use tandem_state::{ClusterState, IndexOrigin};
 /// The `version_id` of every snapshot: that of the OpenSearch version whose API is served.
 pub const VERSION_ID: u32 = super::admin::create_index::VERSION_CREATED;
 
-/// How long a request waits for the end of a snapshot, restore or deletion. The work goes on afterwards.
+/// How long a request waits for the end of a snapshot, restore or deletion. The work goes on
+/// afterwards.
 const COMPLETION_LIMIT: Duration = Duration::from_secs(7 * 24 * 3_600);
 
 crate::requests! {
@@ -51,7 +53,8 @@ crate::requests! {
         }
         Ok(())
     }
-    /// The statistics of the shards that the node is copying, by snapshot UUID, index name and shard.
+    /// The statistics of the shards that the node is copying, by snapshot UUID, index name and
+    /// shard.
     GetProgress -> Vec<((String, String, u32), ShardSnapshotStats)>, "Snapshot/Progress" => "Snapshot/Progress" {
         Ok(services.repositories.copies.lock().iter().map(|(shard, progress)| (shard.clone(), *progress.lock())).collect())
     }
@@ -69,28 +72,58 @@ pub fn start(services: &Services) {
 
 /// Asks a node from which snapshot or index its copy of a shard was recovered.
 #[tandem_common::boxed]
-pub async fn origin_of(services: &Services, context: &Context, node: &NodeId, key: ShardKey) -> Option<IndexOrigin> {
-    ask(services, context, node, GetOrigin(key), STATS_TIMEOUT).await.ok()?
+pub async fn origin_of(
+    services: &Services,
+    context: &Context,
+    node: &NodeId,
+    key: ShardKey,
+) -> Option<IndexOrigin> {
+    ask(services, context, node, GetOrigin(key), STATS_TIMEOUT)
+        .await
+        .ok()?
 }
 
-/// Commits a command with a fresh timeout, because reading the repository may have used up the request's.
-async fn submit(services: &Services, context: &Context, command: SnapshotCommand) -> Result<Arc<ClusterState>> {
-    services.cluster.submit(&with_time(context, context.timeout), Command::Snapshot(Box::new(command))).await
+/// Commits a command with a fresh timeout, because reading the repository may have used up the
+/// request's.
+async fn submit(
+    services: &Services,
+    context: &Context,
+    command: SnapshotCommand,
+) -> Result<Arc<ClusterState>> {
+    services
+        .cluster
+        .submit(
+            &with_time(context, context.timeout),
+            Command::Snapshot(Box::new(command)),
+        )
+        .await
 }
 
 fn with_time(context: &Context, limit: Duration) -> Context {
-    Context { warnings: context.warnings.clone(), ..context.within(limit) }
+    Context {
+        warnings: context.warnings.clone(),
+        ..context.within(limit)
+    }
 }
 
-/// Waits until the snapshot, restore or deletion with this id has ended. This node must have applied its start.
+/// Waits until the snapshot, restore or deletion with this id has ended. This node must have
+/// applied its start.
 async fn completion(services: &Services, context: &Context, id: &str) -> Result<Outcome> {
     let ended = |state: &ClusterState| {
         let all = &state.snapshots;
-        let runs = all.running.contains_key(id) || all.restores.contains_key(id) || all.deletions.contains_key(id);
+        let runs = all.running.contains_key(id)
+            || all.restores.contains_key(id)
+            || all.deletions.contains_key(id);
         (!runs).then(|| all.outcome(id).cloned())
     };
-    let outcome = services.cluster.wait_for(&with_time(context, COMPLETION_LIMIT), ended).await.flatten();
-    outcome.ok_or_else(|| Error::Timeout { reason: format!("the outcome of the snapshot operation [{id}] is not known on this node") })
+    let outcome = services
+        .cluster
+        .wait_for(&with_time(context, COMPLETION_LIMIT), ended)
+        .await
+        .flatten();
+    outcome.ok_or_else(|| Error::Timeout {
+        reason: format!("the outcome of the snapshot operation [{id}] is not known on this node"),
+    })
 }
 
 /// Audits the start of a restore that this node has applied, and its end when that comes.
@@ -106,12 +139,22 @@ pub fn audit_restore(services: &Services, context: &Context, id: &str) {
     let context = context.clone();
     let id = id.to_owned();
     services.tasks.spawn("audit-restore", async move {
-        let Ok(ended) = completion(&owned, &context, &id).await else { return };
+        let Ok(ended) = completion(&owned, &context, &id).await else {
+            return;
+        };
         change.add_number("audit_failed_shards", ended.failed_shards.into());
-        change.end(if ended.error.is_none() && ended.failed_shards == 0 { ChangeOutcome::Success } else { ChangeOutcome::Failure });
+        change.end(if ended.error.is_none() && ended.failed_shards == 0 {
+            ChangeOutcome::Success
+        } else {
+            ChangeOutcome::Failure
+        });
     });
 }
 
 fn missing(repository: &str, snapshot: &str) -> Error {
-    Error::named("snapshot_missing_exception", 404, format!("[{repository}:{snapshot}] is missing"))
+    Error::named(
+        "snapshot_missing_exception",
+        404,
+        format!("[{repository}:{snapshot}] is missing"),
+    )
 }

@@ -8,8 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_analysis::AnalyzerRegistry;
 use tandem_common::ids::random_text_id;
-use tandem_common::settings::catalogue::{INDEX_UUID, RESTORE_CHECKS_TARGETS, USERS_MAY_RESTORE, warnings};
-use tandem_common::{Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings, blocking, feature_level};
+use tandem_common::settings::catalogue::{
+    INDEX_UUID, RESTORE_CHECKS_TARGETS, USERS_MAY_RESTORE, warnings,
+};
+use tandem_common::{
+    Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings, blocking, feature_level,
+};
 use tandem_index::schema::ShardSchema;
 use tandem_mapping::{Mapping, MappingRules};
 use tandem_repository::layout::{IndexRecord, Manifest};
@@ -19,7 +23,9 @@ use tandem_state::archive::KeyText;
 use tandem_state::command::snapshots::{SnapshotCommand, StartRestore};
 use tandem_state::resolve::{self, IndexNames};
 use tandem_state::snapshots::{Outcome, ShardOutcome, SnapshotSource};
-use tandem_state::{ClusterState, IndexMetadata, IndexOrigin, IndexState, ShardMetadata, index_names};
+use tandem_state::{
+    ClusterState, IndexMetadata, IndexOrigin, IndexState, ShardMetadata, index_names,
+};
 
 /// The permissions that the user needs on each restored index.
 const TARGET_ACTIONS: [&str; 2] = ["indices:admin/create", "indices:data/write/index"];
@@ -79,31 +85,50 @@ pub struct PreparedRestore {
 /// Reads the snapshot and checks the request.
 ///
 /// # Errors
-/// `snapshot_restore_exception`; no such repository or index; a bad name or setting; `security_exception`.
+/// `snapshot_restore_exception`; no such repository or index; a bad name or setting;
+/// `security_exception`.
 #[tandem_common::boxed]
-pub async fn prepare(services: &Services, context: &Context, request: RestoreRequest) -> Result<PreparedRestore> {
+pub async fn prepare(
+    services: &Services,
+    context: &Context,
+    request: RestoreRequest,
+) -> Result<PreparedRestore> {
     check_user(services, context, &request)?;
     let state = services.cluster.read_index(context).await?;
     resolve::refuse_read_only(&state)?;
-    let repository = services.repositories.get(&state, &request.repository).await?;
+    let repository = services
+        .repositories
+        .get(&state, &request.repository)
+        .await?;
     let manifest = find(&state, &repository.snapshots().await?, &request)?;
     let key = encryption::key_for_reading(&state, &manifest.header, request.key.as_ref())?;
     let plan = Plan::new(&request, &manifest)?;
     let targets = plan.targets()?;
     if RESTORE_CHECKS_TARGETS.get(&services.settings) {
-        targets.keys().try_for_each(|name| access::require_index(&services.access, context, &TARGET_ACTIONS, name))?;
+        targets.keys().try_for_each(|name| {
+            access::require_index(&services.access, context, &TARGET_ACTIONS, name)
+        })?;
     }
     for (name, selected) in &targets {
         // Under another name, the saved objects of a tenant would be open to whoever has that name.
-        access::refuse_private(&services.access, context, "indices:data/read/search", &selected.name)?;
+        access::refuse_private(
+            &services.access,
+            context,
+            "indices:data/read/search",
+            &selected.name,
+        )?;
         access::refuse_private(&services.access, context, "indices:data/write/index", name)?;
     }
-    targets.keys().try_for_each(|name| refuse_unkept(&state, name))?;
+    targets
+        .keys()
+        .try_for_each(|name| refuse_unkept(&state, name))?;
     context.warnings.extend(warnings(&request.index_settings));
     let mut indices = Vec::new();
     let mut compared = Vec::new();
     for (name, selected) in &targets {
-        let record: IndexRecord = repository.require(&manifest.indices[&selected.name].record).await?;
+        let record: IndexRecord = repository
+            .require(&manifest.indices[&selected.name].record)
+            .await?;
         let aliases = record.aliases.clone();
         let mut index = plan.index(name, selected, record)?;
         let is_in_place = *name == selected.name && state.indices.contains_key(name);
@@ -114,9 +139,17 @@ pub async fn prepare(services: &Services, context: &Context, request: RestoreReq
         }
         // An index that is restored in place keeps its present aliases.
         if !is_in_place {
-            compared.push((Arc::new(IndexMetadata { name: selected.name.clone(), aliases, ..index.clone() }), index.clone()));
+            compared.push((
+                Arc::new(IndexMetadata {
+                    name: selected.name.clone(),
+                    aliases,
+                    ..index.clone()
+                }),
+                index.clone(),
+            ));
         }
-        // The shards must open. A field that the index kept without indexing it does not make its backup useless.
+        // The shards must open. A field that the index kept without indexing it does not make its
+        // backup useless.
         let mapping = Arc::clone(&index.mapping);
         blocking::run(move || ShardSchema::check(&mapping, &mapping)).await?;
         indices.push(index);
@@ -125,14 +158,26 @@ pub async fn prepare(services: &Services, context: &Context, request: RestoreReq
         state.keep_moved_write_aliases(&mut indices);
     }
     if RESTORE_CHECKS_TARGETS.get(&services.settings) {
-        indices.iter().try_for_each(|index| check_other_names(services, context, &state, index))?;
+        indices
+            .iter()
+            .try_for_each(|index| check_other_names(services, context, &state, index))?;
     }
     let mut aliases = indices.iter().flat_map(|index| index.aliases.keys());
-    aliases.try_for_each(|alias| access::refuse_private(&services.access, context, "indices:admin/aliases", alias))?;
+    aliases.try_for_each(|alias| {
+        access::refuse_private(&services.access, context, "indices:admin/aliases", alias)
+    })?;
     let global_state = match request.include_global_state && manifest.header.include_global_state {
         true => {
-            let stored = encryption::read_global_state(&repository, &manifest.header, key.as_ref()).await?;
-            Some(stored.keeping_peers_of(&*services.cluster.read_index(&with_time(context, context.timeout)).await?))
+            let stored =
+                encryption::read_global_state(&repository, &manifest.header, key.as_ref()).await?;
+            Some(
+                stored.keeping_peers_of(
+                    &*services
+                        .cluster
+                        .read_index(&with_time(context, context.timeout))
+                        .await?,
+                ),
+            )
         }
         false => None,
     };
@@ -150,51 +195,98 @@ pub async fn prepare(services: &Services, context: &Context, request: RestoreReq
         archive: None,
         key: key.map(|key| key.text()),
     };
-    targets.values().for_each(|selected| context.audit.add_subject("source_index", &selected.name));
-    Ok(PreparedRestore { command, wait_for_completion: request.wait_for_completion })
+    targets
+        .values()
+        .for_each(|selected| context.audit.add_subject("source_index", &selected.name));
+    Ok(PreparedRestore {
+        command,
+        wait_for_completion: request.wait_for_completion,
+    })
 }
 
 impl PreparedRestore {
     /// Returns the closed indices that it replaces.
     pub fn replaced(&self, state: &ClusterState) -> Vec<Arc<IndexMetadata>> {
-        let present = self.command.indices.iter().filter_map(|index| state.indices.get(&index.name));
-        present.filter(|index| index.state == IndexState::Close).cloned().collect()
+        let present = self
+            .command
+            .indices
+            .iter()
+            .filter_map(|index| state.indices.get(&index.name));
+        present
+            .filter(|index| index.state == IndexState::Close)
+            .cloned()
+            .collect()
     }
 
     /// Has these closed indices kept for the archive, which lacks their last writes.
     pub fn keep_for_archive(&mut self, state: &ClusterState, indices: &[Arc<IndexMetadata>]) {
         if state.feature_level >= feature_level::DELETIONS_AWAIT_ARCHIVE {
-            self.command.unarchived.extend(indices.iter().map(|index| index.uuid.clone()));
+            self.command
+                .unarchived
+                .extend(indices.iter().map(|index| index.uuid.clone()));
         }
     }
 
-    /// Starts the restore. Returns its outcome if the request waits for it, or if there is nothing to wait for.
+    /// Starts the restore. Returns its outcome if the request waits for it, or if there is nothing
+    /// to wait for.
     ///
     /// # Errors
     /// `snapshot_restore_exception`; a name is taken.
     #[tandem_common::boxed]
-    pub async fn start(self, services: &Services, context: &Context) -> Result<Option<RestoreInfo>> {
+    pub async fn start(
+        self,
+        services: &Services,
+        context: &Context,
+    ) -> Result<Option<RestoreInfo>> {
         let id = self.command.id.clone();
-        let indices = self.command.indices.iter().map(|index| index.name.clone()).collect();
-        let shards = self.command.indices.iter().map(IndexMetadata::number_of_shards).sum();
-        submit(services, context, SnapshotCommand::StartRestore(self.command)).await?;
+        let indices = self
+            .command
+            .indices
+            .iter()
+            .map(|index| index.name.clone())
+            .collect();
+        let shards = self
+            .command
+            .indices
+            .iter()
+            .map(IndexMetadata::number_of_shards)
+            .sum();
+        submit(
+            services,
+            context,
+            SnapshotCommand::StartRestore(self.command),
+        )
+        .await?;
         super::audit_restore(services, context, &id);
         if !self.wait_for_completion && shards > 0 {
             return Ok(None);
         }
 
-        let Outcome { failed_shards, error: reason, .. } = completion(services, context, &id).await?;
+        let Outcome {
+            failed_shards,
+            error: reason,
+            ..
+        } = completion(services, context, &id).await?;
         if failed_shards > 0 {
             context.audit.mark_failed();
         }
         context.warnings.extend(reason.clone());
-        Ok(Some(RestoreInfo { indices, shards, failed_shards, reason }))
+        Ok(Some(RestoreInfo {
+            indices,
+            shards,
+            failed_shards,
+            reason,
+        }))
     }
 }
 
-/// Refuses to replace a closed index while a node may be of a release that destroys it before the snapshot is read.
+/// Refuses to replace a closed index while a node may be of a release that destroys it before the
+/// snapshot is read.
 fn refuse_unkept(state: &ClusterState, name: &str) -> Result<()> {
-    let is_closed = state.indices.get(name).is_some_and(|index| index.state == IndexState::Close);
+    let is_closed = state
+        .indices
+        .get(name)
+        .is_some_and(|index| index.state == IndexState::Close);
     if !is_closed || state.feature_level >= feature_level::KEPT_UNTIL_RESTORED {
         return Ok(());
     }
@@ -204,7 +296,8 @@ fn refuse_unkept(state: &ClusterState, name: &str) -> Result<()> {
     )))
 }
 
-/// The global state holds settings and pipelines that affect all users, so restoring it requires unlimited permissions.
+/// The global state holds settings and pipelines that affect all users, so restoring it requires
+/// unlimited permissions.
 fn check_user(services: &Services, context: &Context, request: &RestoreRequest) -> Result<()> {
     let detail = if access::is_unlimited(&services.access, context) {
         return Ok(());
@@ -215,29 +308,52 @@ fn check_user(services: &Services, context: &Context, request: &RestoreRequest) 
     } else {
         return Ok(());
     };
-    Err(Error::named("security_exception", 403, format!("no permissions for [{}]: {detail}", context.action.0)))
+    Err(Error::named(
+        "security_exception",
+        403,
+        format!("no permissions for [{}]: {detail}", context.action.0),
+    ))
 }
 
-/// Checks the names that come with a restored index: the data stream that it joins, and the aliases that it does not have already.
-fn check_other_names(services: &Services, context: &Context, state: &ClusterState, index: &IndexMetadata) -> Result<()> {
+/// Checks the names that come with a restored index: the data stream that it joins, and the aliases
+/// that it does not have already.
+fn check_other_names(
+    services: &Services,
+    context: &Context,
+    state: &ClusterState,
+    index: &IndexMetadata,
+) -> Result<()> {
     if let Some(stream) = index.backed_stream() {
         access::require_index(&services.access, context, &TARGET_ACTIONS, stream)?;
     }
     let replaced = state.indices.get(&index.name);
-    let mut added = index.aliases.iter().filter(|(name, alias)| replaced.and_then(|closed| closed.aliases.get(*name)) != Some(*alias));
+    let mut added = index.aliases.iter().filter(|(name, alias)| {
+        replaced.and_then(|closed| closed.aliases.get(*name)) != Some(*alias)
+    });
     added.try_for_each(|(name, _)| access::require_alias_name(&services.access, context, name))
 }
 
-fn find(state: &ClusterState, manifests: &[Arc<Manifest>], request: &RestoreRequest) -> Result<Arc<Manifest>> {
+fn find(
+    state: &ClusterState,
+    manifests: &[Arc<Manifest>],
+    request: &RestoreRequest,
+) -> Result<Arc<Manifest>> {
     let named = |manifest: &&Arc<Manifest>| {
-        manifest.header.name == request.snapshot && !state.snapshots.running.contains_key(&manifest.header.uuid)
+        manifest.header.name == request.snapshot
+            && !state.snapshots.running.contains_key(&manifest.header.uuid)
     };
     let Some(manifest) = manifests.iter().rfind(named) else {
-        let reason = format!("[{}:{}] snapshot does not exist", request.repository, request.snapshot);
+        let reason = format!(
+            "[{}:{}] snapshot does not exist",
+            request.repository, request.snapshot
+        );
         return Err(Error::named("snapshot_restore_exception", 500, reason));
     };
     // This also keeps an encrypted snapshot from the nodes of earlier releases.
-    state.require_feature_level(manifest.feature_level, &format!("the snapshot [{}]", request.snapshot))?;
+    state.require_feature_level(
+        manifest.feature_level,
+        &format!("the snapshot [{}]", request.snapshot),
+    )?;
     Ok(Arc::clone(manifest))
 }
 
@@ -254,25 +370,44 @@ impl<'a> Plan<'a> {
     fn new(request: &'a RestoreRequest, manifest: &'a Manifest) -> Result<Self> {
         let indices = Renaming::new(request.rename.as_ref())?;
         let aliases = Renaming::new(request.rename_aliases.as_ref())?;
-        Ok(Self { id: random_text_id(), request, manifest, indices, aliases })
+        Ok(Self {
+            id: random_text_id(),
+            request,
+            manifest,
+            indices,
+            aliases,
+        })
     }
 
     /// Returns the selected indices by their new names.
     fn targets(&self) -> Result<BTreeMap<String, Selected>> {
         let mut targets: BTreeMap<String, Selected> = BTreeMap::new();
-        for selected in select(&Vec::from_iter(self.manifest.indices.keys()), &self.request.indices)? {
+        for selected in select(
+            &Vec::from_iter(self.manifest.indices.keys()),
+            &self.request.indices,
+        )? {
             let name = selected.renamed(&self.indices)?;
             if selected.would_be_exposed_as(&name, &self.request.indices.names) {
                 continue;
             }
             index_names::validate(&name)?;
             if let Some(other) = targets.get(&name) {
-                return Err(
-                    self.refusal(&format!("indices [{}] and [{}] are renamed into the same index [{name}]", selected.name, other.name))
-                );
+                return Err(self.refusal(&format!(
+                    "indices [{}] and [{}] are renamed into the same index [{name}]",
+                    selected.name, other.name
+                )));
             }
-            if !self.request.partial && self.manifest.failures.iter().any(|missing| missing.index == selected.name) {
-                return Err(self.refusal(&format!("index [{}] wasn't fully snapshotted - cannot restore", selected.name)));
+            if !self.request.partial
+                && self
+                    .manifest
+                    .failures
+                    .iter()
+                    .any(|missing| missing.index == selected.name)
+            {
+                return Err(self.refusal(&format!(
+                    "index [{}] wasn't fully snapshotted - cannot restore",
+                    selected.name
+                )));
             }
             targets.insert(name, selected);
         }
@@ -280,17 +415,29 @@ impl<'a> Plan<'a> {
     }
 
     fn index(&self, name: &str, selected: &Selected, record: IndexRecord) -> Result<IndexMetadata> {
-        check_version(&selected.name, &record.settings).map_err(|_| self.refusal("the snapshot was created by a later version"))?;
+        check_version(&selected.name, &record.settings)
+            .map_err(|_| self.refusal("the snapshot was created by a later version"))?;
         let uuid = IndexUuid::random();
-        let mut settings = settings_of(record.settings, self.request, &|detail| self.refusal(detail))?;
+        let mut settings = settings_of(record.settings, self.request, &|detail| {
+            self.refusal(detail)
+        })?;
         settings.set(INDEX_UUID.key, uuid.as_str());
-        if !self.request.index_settings.is_empty() || !self.request.ignore_index_settings.is_empty() {
-            // Validate the analyzers now: with an invalid or missing one, the shards would fail to open.
+        if !self.request.index_settings.is_empty() || !self.request.ignore_index_settings.is_empty()
+        {
+            // Validate the analyzers now: with an invalid or missing one, the shards would fail to
+            // open.
             AnalyzerRegistry::new(&settings)?;
-            Mapping::parse(&record.mapping.to_json(), &MappingRules::from_settings(&settings))?;
+            Mapping::parse(
+                &record.mapping.to_json(),
+                &MappingRules::from_settings(&settings),
+            )?;
         }
         let mut aliases = BTreeMap::new();
-        let included = if self.request.include_aliases { record.aliases } else { BTreeMap::new() };
+        let included = if self.request.include_aliases {
+            record.aliases
+        } else {
+            BTreeMap::new()
+        };
         for (alias, mut metadata) in included {
             let alias = self.aliases.apply(&alias)?;
             index_names::validate_alias(&alias)?;
@@ -330,17 +477,29 @@ impl<'a> Plan<'a> {
 
     fn refusal(&self, detail: &str) -> Error {
         let header = &self.manifest.header;
-        Error::named("snapshot_restore_exception", 500, format!("[{}:{}/{}] {detail}", self.request.repository, header.name, header.uuid))
+        Error::named(
+            "snapshot_restore_exception",
+            500,
+            format!(
+                "[{}:{}/{}] {detail}",
+                self.request.repository, header.name, header.uuid
+            ),
+        )
     }
 }
 
-/// Returns the metadata of a restored shard. The restore command assigns its history and a higher primary term.
+/// Returns the metadata of a restored shard. The restore command assigns its history and a higher
+/// primary term.
 fn shard_of(outcome: &ShardOutcome) -> ShardMetadata {
     let primary_term = match outcome {
         ShardOutcome::Done { op_term, .. } => *op_term,
         ShardOutcome::Failed { .. } => PrimaryTerm(0),
     };
-    ShardMetadata { primary_term, in_sync: BTreeSet::new(), history: HistoryId(String::new()) }
+    ShardMetadata {
+        primary_term,
+        in_sync: BTreeSet::new(),
+        history: HistoryId(String::new()),
+    }
 }
 
 #[cfg(test)]
@@ -367,8 +526,14 @@ mod tests {
             overridden_values: Default::default(),
             stays_replicated: false,
         };
-        let indices = [(index.name.clone(), Arc::new(index))].into_iter().collect();
-        ClusterState { indices, feature_level, ..ClusterState::default() }
+        let indices = [(index.name.clone(), Arc::new(index))]
+            .into_iter()
+            .collect();
+        ClusterState {
+            indices,
+            feature_level,
+            ..ClusterState::default()
+        }
     }
 
     #[test]
@@ -382,15 +547,36 @@ mod tests {
     #[test]
     fn an_encrypted_snapshot_is_restored_only_once_every_node_can_read_it() {
         let manifests = [Arc::new(Manifest {
-            header: SnapshotHeader { name: "s".into(), key_id: Some("k".into()), ..SnapshotHeader::default() },
+            header: SnapshotHeader {
+                name: "s".into(),
+                key_id: Some("k".into()),
+                ..SnapshotHeader::default()
+            },
             cluster_uuid: "c".into(),
             feature_level: feature_level::ENCRYPTED_SNAPSHOTS,
             end_millis: 0,
             indices: BTreeMap::new(),
             failures: Vec::new(),
         })];
-        let request = RestoreRequest { snapshot: "s".into(), ..RestoreRequest::default() };
-        assert!(find(&cluster(feature_level::ENCRYPTED_SNAPSHOTS - 1), &manifests, &request).is_err());
-        assert!(find(&cluster(feature_level::ENCRYPTED_SNAPSHOTS), &manifests, &request).is_ok());
+        let request = RestoreRequest {
+            snapshot: "s".into(),
+            ..RestoreRequest::default()
+        };
+        assert!(
+            find(
+                &cluster(feature_level::ENCRYPTED_SNAPSHOTS - 1),
+                &manifests,
+                &request
+            )
+            .is_err()
+        );
+        assert!(
+            find(
+                &cluster(feature_level::ENCRYPTED_SNAPSHOTS),
+                &manifests,
+                &request
+            )
+            .is_ok()
+        );
     }
 }

@@ -70,10 +70,18 @@ type Copies = BTreeMap<(String, String, u32), (NodeId, ShardSnapshotStats)>;
 impl ShardStatus {
     fn of(outcome: &ShardOutcome) -> Self {
         match outcome {
-            ShardOutcome::Done { stats, .. } => Self { stage: Stage::Done, stats: *stats, node: None, reason: None },
-            ShardOutcome::Failed { node, reason } => {
-                Self { stage: Stage::Failure, stats: ShardSnapshotStats::default(), node: node.clone(), reason: Some(reason.clone()) }
-            }
+            ShardOutcome::Done { stats, .. } => Self {
+                stage: Stage::Done,
+                stats: *stats,
+                node: None,
+                reason: None,
+            },
+            ShardOutcome::Failed { node, reason } => Self {
+                stage: Stage::Failure,
+                stats: ShardSnapshotStats::default(),
+                node: node.clone(),
+                reason: Some(reason.clone()),
+            },
         }
     }
 }
@@ -81,9 +89,14 @@ impl ShardStatus {
 /// Returns the status of the named snapshots, or of the running ones.
 ///
 /// # Errors
-/// No such repository, snapshot or index; more shards than `snapshot.max_shards_allowed_in_status_api`.
+/// No such repository, snapshot or index; more shards than
+/// `snapshot.max_shards_allowed_in_status_api`.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, request: StatusRequest) -> Result<Vec<SnapshotStatus>> {
+pub async fn execute(
+    services: &Services,
+    context: &Context,
+    request: StatusRequest,
+) -> Result<Vec<SnapshotStatus>> {
     if !request.indices.is_empty() && request.snapshots.len() != 1 {
         return Err(Error::invalid_request(format!(
             "index list filter is supported only when a single 'snapshot' is passed, but found 'snapshot' param = [[{}]]",
@@ -97,8 +110,14 @@ pub async fn execute(services: &Services, context: &Context, request: StatusRequ
             keep_indices(repository, info, &request)?;
         }
     }
-    let any_runs = chosen.iter().any(|(_, info)| info.state == SnapshotState::InProgress);
-    let copies = if any_runs { copies(services, context, &state).await } else { Copies::new() };
+    let any_runs = chosen
+        .iter()
+        .any(|(_, info)| info.state == SnapshotState::InProgress);
+    let copies = if any_runs {
+        copies(services, context, &state).await
+    } else {
+        Copies::new()
+    };
     let mut found = Vec::new();
     let mut shards = 0;
     for (repository, info) in chosen {
@@ -122,20 +141,42 @@ pub async fn execute(services: &Services, context: &Context, request: StatusRequ
 }
 
 /// Returns the requested snapshots, each with the name of its repository.
-async fn choose(services: &Services, state: &ClusterState, request: &StatusRequest) -> Result<Vec<(String, SnapshotInfo)>> {
+async fn choose(
+    services: &Services,
+    state: &ClusterState,
+    request: &StatusRequest,
+) -> Result<Vec<(String, SnapshotInfo)>> {
     let repository = request.repository.as_deref().filter(|name| *name != "_all");
     let mut running = Vec::new();
-    for snapshot in state.snapshots.running.values().filter(|snapshot| repository.is_none_or(|name| name == snapshot.repository)) {
+    for snapshot in state
+        .snapshots
+        .running
+        .values()
+        .filter(|snapshot| repository.is_none_or(|name| name == snapshot.repository))
+    {
         running.push((snapshot.repository.clone(), SnapshotInfo::running(snapshot)));
     }
     running.sort_by_key(|(_, info)| info.header.start_millis);
-    let repository = if request.snapshots.is_empty() { None } else { repository };
+    let repository = if request.snapshots.is_empty() {
+        None
+    } else {
+        repository
+    };
     let Some(repository) = repository else {
-        running.retain(|(_, info)| request.snapshots.is_empty() || request.snapshots.contains(&info.header.name));
+        running.retain(|(_, info)| {
+            request.snapshots.is_empty() || request.snapshots.contains(&info.header.name)
+        });
         return Ok(running);
     };
-    let all_run = request.snapshots.iter().all(|name| running.iter().any(|(_, info)| info.header.name == *name));
-    let known = if all_run { running.into_iter().map(|(_, info)| info).collect() } else { all(services, state, repository).await? };
+    let all_run = request
+        .snapshots
+        .iter()
+        .all(|name| running.iter().any(|(_, info)| info.header.name == *name));
+    let known = if all_run {
+        running.into_iter().map(|(_, info)| info).collect()
+    } else {
+        all(services, state, repository).await?
+    };
     let mut chosen = Vec::new();
     for name in &request.snapshots {
         match known.iter().rfind(|info| info.header.name == *name) {
@@ -148,9 +189,16 @@ async fn choose(services: &Services, state: &ClusterState, request: &StatusReque
 }
 
 fn keep_indices(repository: &str, info: &mut SnapshotInfo, request: &StatusRequest) -> Result<()> {
-    if let Some(absent) = request.indices.iter().find(|name| !request.ignore_unavailable && !info.indices.contains(name)) {
+    if let Some(absent) = request
+        .indices
+        .iter()
+        .find(|name| !request.ignore_unavailable && !info.indices.contains(name))
+    {
         let index = format!("{absent} and possibly more indices");
-        let detail = format!("indices [{index}] missing in snapshot [{}] of repository [{repository}]", info.header.name);
+        let detail = format!(
+            "indices [{index}] missing in snapshot [{}] of repository [{repository}]",
+            info.header.name
+        );
         return Err(Error::Named {
             name: "index_not_found_exception".into(),
             status: 404,
@@ -164,13 +212,25 @@ fn keep_indices(repository: &str, info: &mut SnapshotInfo, request: &StatusReque
 
 /// Asks the data nodes for their running shard snapshots. Omits nodes that do not respond.
 async fn copies(services: &Services, context: &Context, state: &ClusterState) -> Copies {
-    let nodes: Vec<&NodeId> = state.nodes.values().filter(|node| node.is_data()).map(|node| &node.id).collect();
-    let asked: Vec<_> = nodes.iter().map(|node| ask(services, context, node, GetProgress, STATS_TIMEOUT)).collect();
+    let nodes: Vec<&NodeId> = state
+        .nodes
+        .values()
+        .filter(|node| node.is_data())
+        .map(|node| &node.id)
+        .collect();
+    let asked: Vec<_> = nodes
+        .iter()
+        .map(|node| ask(services, context, node, GetProgress, STATS_TIMEOUT))
+        .collect();
     let responses = tandem_common::join_all(asked).await;
     let mut found = Copies::new();
     for (node, response) in nodes.into_iter().zip(responses) {
         if let Ok(copies) = response {
-            found.extend(copies.into_iter().map(|(shard, stats)| (shard, (node.clone(), stats))));
+            found.extend(
+                copies
+                    .into_iter()
+                    .map(|(shard, stats)| (shard, (node.clone(), stats))),
+            );
         }
     }
     found
@@ -178,16 +238,36 @@ async fn copies(services: &Services, context: &Context, state: &ClusterState) ->
 
 fn of_running(running: &RunningSnapshot, info: SnapshotInfo, copies: &Copies) -> SnapshotStatus {
     let mut indices: BTreeMap<String, Vec<ShardStatus>> = BTreeMap::new();
-    for (index, shard, outcome) in
-        running.shards().filter(|(index, _, _)| info.indices.binary_search_by(|name| name.as_str().cmp(index)).is_ok())
-    {
-        let status = match (outcome, copies.get(&(running.header.uuid.clone(), index.to_owned(), shard))) {
+    for (index, shard, outcome) in running.shards().filter(|(index, _, _)| {
+        info.indices
+            .binary_search_by(|name| name.as_str().cmp(index))
+            .is_ok()
+    }) {
+        let status = match (
+            outcome,
+            copies.get(&(running.header.uuid.clone(), index.to_owned(), shard)),
+        ) {
             (Some(outcome), _) => ShardStatus::of(outcome),
             (None, Some((node, stats))) => {
-                let stats = ShardSnapshotStats { millis: clock::wall_millis().saturating_sub(stats.start_millis).max(0), ..*stats };
-                ShardStatus { stage: Stage::Started, stats, node: Some(node.clone()), reason: None }
+                let stats = ShardSnapshotStats {
+                    millis: clock::wall_millis()
+                        .saturating_sub(stats.start_millis)
+                        .max(0),
+                    ..*stats
+                };
+                ShardStatus {
+                    stage: Stage::Started,
+                    stats,
+                    node: Some(node.clone()),
+                    reason: None,
+                }
             }
-            (None, None) => ShardStatus { stage: Stage::Init, stats: ShardSnapshotStats::default(), node: None, reason: None },
+            (None, None) => ShardStatus {
+                stage: Stage::Init,
+                stats: ShardSnapshotStats::default(),
+                node: None,
+                reason: None,
+            },
         };
         indices.entry(index.to_owned()).or_default().push(status);
     }
@@ -196,19 +276,42 @@ fn of_running(running: &RunningSnapshot, info: SnapshotInfo, copies: &Copies) ->
         Some(Stop::Aborted) => "ABORTED",
         Some(Stop::Failed(_)) => "FAILED",
     };
-    SnapshotStatus { repository: running.repository.clone(), info, state, indices }
+    SnapshotStatus {
+        repository: running.repository.clone(),
+        info,
+        state,
+        indices,
+    }
 }
 
-async fn of_ended(services: &Services, state: &ClusterState, name: String, info: SnapshotInfo) -> Result<SnapshotStatus> {
+async fn of_ended(
+    services: &Services,
+    state: &ClusterState,
+    name: String,
+    info: SnapshotInfo,
+) -> Result<SnapshotStatus> {
     let mut indices = BTreeMap::new();
     if info.state != SnapshotState::Failed {
         let repository = services.repositories.get(state, &name).await?;
-        let manifest = repository.manifest(&info.header.uuid).await?.ok_or_else(|| missing(&name, &info.header.name))?;
+        let manifest = repository
+            .manifest(&info.header.uuid)
+            .await?
+            .ok_or_else(|| missing(&name, &info.header.name))?;
         for index in &info.indices {
-            let Some(listed) = manifest.indices.get(index) else { continue };
+            let Some(listed) = manifest.indices.get(index) else {
+                continue;
+            };
             let record: IndexRecord = repository.require(&listed.record).await?;
-            indices.insert(index.clone(), record.shards.iter().map(ShardStatus::of).collect());
+            indices.insert(
+                index.clone(),
+                record.shards.iter().map(ShardStatus::of).collect(),
+            );
         }
     }
-    Ok(SnapshotStatus { repository: name, state: info.state.as_str(), info, indices })
+    Ok(SnapshotStatus {
+        repository: name,
+        state: info.state.as_str(),
+        info,
+        indices,
+    })
 }

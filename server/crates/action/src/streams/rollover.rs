@@ -1,4 +1,5 @@
-//! `indices:admin/rollover`: gives an alias or a data stream a new write index once the present one is old or large enough.
+//! `indices:admin/rollover`: gives an alias or a data stream a new write index once the present one
+//! is old or large enough.
 
 use super::data_streams::backing_index;
 use super::{rollover_body, stats};
@@ -26,9 +27,11 @@ const ROLLOVER: &str = "indices:admin/rollover";
 pub struct RolloverRequest {
     /// The alias or data stream.
     pub target: String,
-    /// The name of an alias's new index, which may have date math. Without it, the numeric suffix of the old name is incremented.
+    /// The name of an alias's new index, which may have date math. Without it, the numeric suffix
+    /// of the old name is incremented.
     pub new_index: Option<String>,
-    /// `{"conditions": …, "settings": …, "mappings": …, "aliases": …}`, or null. Without conditions the rollover always happens.
+    /// `{"conditions": …, "settings": …, "mappings": …, "aliases": …}`, or null. Without conditions
+    /// the rollover always happens.
     pub body: Value,
     /// Whether only to report what would happen.
     pub dry_run: bool,
@@ -58,21 +61,41 @@ pub struct RolloverResponse {
 /// Rolls the target over if any condition is met.
 ///
 /// # Errors
-/// The target is not an alias or data stream, or has no write index; a block; the new index cannot be created.
+/// The target is not an alias or data stream, or has no write index; a block; the new index cannot
+/// be created.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, request: RolloverRequest) -> Result<RolloverResponse> {
-    let RolloverRequest { target, new_index, body, dry_run, wait_for_active_shards, only_from } = request;
+pub async fn execute(
+    services: &Services,
+    context: &Context,
+    request: RolloverRequest,
+) -> Result<RolloverResponse> {
+    let RolloverRequest {
+        target,
+        new_index,
+        body,
+        dry_run,
+        wait_for_active_shards,
+        only_from,
+    } = request;
     let (conditions, parts) = rollover_body::split(body)?;
     let state = services.cluster.state();
     let old = write_index(&state, &target)?;
     if only_from.is_some_and(|uuid| uuid != old.uuid) {
-        return Err(Error::illegal_argument(format!("the write index of [{target}] has changed to [{}] meanwhile", old.name)));
+        return Err(Error::illegal_argument(format!(
+            "the write index of [{target}] has changed to [{}] meanwhile",
+            old.name
+        )));
     }
     resolve::refuse_blocked(&old.name, state.metadata_blocks(&old))?;
     let mut index = match state.data_streams.get(&target) {
         Some(stream) => {
             refuse_for_stream(new_index.as_deref(), &parts)?;
-            backing_index(&state, &target, stream.generation.saturating_add(1), &stream.timestamp_field)?
+            backing_index(
+                &state,
+                &target,
+                stream.generation.saturating_add(1),
+                &stream.timestamp_field,
+            )?
         }
         None => {
             let provided_name = new_index.map_or_else(|| next_name(&old), Ok)?;
@@ -80,16 +103,26 @@ pub async fn execute(services: &Services, context: &Context, request: RolloverRe
         }
     };
     index_names::refuse_taken(&state, &index.name)?;
-    let wanted = create_index::parse_active_shards(&state, &index, wait_for_active_shards.as_deref())?;
-    let mut response = RolloverResponse { old_index: old.name.clone(), new_index: index.name.clone(), dry_run, ..Default::default() };
+    let wanted =
+        create_index::parse_active_shards(&state, &index, wait_for_active_shards.as_deref())?;
+    let mut response = RolloverResponse {
+        old_index: old.name.clone(),
+        new_index: index.name.clone(),
+        dry_run,
+        ..Default::default()
+    };
     let mut met_conditions = BTreeMap::new();
     if !conditions.is_empty() {
         let contents = stats::contents(services, context, &state, &old).await;
-        let age = Duration::from_millis(u64::try_from(clock::wall_millis().saturating_sub(old.creation_date)).unwrap_or(0));
+        let age = Duration::from_millis(
+            u64::try_from(clock::wall_millis().saturating_sub(old.creation_date)).unwrap_or(0),
+        );
         for condition in &conditions {
             let (name, limit) = condition.shown();
             let is_met = condition.is_met(age, contents);
-            response.conditions.push((format!("[{name}: {limit}]"), is_met));
+            response
+                .conditions
+                .push((format!("[{name}: {limit}]"), is_met));
             if is_met {
                 met_conditions.insert(name.to_owned(), limit);
             }
@@ -102,28 +135,58 @@ pub async fn execute(services: &Services, context: &Context, request: RolloverRe
     vector_format::choose(&mut index);
     token_rule::fit_followers(services, context, &mut index).await;
     let uuid = index.uuid.clone();
-    let command = StreamCommand::Rollover(Box::new(Rollover { target, old: old.uuid.clone(), index, met_conditions }));
-    services.cluster.submit(context, Command::Stream(Box::new(command))).await?;
+    let command = StreamCommand::Rollover(Box::new(Rollover {
+        target,
+        old: old.uuid.clone(),
+        index,
+        met_conditions,
+    }));
+    services
+        .cluster
+        .submit(context, Command::Stream(Box::new(command)))
+        .await?;
     let shards_acknowledged = create_index::wait_for_copies(services, context, &uuid, wanted).await;
-    Ok(RolloverResponse { rolled_over: true, shards_acknowledged, ..response })
+    Ok(RolloverResponse {
+        rolled_over: true,
+        shards_acknowledged,
+        ..response
+    })
 }
 
 fn write_index(state: &ClusterState, target: &str) -> Result<Arc<IndexMetadata>> {
     if state.indices.contains_key(target) {
-        return Err(Error::illegal_argument("rollover target is a [concrete index] but one of [alias,data_stream] was expected"));
+        return Err(Error::illegal_argument(
+            "rollover target is a [concrete index] but one of [alias,data_stream] was expected",
+        ));
     }
-    index_names::write_index(state, target).cloned().map_err(|error| {
-        let detail = if matches!(error, Error::IndexNotFound { .. }) { "does not exist" } else { "does not point to a write index" };
-        Error::illegal_argument(format!("rollover target [{target}] {detail}{}", state.leader_note(target)))
-    })
+    index_names::write_index(state, target)
+        .cloned()
+        .map_err(|error| {
+            let detail = if matches!(error, Error::IndexNotFound { .. }) {
+                "does not exist"
+            } else {
+                "does not point to a write index"
+            };
+            Error::illegal_argument(format!(
+                "rollover target [{target}] {detail}{}",
+                state.leader_note(target)
+            ))
+        })
 }
 
 fn refuse_for_stream(new_index: Option<&str>, parts: &Map<String, Value>) -> Result<()> {
     if new_index.is_some() {
-        return Err(Error::illegal_argument("new index name may not be specified when rolling over a data stream"));
+        return Err(Error::illegal_argument(
+            "new index name may not be specified when rolling over a data stream",
+        ));
     }
-    if parts.values().any(|part| part.as_object().is_none_or(|part| !part.is_empty())) {
-        return Err(Error::illegal_argument("aliases, mappings, and index settings may not be specified when rolling over a data stream"));
+    if parts
+        .values()
+        .any(|part| part.as_object().is_none_or(|part| !part.is_empty()))
+    {
+        return Err(Error::illegal_argument(
+            "aliases, mappings, and index settings may not be specified when rolling over a data stream",
+        ));
     }
     Ok(())
 }
@@ -138,7 +201,11 @@ fn successor(
 ) -> Result<CreateIndex> {
     let name = date_math_names(provided_name.to_owned(), clock::wall_millis)?;
     let body = Value::Object(parts);
-    let new = NewIndex { name: &name, provided_name, body: &body };
+    let new = NewIndex {
+        name: &name,
+        provided_name,
+        body: &body,
+    };
     access::require_index(&services.access, context, &[ROLLOVER], &name)?;
     new.require_aliases(services, context)?;
     let mut index = new.on_templates(state)?;
@@ -148,15 +215,24 @@ fn successor(
     Ok(index)
 }
 
-/// A template that contains the alias would add it to every index, which leaves the alias without a write index.
-fn refuse_alias_in_templates(templates: &Templates, index: &CreateIndex, alias: &str) -> Result<()> {
-    let Some(name) = templates.giving_alias(&index.name, INDEX_HIDDEN.get(&index.settings), alias) else { return Ok(()) };
+/// A template that contains the alias would add it to every index, which leaves the alias without a
+/// write index.
+fn refuse_alias_in_templates(
+    templates: &Templates,
+    index: &CreateIndex,
+    alias: &str,
+) -> Result<()> {
+    let Some(name) = templates.giving_alias(&index.name, INDEX_HIDDEN.get(&index.settings), alias)
+    else {
+        return Ok(());
+    };
     Err(Error::illegal_argument(format!(
         "Rollover alias [{alias}] can point to multiple indices, found duplicated alias [[{alias}]] in index template [{name}]"
     )))
 }
 
-/// Returns the name of the next index. Date math in the provided name of the old index is preserved.
+/// Returns the name of the next index. Date math in the provided name of the old index is
+/// preserved.
 ///
 /// # Errors
 /// The name does not end in a number.
@@ -165,11 +241,19 @@ pub fn next_name(old: &IndexMetadata) -> Result<String> {
 }
 
 fn increment_suffix(name: &str) -> Result<String> {
-    let (inner, end) = name.strip_suffix('>').map_or((name, ""), |inner| (inner, ">"));
-    let numbered = inner.rsplit_once('-').filter(|(_, digits)| digits.bytes().all(|digit| digit.is_ascii_digit()));
-    match numbered.and_then(|(stem, digits)| Some((stem, digits.parse::<u64>().ok()?.checked_add(1)?))) {
+    let (inner, end) = name
+        .strip_suffix('>')
+        .map_or((name, ""), |inner| (inner, ">"));
+    let numbered = inner
+        .rsplit_once('-')
+        .filter(|(_, digits)| digits.bytes().all(|digit| digit.is_ascii_digit()));
+    match numbered
+        .and_then(|(stem, digits)| Some((stem, digits.parse::<u64>().ok()?.checked_add(1)?)))
+    {
         Some((stem, number)) => Ok(format!("{stem}-{number:06}{end}")),
-        None => Err(Error::illegal_argument(format!("index name [{name}] does not match pattern '^.*-\\d+$'"))),
+        None => Err(Error::illegal_argument(format!(
+            "index name [{name}] does not match pattern '^.*-\\d+$'"
+        ))),
     }
 }
 
@@ -179,10 +263,21 @@ mod tests {
 
     #[test]
     fn the_numeric_suffix_of_a_name_is_incremented() {
-        for (name, next) in [("a-1", "a-000002"), ("a-b-999999", "a-b-1000000"), ("<a-{now/d}-9>", "<a-{now/d}-000010>")] {
+        for (name, next) in [
+            ("a-1", "a-000002"),
+            ("a-b-999999", "a-b-1000000"),
+            ("<a-{now/d}-9>", "<a-{now/d}-000010>"),
+        ] {
             assert_eq!(increment_suffix(name).unwrap(), next);
         }
-        for name in ["a", "a-", "a-+1", "a-1b", "<a-{now/d}>", "a-18446744073709551615"] {
+        for name in [
+            "a",
+            "a-",
+            "a-+1",
+            "a-1b",
+            "<a-{now/d}>",
+            "a-18446744073709551615",
+        ] {
             assert!(increment_suffix(name).is_err(), "{name}");
         }
     }

@@ -1,8 +1,9 @@
 //! The task manager: the running requests, and the results of those that ran in the background.
 //!
-//! Every request is registered from its first step to its response. A request with `wait_for_completion=false` continues as a task of its
-//! own, and a bounded number of such results is kept for the get task API, on this node's disk. A task that dies with its process leaves
-//! no result.
+//! Every request is registered from its first step to its response. A request with
+//! `wait_for_completion=false` continues as a task of its own, and a bounded number of such results
+//! is kept for the get task API, on this node's disk. A task that dies with its process leaves no
+//! result.
 
 mod results;
 
@@ -59,7 +60,8 @@ pub trait Progress: std::fmt::Debug + Send + Sync {
     /// Returns the `status` of the task, given the reason for its cancellation.
     fn status(&self, cancelled: Option<&str>) -> Value;
 
-    /// Returns its limit of documents per second, if it has one that can be changed. The value `None` is no limit.
+    /// Returns its limit of documents per second, if it has one that can be changed. The value
+    /// `None` is no limit.
     fn rate(&self) -> Option<&watch::Sender<Option<f64>>> {
         None
     }
@@ -127,7 +129,11 @@ pub struct TaskInfo {
 impl TaskInfo {
     /// OpenSearch's task type for it.
     pub fn kind(&self) -> &'static str {
-        if self.parent.is_some() { "persistent" } else { "transport" }
+        if self.parent.is_some() {
+            "persistent"
+        } else {
+            "transport"
+        }
     }
 
     /// The id of its parent, which is a persistent task.
@@ -168,8 +174,14 @@ pub struct TaskFilter {
 
 impl TaskFilter {
     fn takes(&self, task: &Running) -> bool {
-        let named = self.actions.is_empty() || self.actions.iter().any(|action| pattern::matches(action, task.action));
-        named && self.id.is_none_or(|id| id == task.id) && self.parent.is_none_or(|parent| task.parent == Some(parent))
+        let named = self.actions.is_empty()
+            || self
+                .actions
+                .iter()
+                .any(|action| pattern::matches(action, task.action));
+        named
+            && self.id.is_none_or(|id| id == task.id)
+            && self.parent.is_none_or(|parent| task.parent == Some(parent))
     }
 }
 
@@ -179,15 +191,25 @@ impl Running {
         TaskInfo {
             id: self.id,
             action: self.action.to_owned(),
-            description: described.description.as_ref().map(ToString::to_string).unwrap_or_default(),
+            description: described
+                .description
+                .as_ref()
+                .map(ToString::to_string)
+                .unwrap_or_default(),
             start_millis: self.start_millis,
             running: clock::now().saturating_duration_since(self.began),
             cancellable: self.cancellable,
             cancelled_millis: described.cancelled.as_ref().map(|(_, millis)| *millis),
             opaque_id: self.opaque_id.clone(),
             parent: self.parent,
-            user: if let Subject::User(user) = &self.subject { Some(user.name.clone()) } else { None },
-            status: self.progress.as_ref().map(|progress| progress.status(described.cancelled.as_ref().map(|(why, _)| why.as_str()))),
+            user: if let Subject::User(user) = &self.subject {
+                Some(user.name.clone())
+            } else {
+                None
+            },
+            status: self.progress.as_ref().map(|progress| {
+                progress.status(described.cancelled.as_ref().map(|(why, _)| why.as_str()))
+            }),
         }
     }
 }
@@ -195,7 +217,10 @@ impl Running {
 impl TaskManager {
     /// Creates a manager that stores results in `folder`.
     pub fn new(folder: PathBuf) -> Self {
-        Self { state: Mutex::default(), results: Results::new(folder) }
+        Self {
+            state: Mutex::default(),
+            results: Results::new(folder),
+        }
     }
 
     /// Registers the request of `context` until the returned guard is dropped.
@@ -204,24 +229,41 @@ impl TaskManager {
     }
 
     /// Registers a cancellable child of a persistent task until the returned guard is dropped.
-    pub fn begin_for_cluster(self: &Arc<Self>, context: &Context, task: PersistentTask<'_>) -> TaskGuard {
+    pub fn begin_for_cluster(
+        self: &Arc<Self>,
+        context: &Context,
+        task: PersistentTask<'_>,
+    ) -> TaskGuard {
         self.add(context, true, Some(task.allocation_id()), None)
     }
 
-    /// Registers a cancellable task that reports its progress. It replaces a request with the same id, and may outlive it.
-    pub fn begin_with_progress(self: &Arc<Self>, context: &Context, progress: Arc<dyn Progress>) -> TaskGuard {
+    /// Registers a cancellable task that reports its progress. It replaces a request with the same
+    /// id, and may outlive it.
+    pub fn begin_with_progress(
+        self: &Arc<Self>,
+        context: &Context,
+        progress: Arc<dyn Progress>,
+    ) -> TaskGuard {
         self.add(context, true, None, Some(progress))
     }
 
-    /// Returns an id for a task whose result is stored. Request ids restart at 1 in each process. These ids are derived from the clock, so
-    /// they stay unique across restarts.
+    /// Returns an id for a task whose result is stored. Request ids restart at 1 in each process.
+    /// These ids are derived from the clock, so they stay unique across restarts.
     pub fn background_id(&self) -> u64 {
         let mut state = self.state.lock();
-        state.last_background = (state.last_background + 1).max(clock::wall_millis().unsigned_abs()).max(BACKGROUND_IDS_FROM);
+        state.last_background = (state.last_background + 1)
+            .max(clock::wall_millis().unsigned_abs())
+            .max(BACKGROUND_IDS_FROM);
         state.last_background
     }
 
-    fn add(self: &Arc<Self>, context: &Context, cancellable: bool, parent: Option<u64>, progress: Option<Arc<dyn Progress>>) -> TaskGuard {
+    fn add(
+        self: &Arc<Self>,
+        context: &Context,
+        cancellable: bool,
+        parent: Option<u64>,
+        progress: Option<Arc<dyn Progress>>,
+    ) -> TaskGuard {
         let task = Arc::new(Running {
             id: context.task,
             action: context.action.0,
@@ -241,7 +283,10 @@ impl TaskManager {
         if replaced.is_none() && task.id < BACKGROUND_IDS_FROM {
             *state.begun.entry(task.action).or_default() += 1;
         }
-        TaskGuard { manager: Arc::clone(self), task }
+        TaskGuard {
+            manager: Arc::clone(self),
+            task,
+        }
     }
 
     /// Sets the description of a request. It is not computed for a request that is not listed.
@@ -253,8 +298,8 @@ impl TaskManager {
         }
     }
 
-    /// Returns the running tasks that match the filter, ordered by id. The tasks of follower indices always come last, after the tasks of
-    /// their shards.
+    /// Returns the running tasks that match the filter, ordered by id. The tasks of follower
+    /// indices always come last, after the tasks of their shards.
     pub fn list(&self, filter: &TaskFilter) -> Vec<TaskInfo> {
         let mut tasks: Vec<TaskInfo> = self.chosen(filter).iter().map(|task| task.info()).collect();
         tasks.sort_by_key(|task| task.action.starts_with(PersistentTask::Index("").action()));
@@ -262,7 +307,13 @@ impl TaskManager {
     }
 
     fn chosen(&self, filter: &TaskFilter) -> Vec<Arc<Running>> {
-        self.state.lock().running.values().filter(|task| filter.takes(task)).cloned().collect()
+        self.state
+            .lock()
+            .running
+            .values()
+            .filter(|task| filter.takes(task))
+            .cloned()
+            .collect()
     }
 
     /// Looks up a running or finished task by its id.
@@ -281,20 +332,41 @@ impl TaskManager {
     /// Returns the counts of requests, by action.
     pub fn usage(&self) -> BTreeMap<String, Usage> {
         let state = self.state.lock();
-        let begun = state.begun.iter().map(|(action, begun)| ((*action).to_owned(), Usage { begun: *begun, running: 0 }));
+        let begun = state.begun.iter().map(|(action, begun)| {
+            (
+                (*action).to_owned(),
+                Usage {
+                    begun: *begun,
+                    running: 0,
+                },
+            )
+        });
         let mut usage: BTreeMap<String, Usage> = begun.collect();
         for (_, task) in state.running.range(..BACKGROUND_IDS_FROM) {
-            usage.get_mut(task.action).into_iter().for_each(|usage| usage.running += 1);
+            usage
+                .get_mut(task.action)
+                .into_iter()
+                .for_each(|usage| usage.running += 1);
         }
         usage
     }
 
     /// Counts the running tasks that can be rethrottled.
     pub fn count_with_rate(&self) -> usize {
-        self.state.lock().running.values().filter(|task| task.progress.as_ref().is_some_and(|progress| progress.rate().is_some())).count()
+        self.state
+            .lock()
+            .running
+            .values()
+            .filter(|task| {
+                task.progress
+                    .as_ref()
+                    .is_some_and(|progress| progress.rate().is_some())
+            })
+            .count()
     }
 
-    /// Rethrottles a task and returns it; `None` if there is no such task or it cannot be throttled.
+    /// Rethrottles a task and returns it; `None` if there is no such task or it cannot be
+    /// throttled.
     pub fn rethrottle(&self, id: u64, rate: Option<f64>) -> Option<TaskInfo> {
         let task = self.state.lock().running.get(&id).cloned()?;
         task.progress.as_ref()?.rate()?.send_replace(rate);
@@ -303,9 +375,16 @@ impl TaskManager {
 
     /// Cancels the cancellable tasks that match the filter, and returns them.
     pub fn cancel(&self, filter: &TaskFilter, reason: &str) -> Vec<TaskInfo> {
-        let chosen: Vec<Arc<Running>> = self.chosen(filter).into_iter().filter(|task| task.cancellable).collect();
+        let chosen: Vec<Arc<Running>> = self
+            .chosen(filter)
+            .into_iter()
+            .filter(|task| task.cancellable)
+            .collect();
         for task in &chosen {
-            task.described.lock().cancelled.get_or_insert_with(|| (reason.to_owned(), clock::wall_millis()));
+            task.described
+                .lock()
+                .cancelled
+                .get_or_insert_with(|| (reason.to_owned(), clock::wall_millis()));
             task.cancel.cancel();
         }
         chosen.iter().map(|task| task.info()).collect()
@@ -315,7 +394,9 @@ impl TaskManager {
     #[tandem_common::boxed]
     pub async fn wait(&self, ids: &[u64], deadline: Instant) -> bool {
         for id in ids {
-            let Some(task) = self.state.lock().running.get(id).cloned() else { continue };
+            let Some(task) = self.state.lock().running.get(id).cloned() else {
+                continue;
+            };
             let left = deadline.saturating_duration_since(clock::now());
             if clock::timeout(left, task.done.cancelled()).await.is_none() {
                 return false;
@@ -325,11 +406,23 @@ impl TaskManager {
     }
 
     /// Runs `work` as a background task and keeps its result. Returns the task id.
-    pub fn detach<F>(self: &Arc<Self>, tasks: &Tasks, context: &Context, description: String, work: F) -> u64
+    pub fn detach<F>(
+        self: &Arc<Self>,
+        tasks: &Tasks,
+        context: &Context,
+        description: String,
+        work: F,
+    ) -> u64
     where
         F: Future<Output = Result<Value>> + Send + 'static,
     {
-        let guard = self.begin(&Context { task: self.background_id(), ..context.clone() }, false);
+        let guard = self.begin(
+            &Context {
+                task: self.background_id(),
+                ..context.clone()
+            },
+            false,
+        );
         let id = guard.task.id;
         guard.task.described.lock().description = Some(Box::new(description));
         tasks.spawn("detached request", async move {
@@ -360,7 +453,12 @@ impl TaskGuard {
 
     /// Why the request was cancelled, if it was.
     pub fn cancel_reason(&self) -> Option<String> {
-        self.task.described.lock().cancelled.clone().map(|(reason, _)| reason)
+        self.task
+            .described
+            .lock()
+            .cancelled
+            .clone()
+            .map(|(reason, _)| reason)
     }
 
     /// The token that is cancelled with the request.
@@ -371,7 +469,10 @@ impl TaskGuard {
     /// Stores the result, and only then unregisters the task.
     #[tandem_common::boxed]
     pub async fn finish(self, outcome: Result<Value>) {
-        let finished = Finished { info: self.task.info(), outcome };
+        let finished = Finished {
+            info: self.task.info(),
+            outcome,
+        };
         self.manager.results.put(finished).await;
     }
 }
@@ -379,7 +480,11 @@ impl TaskGuard {
 impl Drop for TaskGuard {
     fn drop(&mut self) {
         let mut state = self.manager.state.lock();
-        if state.running.get(&self.task.id).is_some_and(|listed| Arc::ptr_eq(listed, &self.task)) {
+        if state
+            .running
+            .get(&self.task.id)
+            .is_some_and(|listed| Arc::ptr_eq(listed, &self.task))
+        {
             state.running.remove(&self.task.id);
         }
         drop(state);
@@ -398,8 +503,15 @@ mod tests {
     }
 
     fn actions(manager: &TaskManager, patterns: &[&str]) -> Vec<String> {
-        let filter = TaskFilter { actions: patterns.iter().map(|&text| text.to_owned()).collect(), ..TaskFilter::default() };
-        manager.list(&filter).iter().map(|task| task.action.clone()).collect()
+        let filter = TaskFilter {
+            actions: patterns.iter().map(|&text| text.to_owned()).collect(),
+            ..TaskFilter::default()
+        };
+        manager
+            .list(&filter)
+            .iter()
+            .map(|task| task.action.clone())
+            .collect()
     }
 
     #[tokio::test]
@@ -410,12 +522,25 @@ mod tests {
         let other = manager.begin(&context("cluster:monitor/tasks/lists"), false);
         manager.describe(search.task, || "indices[a]".to_owned());
         assert_eq!(actions(&manager, &[]).len(), 2);
-        assert_eq!(actions(&manager, &["*read*", "x"]), ["indices:data/read/search"]);
+        assert_eq!(
+            actions(&manager, &["*read*", "x"]),
+            ["indices:data/read/search"]
+        );
         let found = manager.find(search.task).await.unwrap();
-        assert!(matches!(found, Some(Task::Running(info)) if info.description == "indices[a]" && info.cancellable));
+        assert!(
+            matches!(found, Some(Task::Running(info)) if info.description == "indices[a]" && info.cancellable)
+        );
         drop((guard, other));
-        assert_eq!(manager.usage()["indices:data/read/search"], Usage { begun: 1, running: 0 });
-        assert!(actions(&manager, &[]).is_empty() && manager.find(search.task).await.unwrap().is_none());
+        assert_eq!(
+            manager.usage()["indices:data/read/search"],
+            Usage {
+                begun: 1,
+                running: 0
+            }
+        );
+        assert!(
+            actions(&manager, &[]).is_empty() && manager.find(search.task).await.unwrap().is_none()
+        );
     }
 
     #[test]
@@ -425,9 +550,18 @@ mod tests {
         let _listed = shards.map(|task| manager.begin_for_cluster(&context("follow"), task));
         let _other = manager.begin(&context("search"), true);
         let parent = shards[1].allocation_id();
-        let found = manager.list(&TaskFilter { parent: Some(parent), ..TaskFilter::default() });
-        let shown: Vec<_> = found.iter().map(|task| (task.kind(), task.parent_name(), task.cancellable)).collect();
-        assert_eq!(shown, [("persistent", Some(format!("cluster:{parent}")), true)]);
+        let found = manager.list(&TaskFilter {
+            parent: Some(parent),
+            ..TaskFilter::default()
+        });
+        let shown: Vec<_> = found
+            .iter()
+            .map(|task| (task.kind(), task.parent_name(), task.cancellable))
+            .collect();
+        assert_eq!(
+            shown,
+            [("persistent", Some(format!("cluster:{parent}")), true)]
+        );
     }
 
     #[tokio::test]
@@ -436,7 +570,12 @@ mod tests {
         let search = manager.begin(&context("search"), true);
         let merge = manager.begin(&context("merge"), false);
         let told = manager.cancel(&TaskFilter::default(), BY_USER);
-        assert_eq!(told.iter().map(|task| task.action.as_str()).collect::<Vec<_>>(), ["search"]);
+        assert_eq!(
+            told.iter()
+                .map(|task| task.action.as_str())
+                .collect::<Vec<_>>(),
+            ["search"]
+        );
         assert!(told[0].cancelled_millis.is_some());
         assert_eq!(search.cancelled().await, BY_USER);
         assert!(!merge.task.cancel.is_cancelled());
@@ -454,8 +593,17 @@ mod tests {
         });
         assert!(!manager.wait(&[id], clock::now()).await);
         drop(open);
-        assert!(manager.wait(&[id], clock::now() + Duration::from_secs(30)).await);
-        let Some(Task::Finished(found)) = manager.find(id).await.unwrap() else { panic!("it has ended") };
-        assert_eq!((found.info.description.as_str(), found.outcome.unwrap()), ("Force-merge", json!({"done": true})));
+        assert!(
+            manager
+                .wait(&[id], clock::now() + Duration::from_secs(30))
+                .await
+        );
+        let Some(Task::Finished(found)) = manager.find(id).await.unwrap() else {
+            panic!("it has ended")
+        };
+        assert_eq!(
+            (found.info.description.as_str(), found.outcome.unwrap()),
+            ("Force-merge", json!({"done": true}))
+        );
     }
 }

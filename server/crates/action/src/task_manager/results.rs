@@ -1,4 +1,5 @@
-//! The results of background tasks: one file for each, named by the task's id. A result that cannot be written stays in memory.
+//! The results of background tasks: one file for each, named by the task's id. A result that cannot
+//! be written stays in memory.
 
 use super::Finished;
 use parking_lot::Mutex;
@@ -18,7 +19,10 @@ pub(super) struct Results {
 
 impl Results {
     pub(super) fn new(folder: PathBuf) -> Self {
-        Self { folder: Some(folder), unwritten: Mutex::default() }
+        Self {
+            folder: Some(folder),
+            unwritten: Mutex::default(),
+        }
     }
 
     pub(super) async fn put(&self, finished: Finished) {
@@ -26,7 +30,9 @@ impl Results {
             let copy = finished.clone();
             match blocking::run(move || write(&folder, &copy, RESULTS_MAX)).await {
                 Ok(()) => return,
-                Err(error) => log::warn!(%error, task = finished.info.id, "the result of a task will not survive a restart"),
+                Err(error) => {
+                    log::warn!(%error, task = finished.info.id, "the result of a task will not survive a restart")
+                }
             }
         }
         let mut unwritten = self.unwritten.lock();
@@ -39,16 +45,22 @@ impl Results {
     pub(super) async fn get(&self, id: u64) -> Result<Option<Finished>> {
         let unwritten = self.unwritten.lock().get(&id).cloned();
         match (unwritten, self.folder.clone()) {
-            (None, Some(folder)) => blocking::run(move || checked_file::read(&folder.join(id.to_string()))).await,
+            (None, Some(folder)) => {
+                blocking::run(move || checked_file::read(&folder.join(id.to_string()))).await
+            }
             (unwritten, _) => Ok(unwritten),
         }
     }
 }
 
-/// Writes a result, and retains the newest `kept` other results. The new one is never evicted, because a long task may have an old id.
+/// Writes a result, and retains the newest `kept` other results. The new one is never evicted,
+/// because a long task may have an old id.
 fn write(folder: &Path, finished: &Finished, kept: usize) -> Result<()> {
     fs::create_folders(folder)?;
-    let mut ids: Vec<u64> = fs::list(folder)?.iter().filter_map(|name| name.parse().ok()).collect();
+    let mut ids: Vec<u64> = fs::list(folder)?
+        .iter()
+        .filter_map(|name| name.parse().ok())
+        .collect();
     ids.sort_unstable();
     for id in ids.iter().rev().skip(kept) {
         fs::remove_file_if_exists(&folder.join(id.to_string()))?;
@@ -68,11 +80,16 @@ mod tests {
     async fn a_result_is_found_after_a_restart_until_newer_ones_displace_it() {
         let folder = tempfile::tempdir().unwrap();
         let manager = Arc::new(TaskManager::new(folder.path().to_owned()));
-        let context = Context { task: manager.background_id(), ..Context::background(Action("x")) };
+        let context = Context {
+            task: manager.background_id(),
+            ..Context::background(Action("x"))
+        };
         manager.begin(&context, false).finish(Ok(json!(7))).await;
 
         let restarted = TaskManager::new(folder.path().to_owned());
-        let Some(Task::Finished(mut found)) = restarted.find(context.task).await.unwrap() else { panic!("it was stored") };
+        let Some(Task::Finished(mut found)) = restarted.find(context.task).await.unwrap() else {
+            panic!("it was stored")
+        };
         assert_eq!(found.outcome, Ok(json!(7)));
         for _ in 0..2 {
             found.info.id += 1;

@@ -1,4 +1,5 @@
-//! Why a run of a workflow is aborted. The text of a cause is only output: records store it, and nothing decides by it.
+//! Why a run of a workflow is aborted. The text of a cause is only output: records store it, and
+//! nothing decides by it.
 
 use std::fmt;
 use std::time::Duration;
@@ -43,8 +44,12 @@ impl AbortCause {
     pub fn into_error(self) -> Error {
         match self {
             Self::Failed(error) => error,
-            Self::TimedOut { .. } => Error::Timeout { reason: self.to_string() },
-            _ => Error::IllegalState { reason: self.to_string() },
+            Self::TimedOut { .. } => Error::Timeout {
+                reason: self.to_string(),
+            },
+            _ => Error::IllegalState {
+                reason: self.to_string(),
+            },
         }
     }
 }
@@ -53,16 +58,38 @@ impl fmt::Display for AbortCause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Failed(error) => write!(f, "{error}"),
-            Self::TimedOut { parameter, limit, detail } => {
+            Self::TimedOut {
+                parameter,
+                limit,
+                detail,
+            } => {
                 let colon = if detail.is_empty() { "" } else { ": " };
-                write!(f, "[{parameter}] of [{}] has passed{colon}{detail}", format_time(*limit))
+                write!(
+                    f,
+                    "[{parameter}] of [{}] has passed{colon}{detail}",
+                    format_time(*limit)
+                )
             }
-            Self::Stalled(time, error) => write!(f, "it has made no progress for [{}]: {error}", format_time(*time)),
-            Self::NeverStarted(time, blocker) => write!(f, "it could not start for [{}]: {blocker}", format_time(*time)),
+            Self::Stalled(time, error) => write!(
+                f,
+                "it has made no progress for [{}]: {error}",
+                format_time(*time)
+            ),
+            Self::NeverStarted(time, blocker) => write!(
+                f,
+                "it could not start for [{}]: {blocker}",
+                format_time(*time)
+            ),
             Self::DiskFull => f.write_str("a disk has reached the flood stage, and needs the room"),
-            Self::VerificationFailed(difference) => write!(f, "the verification has failed: the new index {difference}"),
-            Self::ShardFailed { index, details } => write!(f, "a shard of [{index}] cannot be made: {details}"),
-            Self::LeaderChanged => f.write_str("another cluster leads the index now; start the alter again there"),
+            Self::VerificationFailed(difference) => {
+                write!(f, "the verification has failed: the new index {difference}")
+            }
+            Self::ShardFailed { index, details } => {
+                write!(f, "a shard of [{index}] cannot be made: {details}")
+            }
+            Self::LeaderChanged => {
+                f.write_str("another cluster leads the index now; start the alter again there")
+            }
         }
     }
 }
@@ -76,7 +103,16 @@ mod tests {
         let refused = Error::illegal_argument("refused");
         assert_eq!(AbortCause::Failed(refused.clone()).into_error(), refused);
 
-        let late = AbortCause::TimedOut { parameter: "drain_timeout", limit: Duration::from_secs(5), detail: "lag".into() };
-        assert_eq!(late.into_error(), Error::Timeout { reason: "[drain_timeout] of [5s] has passed: lag".into() });
+        let late = AbortCause::TimedOut {
+            parameter: "drain_timeout",
+            limit: Duration::from_secs(5),
+            detail: "lag".into(),
+        };
+        assert_eq!(
+            late.into_error(),
+            Error::Timeout {
+                reason: "[drain_timeout] of [5s] has passed: lag".into()
+            }
+        );
     }
 }

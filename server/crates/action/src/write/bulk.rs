@@ -1,7 +1,8 @@
 //! `indices:data/write/bulk`: writes many documents, each of which succeeds or fails independently.
 //!
-//! Checks permissions, runs ingest pipelines, auto-creates each missing index once, and groups the items by shard in request order. The
-//! groups run concurrently. Results, including item failures, are returned in request order.
+//! Checks permissions, runs ingest pipelines, auto-creates each missing index once, and groups the
+//! items by shard in request order. The groups run concurrently. Results, including item failures,
+//! are returned in request order.
 
 use super::failures::FailureLimit;
 use super::forward::UnknownNames;
@@ -22,7 +23,8 @@ use tandem_security::access;
 use tandem_shard::Condition;
 use tandem_state::{ClusterState, IndexMetadata, IndexState, index_names, resolve};
 
-/// Each item that is written through an alias gets a copy of its routing. A longer one counts as indexing pressure.
+/// Each item that is written through an alias gets a copy of its routing. A longer one counts as
+/// indexing pressure.
 const UNCOUNTED_ROUTING_BYTES_MAX: usize = 512;
 /// How long a write waits for this node to learn of a switch that its primary has seen.
 const SWITCH_TIMEOUT: Duration = Duration::from_secs(10);
@@ -65,13 +67,19 @@ pub struct BulkItemResponse {
 /// Executes a bulk request. Item failures are reported in the response.
 ///
 /// # Errors
-/// The request as a whole is invalid (`action_request_validation_exception`), or the cluster is read-only.
+/// The request as a whole is invalid (`action_request_validation_exception`), or the cluster is
+/// read-only.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, request: BulkRequest) -> Result<BulkResponse> {
+pub async fn execute(
+    services: &Services,
+    context: &Context,
+    request: BulkRequest,
+) -> Result<BulkResponse> {
     run(services, context, request, Origin::Bulk).await
 }
 
-/// The API that the items came through. As in OpenSearch, it determines what the pipelines of an update see.
+/// The API that the items came through. As in OpenSearch, it determines what the pipelines of an
+/// update see.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Origin {
     /// Pipelines see the `upsert` of an update.
@@ -89,33 +97,72 @@ pub(super) struct Batch {
     pub(super) settled: BTreeMap<usize, Result<WriteResponse>>,
 }
 
-/// Writes the items. Those that meet the switch of an online reindex start over, since the new index has its own shards and pipelines.
+/// Writes the items. Those that meet the switch of an online reindex start over, since the new
+/// index has its own shards and pipelines.
 #[tandem_common::boxed]
-pub(super) async fn run(services: &Services, context: &Context, request: BulkRequest, origin: Origin) -> Result<BulkResponse> {
+pub(super) async fn run(
+    services: &Services,
+    context: &Context,
+    request: BulkRequest,
+    origin: Origin,
+) -> Result<BulkResponse> {
     let began = clock::now();
     let mut before = services.cluster.state();
     let original = before.has_staged_indices().then(|| request.clone());
-    let mut response = run_once(services, context, request, origin, original.as_ref().map(|_| &*before)).await?;
+    let mut response = run_once(
+        services,
+        context,
+        request,
+        origin,
+        original.as_ref().map(|_| &*before),
+    )
+    .await?;
 
     while let Some(original) = &original {
-        let is_altered =
-            |position: &usize| response.items[*position].outcome.as_ref().is_err_and(|error| error.is(ErrorKind::IndexAltered));
+        let is_altered = |position: &usize| {
+            response.items[*position]
+                .outcome
+                .as_ref()
+                .is_err_and(|error| error.is(ErrorKind::IndexAltered))
+        };
         let positions: Vec<usize> = (0..response.items.len()).filter(is_altered).collect();
-        let Some(old) = positions.first().and_then(|first| before.indices.get(&response.items[*first].index)) else { break };
+        let Some(old) = positions
+            .first()
+            .and_then(|first| before.indices.get(&response.items[*first].index))
+        else {
+            break;
+        };
 
-        let has_switched = |state: &ClusterState| state.live_index(&old.uuid).is_none().then_some(());
-        if services.cluster.wait_for(&context.within(SWITCH_TIMEOUT), has_switched).await.is_none() {
+        let has_switched =
+            |state: &ClusterState| state.live_index(&old.uuid).is_none().then_some(());
+        if services
+            .cluster
+            .wait_for(&context.within(SWITCH_TIMEOUT), has_switched)
+            .await
+            .is_none()
+        {
             break;
         }
 
         before = services.cluster.state();
-        let items = positions.iter().map(|position| original.items[*position].clone()).collect();
-        let again = BulkRequest { items, refresh: original.refresh, wait_for_active_shards: original.wait_for_active_shards.clone() };
-        let Ok(repeated) = run_once(services, context, again, origin, Some(&before)).await else { break };
+        let items = positions
+            .iter()
+            .map(|position| original.items[*position].clone())
+            .collect();
+        let again = BulkRequest {
+            items,
+            refresh: original.refresh,
+            wait_for_active_shards: original.wait_for_active_shards.clone(),
+        };
+        let Ok(repeated) = run_once(services, context, again, origin, Some(&before)).await else {
+            break;
+        };
         for (position, item) in positions.into_iter().zip(repeated.items) {
             response.items[position] = item;
         }
-        response.took = clock::now().saturating_duration_since(began).saturating_sub(response.ingest_took.unwrap_or_default());
+        response.took = clock::now()
+            .saturating_duration_since(began)
+            .saturating_sub(response.ingest_took.unwrap_or_default());
     }
 
     services.requests.count_writes(&response.items);
@@ -136,13 +183,19 @@ async fn run_once(
     let conditions = validate(&request.items)?;
     resolve::refuse_read_only(&services.cluster.state())?;
 
-    // From here on each item has an outcome of its own, and a lack of memory fails only those that are not sequenced yet.
+    // From here on each item has an outcome of its own, and a lack of memory fails only those that
+    // are not sequenced yet.
     budget::commit();
-    let mut batch = Batch { writes: request.items, conditions, settled: BTreeMap::new() };
+    let mut batch = Batch {
+        writes: request.items,
+        conditions,
+        settled: BTreeMap::new(),
+    };
     let mut permissions = Permissions::new(services, context);
     permissions.check(&mut batch);
 
-    // A follower resolves write aliases and missing indices first, because the index decides which pipelines run.
+    // A follower resolves write aliases and missing indices first, because the index decides which
+    // pipelines run.
     let mut unknown = UnknownNames::default();
     if !services.cluster.state().groups.is_empty() {
         forward::prepare(services, context, &mut batch).await;
@@ -160,19 +213,32 @@ async fn run_once(
     forward::refuse_left_out(&services.cluster.state(), context, &mut batch);
     let missing = create_missing(services, context, &batch, &unknown).await;
 
-    // As in OpenSearch, the timeout covers only the wait for shards. Log shippers set short timeouts.
-    let preparation = clock::now().saturating_duration_since(began).saturating_sub(forward::counted_hold(services, context));
-    let context = &Context { deadline: context.deadline + preparation, ..context.clone() };
+    // As in OpenSearch, the timeout covers only the wait for shards. Log shippers set short
+    // timeouts.
+    let preparation = clock::now()
+        .saturating_duration_since(began)
+        .saturating_sub(forward::counted_hold(services, context));
+    let context = &Context {
+        deadline: context.deadline + preparation,
+        ..context.clone()
+    };
     let state = services.cluster.state();
 
-    // Each item gets its slot in the response now, in request order. A routed item holds a placeholder until its shard responds.
+    // Each item gets its slot in the response now, in request order. A routed item holds a
+    // placeholder until its shard responds.
     let mut items: Vec<BulkItemResponse> = Vec::with_capacity(batch.writes.len());
     let mut groups: BTreeMap<(&str, u32), ShardBulk> = BTreeMap::new();
     let mut routing_memory = None;
-    for (position, (write, condition)) in batch.writes.into_iter().zip(batch.conditions).enumerate() {
+    for (position, (write, condition)) in batch.writes.into_iter().zip(batch.conditions).enumerate()
+    {
         let action = write.action.name();
         if let Some(outcome) = batch.settled.remove(&position) {
-            items.push(BulkItemResponse { action, index: write.index, id: write.id, outcome });
+            items.push(BulkItemResponse {
+                action,
+                index: write.index,
+                id: write.id,
+                outcome,
+            });
             continue;
         }
 
@@ -180,16 +246,28 @@ async fn run_once(
         let mut requested_index = write.index.clone();
         let mut requested_id = write.id.clone();
         let routing_bytes = write.routing.as_ref().map_or(0, String::len);
-        let routed = unknown.check(&state, position).and_then(|()| route_item(&state, &missing, write, condition));
+        let routed = unknown
+            .check(&state, position)
+            .and_then(|()| route_item(&state, &missing, write, condition));
         let routed = routed.and_then(|routed| {
-            // Any pipelines that ran were those of the old index. If an online reindex has switched since, the item must start over.
+            // Any pipelines that ran were those of the old index. If an online reindex has switched
+            // since, the item must start over.
             if let Some(old) = before.and_then(|before| before.indices.get(&routed.index.name)) {
-                state.refuse_altered(&old.uuid).inspect_err(|_| requested_index.clone_from(&old.name))?;
+                state
+                    .refuse_altered(&old.uuid)
+                    .inspect_err(|_| requested_index.clone_from(&old.name))?;
             }
 
-            let added = routed.item.routing.as_ref().map_or(0, String::len).saturating_sub(routing_bytes);
+            let added = routed
+                .item
+                .routing
+                .as_ref()
+                .map_or(0, String::len)
+                .saturating_sub(routing_bytes);
             if added > UNCOUNTED_ROUTING_BYTES_MAX {
-                routing_memory.get_or_insert_with(|| services.enter(Action::BULK)).grow(added as u64)?;
+                routing_memory
+                    .get_or_insert_with(|| services.enter(Action::BULK))
+                    .grow(added as u64)?;
             }
 
             permissions.check_restrictions(routed.index, &routed.item.action)?;
@@ -204,17 +282,24 @@ async fn run_once(
                     id: Some(item.id.clone()),
                     outcome: Err(missing_outcome()),
                 });
-                let group = groups.entry((index.name.as_str(), shard)).or_insert_with(|| ShardBulk {
-                    pipes_updates: origin == Origin::Single,
-                    first_operation_id: ids::operation_id(),
-                    ..ShardBulk::new(Arc::clone(index), shard, request.refresh)
-                });
+                let group = groups
+                    .entry((index.name.as_str(), shard))
+                    .or_insert_with(|| ShardBulk {
+                        pipes_updates: origin == Origin::Single,
+                        first_operation_id: ids::operation_id(),
+                        ..ShardBulk::new(Arc::clone(index), shard, request.refresh)
+                    });
                 group.fixed_mapping |= !permissions.may_add_fields(&requested_index);
                 group.items.push((position, item));
             }
             Err(mut error) => {
                 failures.admit(&mut requested_index, &mut requested_id, &mut error);
-                items.push(BulkItemResponse { action, index: requested_index, id: requested_id, outcome: Err(error) });
+                items.push(BulkItemResponse {
+                    action,
+                    index: requested_index,
+                    id: requested_id,
+                    outcome: Err(error),
+                });
             }
         }
     }
@@ -222,8 +307,19 @@ async fn run_once(
     let groups: Vec<ShardBulk> = groups.into_values().collect();
     let wanted = request.wait_for_active_shards.as_deref();
     let shard_bulks = u32::try_from(groups.len()).unwrap_or(u32::MAX);
-    let running =
-        groups.into_iter().map(|group| write_shard(services, context, &state, ShardBulk { shard_bulks, ..group }, wanted, &unknown));
+    let running = groups.into_iter().map(|group| {
+        write_shard(
+            services,
+            context,
+            &state,
+            ShardBulk {
+                shard_bulks,
+                ..group
+            },
+            wanted,
+            &unknown,
+        )
+    });
 
     for (position, outcome) in tandem_common::join_all(running).await.into_iter().flatten() {
         if let Some(item) = items.get_mut(position) {
@@ -234,8 +330,14 @@ async fn run_once(
         }
     }
 
-    let took = clock::now().saturating_duration_since(began).saturating_sub(ingest_took.unwrap_or_default());
-    Ok(BulkResponse { took, ingest_took, items })
+    let took = clock::now()
+        .saturating_duration_since(began)
+        .saturating_sub(ingest_took.unwrap_or_default());
+    Ok(BulkResponse {
+        took,
+        ingest_took,
+        items,
+    })
 }
 
 async fn write_shard(
@@ -265,29 +367,44 @@ fn check_append_only(index: &IndexMetadata, write: &DocumentWrite) -> Result<()>
     let operation = write.action.name().to_uppercase();
     let key = APPEND_ONLY.key;
     let name = &index.name;
-    let reason = format!("Operation [{operation}] is not allowed{with} as setting `{key}` is enabled for this index: {name}");
-    Err(Error::Validation { reasons: vec![reason] })
+    let reason = format!(
+        "Operation [{operation}] is not allowed{with} as setting `{key}` is enabled for this index: {name}"
+    );
+    Err(Error::Validation {
+        reasons: vec![reason],
+    })
 }
 
 fn missing_outcome() -> Error {
     Error::internal("the document was not answered for")
 }
 
-/// Auto-creates missing indices and data streams. Returns the error for each that could not be created.
-async fn create_missing(services: &Services, context: &Context, batch: &Batch, unknown: &UnknownNames) -> BTreeMap<String, Error> {
+/// Auto-creates missing indices and data streams. Returns the error for each that could not be
+/// created.
+async fn create_missing(
+    services: &Services,
+    context: &Context,
+    batch: &Batch,
+    unknown: &UnknownNames,
+) -> BTreeMap<String, Error> {
     let state = services.cluster.state();
     let mut missing: BTreeMap<String, Error> = BTreeMap::new();
     let mut seen: BTreeSet<&str> = BTreeSet::new();
 
     for (position, item) in batch.writes.iter().enumerate() {
-        // A delete creates an index only with external versioning, because its version must be recorded.
+        // A delete creates an index only with external versioning, because its version must be
+        // recorded.
         let versioned = item.versioning.version_type != VersionType::Internal;
         let creates = !matches!(item.action, DocumentAction::Delete) || versioned;
-        let is_first = creates && !item.require_alias && !batch.settled.contains_key(&position) && seen.insert(&item.index);
+        let is_first = creates
+            && !item.require_alias
+            && !batch.settled.contains_key(&position)
+            && seen.insert(&item.index);
 
         if is_first
             && !index_names::exists(&state, &item.index)
-            && let Err(error) = auto_create(services, context, &item.index, unknown.get(position)).await
+            && let Err(error) =
+                auto_create(services, context, &item.index, unknown.get(position)).await
         {
             if unknown.check(&services.cluster.state(), position).is_ok() {
                 missing.insert(item.index.clone(), error);
@@ -300,18 +417,32 @@ async fn create_missing(services: &Services, context: &Context, batch: &Batch, u
     missing
 }
 
-/// Creates the missing index or data stream of a write: here, or in the leader cluster if its group forwards writes. `asked` is the
-/// name that the client gave, if a pipeline may have changed it.
-pub(super) async fn auto_create(services: &Services, context: &Context, name: &str, asked: Option<&str>) -> Result<()> {
+/// Creates the missing index or data stream of a write: here, or in the leader cluster if its group
+/// forwards writes. `asked` is the name that the client gave, if a pipeline may have changed it.
+pub(super) async fn auto_create(
+    services: &Services,
+    context: &Context,
+    name: &str,
+    asked: Option<&str>,
+) -> Result<()> {
     require_auto_create(services, context, name)?;
     forward::create_missing(services, context, name, asked).await
 }
 
-/// Requires that the settings and the caller's permissions let a write create an index of this name.
-pub(super) fn require_auto_create(services: &Services, context: &Context, name: &str) -> Result<()> {
+/// Requires that the settings and the caller's permissions let a write create an index of this
+/// name.
+pub(super) fn require_auto_create(
+    services: &Services,
+    context: &Context,
+    name: &str,
+) -> Result<()> {
     index_names::validate(name)?;
-    if !auto_create_allowed(AUTO_CREATE_INDEX.text(&services.cluster_settings()), name) && !tenants::is_selected(services, context, name) {
-        return Err(Error::IndexNotFoundForWrite { index: name.to_owned() });
+    if !auto_create_allowed(AUTO_CREATE_INDEX.text(&services.cluster_settings()), name)
+        && !tenants::is_selected(services, context, name)
+    {
+        return Err(Error::IndexNotFoundForWrite {
+            index: name.to_owned(),
+        });
     }
     access::require_index(&services.access, context, &["indices:admin/create"], name)
 }
@@ -319,12 +450,20 @@ pub(super) fn require_auto_create(services: &Services, context: &Context, name: 
 /// Auto-creates an index or data stream in this cluster.
 pub(super) async fn create_here(services: &Services, context: &Context, name: &str) -> Result<()> {
     // The timeout of the write bounds only the wait for a cluster manager.
-    let granted = if services.cluster.check_lease().is_ok() { ACKNOWLEDGE_TIMEOUT } else { Duration::ZERO };
-    let context = Context { deadline: context.deadline.max(clock::now() + granted), ..context.clone() };
+    let granted = if services.cluster.check_lease().is_ok() {
+        ACKNOWLEDGE_TIMEOUT
+    } else {
+        Duration::ZERO
+    };
+    let context = Context {
+        deadline: context.deadline.max(clock::now() + granted),
+        ..context.clone()
+    };
     streams::auto_create(services, &context, name).await
 }
 
-/// Whether `action.auto_create_index` allows creating this index. The setting is a boolean, or patterns with `+` and `-`.
+/// Whether `action.auto_create_index` allows creating this index. The setting is a boolean, or
+/// patterns with `+` and `-`.
 fn auto_create_allowed(rule: &str, name: &str) -> bool {
     match rule {
         "true" => return true,
@@ -363,8 +502,14 @@ fn route_item<'s>(
         return Err(error.clone());
     }
     if write.require_alias && state.alias(&write.index).is_empty() {
-        let detail = format!("[require_alias] request flag is [true] and [{}] is not an alias", write.index);
-        return Err(Error::IndexNotFoundBecause { index: write.index, detail });
+        let detail = format!(
+            "[require_alias] request flag is [true] and [{}] is not an alias",
+            write.index
+        );
+        return Err(Error::IndexNotFoundBecause {
+            index: write.index,
+            detail,
+        });
     }
     state.refuse_former_branch(&write.index)?;
     streams::check_write(state, &write)?;
@@ -374,12 +519,17 @@ fn route_item<'s>(
         other => other,
     })?;
     if index.state == IndexState::Close {
-        return Err(Error::IndexClosed { index: index.name.clone(), uuid: index.uuid.clone() });
+        return Err(Error::IndexClosed {
+            index: index.name.clone(),
+            uuid: index.uuid.clone(),
+        });
     }
     forward::refuse_blocked(state, index)?;
 
     if write.id.as_deref() == Some("") {
-        return Err(Error::illegal_argument("if _id is specified it must not be empty"));
+        return Err(Error::illegal_argument(
+            "if _id is specified it must not be empty",
+        ));
     }
     check_append_only(index, &write)?;
 
@@ -388,14 +538,23 @@ fn route_item<'s>(
         write.routing = alias.routing_for(&write.index, write.routing)?;
     }
     if write.routing.is_none() && index.mapping.routing_required() {
-        return Err(Error::RoutingMissing { index: index.name.clone(), id: write.id.unwrap_or_default() });
+        return Err(Error::RoutingMissing {
+            index: index.name.clone(),
+            id: write.id.unwrap_or_default(),
+        });
     }
 
     // The id is generated before routing, because without a routing value the id decides the shard.
     let generated = write.id.is_none();
     let id = write.id.unwrap_or_else(ids::next_document_id);
     let shard = resolve::shard_of(index, &id, write.routing.as_deref());
-    let item = ShardItem { id, generated, action: write.action, routing: write.routing, condition };
+    let item = ShardItem {
+        id,
+        generated,
+        action: write.action,
+        routing: write.routing,
+        condition,
+    };
     Ok(RoutedItem { index, shard, item })
 }
 

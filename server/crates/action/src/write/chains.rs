@@ -1,7 +1,8 @@
 //! Plans a chain: the items of one run for one document, with an update among them.
 //!
-//! The document is read once. Each later item is planned from the expected result of the write before it, its *predecessor*. The plan
-//! counts only if the predecessor is sequenced with that result. Otherwise the chain *breaks*, and the run ends there.
+//! The document is read once. Each later item is planned from the expected result of the write
+//! before it, its *predecessor*. The plan counts only if the predecessor is sequenced with that
+//! result. Otherwise the chain *breaks*, and the run ends there.
 
 use super::runs::PendingItem;
 use super::update::{Planned, Planner};
@@ -22,15 +23,18 @@ use tandem_index::stored_document::GetResult;
 use tandem_shard::{Condition, IndexShard, WriteKind};
 use tandem_state::IndexMetadata;
 
-/// The documents of this many chains are read in one job of the blocking pool. A change of threads costs as much as a read.
+/// The documents of this many chains are read in one job of the blocking pool. A change of threads
+/// costs as much as a read.
 const CHAINS_PER_BATCH: usize = 64;
 /// How many batches are under way at a time, so that a large bulk does not take the whole pool.
 const BATCHES_MAX: usize = 2;
-/// Beyond this many bytes, a batch is planned on the blocking pool. On a network thread it would make the node miss its checks.
+/// Beyond this many bytes, a batch is planned on the blocking pool. On a network thread it would
+/// make the node miss its checks.
 const INLINE_BYTES_MAX: usize = 256 << 10;
 /// After this long, a job leaves its thread to the searches that wait for one.
 const TIME_SLICE: Duration = Duration::from_millis(10);
-/// A run holds every version of a document. Chains break when the items with a predecessor have read this many bytes.
+/// A run holds every version of a document. Chains break when the items with a predecessor have
+/// read this many bytes.
 const CHAINED_BYTES_MAX: usize = 4 << 20;
 
 /// A write from whose expected result later items are planned.
@@ -73,25 +77,52 @@ struct ChainBatch {
 
 impl ChainPlanner {
     /// Reads the documents, and returns a link for each item, in any order.
-    pub(super) async fn plan(self, shard: &IndexShard, chains: Vec<Vec<PendingItem>>, deadline: Instant) -> Vec<Link> {
+    pub(super) async fn plan(
+        self,
+        shard: &IndexShard,
+        chains: Vec<Vec<PendingItem>>,
+        deadline: Instant,
+    ) -> Vec<Link> {
         let planner = Arc::new(self);
-        let batches =
-            futures::stream::iter(chains).chunks(CHAINS_PER_BATCH).map(|chains| Arc::clone(&planner).plan_batch(shard, chains, deadline));
+        let batches = futures::stream::iter(chains)
+            .chunks(CHAINS_PER_BATCH)
+            .map(|chains| Arc::clone(&planner).plan_batch(shard, chains, deadline));
         batches.buffer_unordered(BATCHES_MAX).boxed().concat().await
     }
 
-    async fn plan_batch(self: Arc<Self>, shard: &IndexShard, chains: Vec<Vec<PendingItem>>, deadline: Instant) -> Vec<Link> {
-        let ids: Vec<String> = chains.iter().map(|items| items[0].item.id.clone()).collect();
+    async fn plan_batch(
+        self: Arc<Self>,
+        shard: &IndexShard,
+        chains: Vec<Vec<PendingItem>>,
+        deadline: Instant,
+    ) -> Vec<Link> {
+        let ids: Vec<String> = chains
+            .iter()
+            .map(|items| items[0].item.id.clone())
+            .collect();
         let documents = shard.get_many(ids, deadline).await;
-        let chains: VecDeque<Chain> =
-            chains.into_iter().zip(documents).map(|(items, document)| Chain { items: items.into(), document, predecessor: None }).collect();
-        let batch = Arc::new(Mutex::new(ChainBatch { links: Vec::with_capacity(chains.len()), chains }));
+        let chains: VecDeque<Chain> = chains
+            .into_iter()
+            .zip(documents)
+            .map(|(items, document)| Chain {
+                items: items.into(),
+                document,
+                predecessor: None,
+            })
+            .collect();
+        let batch = Arc::new(Mutex::new(ChainBatch {
+            links: Vec::with_capacity(chains.len()),
+            chains,
+        }));
 
         let mut next_lane = self.advance(&mut batch.lock(), None);
         while let Some(lane) = next_lane {
             let planner = Arc::clone(&self);
             let shared = Arc::clone(&batch);
-            let advanced = blocking::run_stoppable(lane, move || Ok(planner.advance(&mut shared.lock(), Some(lane)))).await;
+            let advanced = blocking::run_stoppable(lane, move || {
+                Ok(planner.advance(&mut shared.lock(), Some(lane)))
+            })
+            .await;
             next_lane = advanced.unwrap_or_else(|error| {
                 batch.lock().fail_rest(&error);
                 None
@@ -100,7 +131,8 @@ impl ChainPlanner {
         std::mem::take(&mut batch.lock().links)
     }
 
-    /// Plans items on a thread of `lane`, or on a network thread. Returns the lane for the rest, if there is one.
+    /// Plans items on a thread of `lane`, or on a network thread. Returns the lane for the rest, if
+    /// there is one.
     fn advance(&self, batch: &mut ChainBatch, lane: Option<Lane>) -> Option<Lane> {
         let until = clock::now() + TIME_SLICE;
         let mut bytes = 0;
@@ -112,17 +144,29 @@ impl ChainPlanner {
 
             let predecessor = chain.predecessor;
             let document_bytes = chain.found().map_or(0, |found| found.source.len());
-            bytes += document_bytes + if let DocumentAction::Update(update) = &pending.item.action { update.body.len() } else { 0 };
+            bytes += document_bytes
+                + if let DocumentAction::Update(update) = &pending.item.action {
+                    update.body.len()
+                } else {
+                    0
+                };
             if lane.is_none() && bytes > INLINE_BYTES_MAX {
                 return Some(Lane::Short);
             }
-            if predecessor.is_some() && self.chained_bytes.fetch_add(document_bytes, Ordering::Relaxed) > CHAINED_BYTES_MAX {
+            if predecessor.is_some()
+                && self
+                    .chained_bytes
+                    .fetch_add(document_bytes, Ordering::Relaxed)
+                    > CHAINED_BYTES_MAX
+            {
                 chain.defer_rest(&mut batch.links);
                 continue;
             }
 
-            let plan =
-                || self.plan_item(pending, chain, lane).map(|planned| planned.map(|planned| self.with_stored_vectors(planned, chain)));
+            let plan = || {
+                self.plan_item(pending, chain, lane)
+                    .map(|planned| planned.map(|planned| self.with_stored_vectors(planned, chain)))
+            };
             let Some(mut planned) = budget::guarded(plan).transpose() else {
                 return Some(Lane::Requests);
             };
@@ -133,16 +177,31 @@ impl ChainPlanner {
                 continue;
             }
 
-            let Some(pending) = chain.items.pop_front() else { continue };
-            let will_conflict = chain.found().is_some() && matches!(pending.item.action, DocumentAction::Create { .. });
-            if let Ok(Planned::Write { kind, condition, routing, .. }) = &mut planned {
-                if predecessor.is_some() && matches!(pending.item.action, DocumentAction::Update(_)) {
-                    // The predecessor has no sequence number yet. The sequencer checks its expected version instead.
+            let Some(pending) = chain.items.pop_front() else {
+                continue;
+            };
+            let will_conflict = chain.found().is_some()
+                && matches!(pending.item.action, DocumentAction::Create { .. });
+            if let Ok(Planned::Write {
+                kind,
+                condition,
+                routing,
+                ..
+            }) = &mut planned
+            {
+                if predecessor.is_some() && matches!(pending.item.action, DocumentAction::Update(_))
+                {
+                    // The predecessor has no sequence number yet. The sequencer checks its expected
+                    // version instead.
                     *condition = Condition::None;
                 }
                 chain.expect_write(pending.position, kind, *condition, routing.clone());
             }
-            batch.links.push(Link { pending, predecessor, planned: Some(planned) });
+            batch.links.push(Link {
+                pending,
+                predecessor,
+                planned: Some(planned),
+            });
 
             if will_conflict {
                 chain.defer_rest(&mut batch.links);
@@ -156,7 +215,11 @@ impl ChainPlanner {
 
     /// Rounds the vectors of a write as the shard will, if the response or a later item shows them.
     fn with_stored_vectors(&self, mut planned: Planned, chain: &Chain) -> Planned {
-        if let Planned::Write { kind: WriteKind::Index { source } | WriteKind::Create { source }, shown, .. } = &mut planned
+        if let Planned::Write {
+            kind: WriteKind::Index { source } | WriteKind::Create { source },
+            shown,
+            ..
+        } = &mut planned
             && (shown.is_some() || chain.items.len() > 1)
             && self.index.mapping.compact_vectors()
             && KNN_DERIVED_SOURCE.get(&self.index.settings)
@@ -171,7 +234,12 @@ impl ChainPlanner {
     }
 
     /// Returns `None` for a script outside [`Lane::Requests`].
-    fn plan_item(&self, pending: &PendingItem, chain: &Chain, lane: Option<Lane>) -> Result<Option<Planned>> {
+    fn plan_item(
+        &self,
+        pending: &PendingItem,
+        chain: &Chain,
+        lane: Option<Lane>,
+    ) -> Result<Option<Planned>> {
         let item = &pending.item;
         let DocumentAction::Update(body) = &item.action else {
             let operation = item.clone().into_operation(0)?;
@@ -185,10 +253,20 @@ impl ChainPlanner {
 
         let found = chain.document.clone()?;
         let update = update_body::parse_item(body, item.condition != Condition::None)?;
-        if update.script.is_some() && (found.is_some() || update.scripted_upsert) && lane != Some(Lane::Requests) {
+        if update.script.is_some()
+            && (found.is_some() || update.scripted_upsert)
+            && lane != Some(Lane::Requests)
+        {
             return Ok(None);
         }
-        Planner { index: &self.index, shard: self.shard, item, scripts: &self.scripts }.plan(update, found).map(Some)
+        Planner {
+            index: &self.index,
+            shard: self.shard,
+            item,
+            scripts: &self.scripts,
+        }
+        .plan(update, found)
+        .map(Some)
     }
 }
 
@@ -197,32 +275,58 @@ impl Chain {
         self.document.as_ref().ok()?.as_ref()
     }
 
-    /// Makes a write the predecessor of the remaining items. The version is wrong after a tombstone, which then breaks the chain.
-    fn expect_write(&mut self, position: usize, kind: &WriteKind, condition: Condition, routing: Option<String>) {
-        let before = self.predecessor.map(|predecessor| predecessor.version).or(self.found().map(|found| found.version));
+    /// Makes a write the predecessor of the remaining items. The version is wrong after a
+    /// tombstone, which then breaks the chain.
+    fn expect_write(
+        &mut self,
+        position: usize,
+        kind: &WriteKind,
+        condition: Condition,
+        routing: Option<String>,
+    ) {
+        let before = self
+            .predecessor
+            .map(|predecessor| predecessor.version)
+            .or(self.found().map(|found| found.version));
         let version = match condition {
-            Condition::External(version) | Condition::ExternalOrEqual(version) | Condition::Copied(version) => version,
+            Condition::External(version)
+            | Condition::ExternalOrEqual(version)
+            | Condition::Copied(version) => version,
             Condition::Restored { version, .. } => version,
             Condition::None | Condition::IfSeqNo { .. } => before.unwrap_or(0).saturating_add(1),
         };
         self.predecessor = Some(Predecessor { position, version });
 
         self.document = Ok(match kind {
-            WriteKind::Index { source } | WriteKind::Create { source } | WriteKind::IndexNew { source } => {
-                Some(GetResult { version, seq_no: SeqNo::UNASSIGNED, op_term: PrimaryTerm(0), routing, source: source.clone() })
-            }
+            WriteKind::Index { source }
+            | WriteKind::Create { source }
+            | WriteKind::IndexNew { source } => Some(GetResult {
+                version,
+                seq_no: SeqNo::UNASSIGNED,
+                op_term: PrimaryTerm(0),
+                routing,
+                source: source.clone(),
+            }),
             WriteKind::Delete => None,
         });
     }
 
     fn defer_rest(&mut self, links: &mut Vec<Link>) {
-        links.extend(self.items.drain(..).map(|pending| Link { pending, predecessor: None, planned: None }));
+        links.extend(self.items.drain(..).map(|pending| Link {
+            pending,
+            predecessor: None,
+            planned: None,
+        }));
     }
 }
 
 impl ChainBatch {
     fn fail_rest(&mut self, error: &Error) {
         let rest = self.chains.drain(..).flat_map(|chain| chain.items);
-        self.links.extend(rest.map(|pending| Link { pending, predecessor: None, planned: Some(Err(error.clone())) }));
+        self.links.extend(rest.map(|pending| Link {
+            pending,
+            predecessor: None,
+            planned: Some(Err(error.clone())),
+        }));
     }
 }

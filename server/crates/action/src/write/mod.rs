@@ -94,7 +94,12 @@ pub struct DocumentWrite {
 impl DocumentWrite {
     /// Returns the length of its index, id, routing and pipeline.
     pub(crate) fn metadata_bytes(&self) -> usize {
-        self.index.len() + [&self.id, &self.routing, &self.pipeline].into_iter().flatten().map(String::len).sum::<usize>()
+        self.index.len()
+            + [&self.id, &self.routing, &self.pipeline]
+                .into_iter()
+                .flatten()
+                .map(String::len)
+                .sum::<usize>()
     }
 }
 
@@ -111,7 +116,8 @@ pub struct WriteResponse {
     pub result: WriteResult,
     /// Whether this request forced a refresh.
     pub forced_refresh: bool,
-    /// The `_shards` section, which counts shard copies. The total is 0 for a noop outside a bulk request.
+    /// The `_shards` section, which counts shard copies. The total is 0 for a noop outside a bulk
+    /// request.
     pub shards: super::ShardsHeader,
     /// The sequence number of the operation.
     pub seq_no: SeqNo,
@@ -119,11 +125,13 @@ pub struct WriteResponse {
     pub primary_term: PrimaryTerm,
     /// The document after an update, when `_source` was asked for.
     pub get: Option<Box<super::read::get::GetResponse>>,
-    /// The history that contains the operation. Set only on a request's last operation per shard, whose checkpoint covers the earlier ones.
+    /// The history that contains the operation. Set only on a request's last operation per shard,
+    /// whose checkpoint covers the earlier ones.
     pub history: Option<HistoryId>,
 }
 
-/// OpenSearch's sentinel versions for a write without one: "match any", and "match deleted" for a `create`.
+/// OpenSearch's sentinel versions for a write without one: "match any", and "match deleted" for a
+/// `create`.
 const ANY_VERSION: i64 = -3;
 const CREATE_VERSION: i64 = -4;
 

@@ -1,13 +1,16 @@
 //! Runs the ingest pipelines of writes, on the node that received them and before they are routed.
 //!
-//! The requested pipeline, or else the default pipeline of the index, runs first. Then the final pipeline of the resulting target index
-//! runs. An update cannot be redirected, so pipelines change only its source.
+//! The requested pipeline, or else the default pipeline of the index, runs first. Then the final
+//! pipeline of the resulting target index runs. An update cannot be redirected, so pipelines change
+//! only its source.
 
 use super::bulk::{Batch, Origin};
 use super::failures::FailureLimit;
 use super::validation::validate_again;
 use super::versioning::{VersionType, Versioning};
-use super::{ANY_VERSION, CREATE_VERSION, DocumentAction, DocumentWrite, WriteResponse, update_body};
+use super::{
+    ANY_VERSION, CREATE_VERSION, DocumentAction, DocumentWrite, WriteResponse, update_body,
+};
 use crate::memory::Permit;
 use crate::{Services, streams};
 use bytes::Bytes;
@@ -49,8 +52,17 @@ impl Plan {
     fn of_settings(state: &ClusterState, settings: &Settings) -> Plan {
         // Earlier releases skip a missing pipeline that was named before they ran any.
         let skips_awaited = state.feature_level < tandem_common::feature_level::REQUIRED_PIPELINES;
-        let obeyed = |id: &str| if skips_awaited && state.awaited_pipelines.contains(id) { None } else { named(id) };
-        Plan { first: obeyed(DEFAULT_PIPELINE.text(settings)), last: obeyed(FINAL_PIPELINE.text(settings)) }
+        let obeyed = |id: &str| {
+            if skips_awaited && state.awaited_pipelines.contains(id) {
+                None
+            } else {
+                named(id)
+            }
+        };
+        Plan {
+            first: obeyed(DEFAULT_PIPELINE.text(settings)),
+            last: obeyed(FINAL_PIPELINE.text(settings)),
+        }
     }
 
     /// The pipelines of the index that a write to `name` goes to or creates.
@@ -98,7 +110,8 @@ struct Job {
     plan: Plan,
 }
 
-/// Applies the pipelines to the writes, and records the outcomes of those that fail or are dropped. Returns `None` if no write has one.
+/// Applies the pipelines to the writes, and records the outcomes of those that fail or are dropped.
+/// Returns `None` if no write has one.
 pub(super) async fn run(
     services: &Services,
     context: &Context,
@@ -117,7 +130,14 @@ pub(super) async fn run(
     let mut memory = services.enter(Action::BULK);
     let mut work = Vec::with_capacity(chunks.len());
     for chunk in chunks {
-        work.push(run_chunk(Arc::clone(&services.ingest), Arc::clone(&state), chunk, memory.split(), failures.clone(), deadline));
+        work.push(run_chunk(
+            Arc::clone(&services.ingest),
+            Arc::clone(&state),
+            chunk,
+            memory.split(),
+            failures.clone(),
+            deadline,
+        ));
     }
 
     let mut finished = futures::stream::iter(work).buffer_unordered(CHUNKS_RUNNING_MAX);
@@ -125,13 +145,21 @@ pub(super) async fn run(
         match outcome {
             Ok((done, part)) => {
                 memory.join(part);
-                done.into_iter().for_each(|(job, verdict)| settle(batch, failures, job, verdict));
+                done.into_iter()
+                    .for_each(|(job, verdict)| settle(batch, failures, job, verdict));
             }
-            Err(error) => batch.settled.extend(positions.into_iter().map(|position| (position, Err(error.clone())))),
+            Err(error) => batch.settled.extend(
+                positions
+                    .into_iter()
+                    .map(|position| (position, Err(error.clone()))),
+            ),
         }
     }
 
-    Some(Ingested { took: clock::now().saturating_duration_since(began), _memory: memory })
+    Some(Ingested {
+        took: clock::now().saturating_duration_since(began),
+        _memory: memory,
+    })
 }
 
 fn chunks(state: &ClusterState, batch: &Batch, origin: Origin) -> Vec<Vec<Job>> {
@@ -139,7 +167,8 @@ fn chunks(state: &ClusterState, batch: &Batch, origin: Origin) -> Vec<Vec<Job>> 
     let mut chunks = Vec::<Vec<Job>>::new();
     for (position, write) in batch.writes.iter().enumerate() {
         let is_update = matches!(write.action, DocumentAction::Update(_));
-        if matches!(write.action, DocumentAction::Delete) || (is_update && origin == Origin::Single) {
+        if matches!(write.action, DocumentAction::Delete) || (is_update && origin == Origin::Single)
+        {
             continue;
         }
 
@@ -149,12 +178,22 @@ fn chunks(state: &ClusterState, batch: &Batch, origin: Origin) -> Vec<Vec<Job>> 
         {
             plan.first = named(requested);
         }
-        if plan.is_empty() || batch.settled.contains_key(&position) || (is_update && upsert_key(write).is_none()) {
+        if plan.is_empty()
+            || batch.settled.contains_key(&position)
+            || (is_update && upsert_key(write).is_none())
+        {
             continue;
         }
 
-        let job = Job { position, write: write.clone(), plan };
-        match chunks.last_mut().filter(|chunk| chunk.len() < CHUNK_DOCUMENTS) {
+        let job = Job {
+            position,
+            write: write.clone(),
+            plan,
+        };
+        match chunks
+            .last_mut()
+            .filter(|chunk| chunk.len() < CHUNK_DOCUMENTS)
+        {
             Some(chunk) => chunk.push(job),
             None => chunks.push(vec![job]),
         }
@@ -164,9 +203,15 @@ fn chunks(state: &ClusterState, batch: &Batch, origin: Origin) -> Vec<Vec<Job>> 
 
 /// The key of the document that an update would create.
 fn upsert_key(write: &DocumentWrite) -> Option<&'static str> {
-    let DocumentAction::Update(body) = &write.action else { return None };
+    let DocumentAction::Update(body) = &write.action else {
+        return None;
+    };
     let update = update_body::parse(&body.body, false).ok()?;
-    if update.doc_as_upsert { Some("doc") } else { update.upsert.is_some().then_some("upsert") }
+    if update.doc_as_upsert {
+        Some("doc")
+    } else {
+        update.upsert.is_some().then_some("upsert")
+    }
 }
 
 type Done = (Vec<(Job, Result<Verdict>)>, Permit);
@@ -184,13 +229,20 @@ async fn run_chunk(
     let shared = Arc::clone(&service);
 
     let work = move || {
-        let mut worker = Worker { execution: Execution::new(&shared, &state), state: &state, plans: Plans::default() };
+        let mut worker = Worker {
+            execution: Execution::new(&shared, &state),
+            state: &state,
+            plans: Plans::default(),
+        };
         let mut done = Vec::with_capacity(jobs.len());
         for mut job in jobs {
             let mut verdict = if clock::now() < deadline {
                 worker.run(&mut job, &mut memory)
             } else {
-                Err(Error::Rejected { reason: "the request timed out before the pipelines of the document ran".to_owned() })
+                Err(Error::Rejected {
+                    reason: "the request timed out before the pipelines of the document ran"
+                        .to_owned(),
+                })
             };
 
             if let Err(error) = &mut verdict {
@@ -206,7 +258,11 @@ async fn run_chunk(
 }
 
 fn settle(batch: &mut Batch, failures: &FailureLimit, job: Job, verdict: Result<Verdict>) {
-    let Job { position, mut write, .. } = job;
+    let Job {
+        position,
+        mut write,
+        ..
+    } = job;
     let outcome = match verdict {
         Ok(Verdict::Keep) => match validate_again(&write) {
             Ok(condition) => {
@@ -218,7 +274,11 @@ fn settle(batch: &mut Batch, failures: &FailureLimit, job: Job, verdict: Result<
                 Some(Err(error))
             }
         },
-        Ok(Verdict::Drop) => Some(Ok(WriteResponse::dropped(&write.index, write.id.as_deref(), unset_version(&write)))),
+        Ok(Verdict::Drop) => Some(Ok(WriteResponse::dropped(
+            &write.index,
+            write.id.as_deref(),
+            unset_version(&write),
+        ))),
         Err(error) => Some(Err(error)),
     };
 
@@ -229,7 +289,11 @@ fn settle(batch: &mut Batch, failures: &FailureLimit, job: Job, verdict: Result<
 }
 
 fn unset_version(write: &DocumentWrite) -> i64 {
-    if matches!(write.action, DocumentAction::Create { .. }) { CREATE_VERSION } else { ANY_VERSION }
+    if matches!(write.action, DocumentAction::Create { .. }) {
+        CREATE_VERSION
+    } else {
+        ANY_VERSION
+    }
 }
 
 /// Runs the jobs of one chunk.
@@ -253,17 +317,28 @@ impl Worker<'_> {
         };
 
         let changed = match write.action.clone() {
-            DocumentAction::Index { source } | DocumentAction::Create { source } => self.document(write, &job.plan, &metadata, &source)?,
-            DocumentAction::Update(body) => self.upsert(upsert_key(write).unwrap_or_default(), &job.plan, &metadata, &body.body)?,
+            DocumentAction::Index { source } | DocumentAction::Create { source } => {
+                self.document(write, &job.plan, &metadata, &source)?
+            }
+            DocumentAction::Update(body) => self.upsert(
+                upsert_key(write).unwrap_or_default(),
+                &job.plan,
+                &metadata,
+                &body.body,
+            )?,
             DocumentAction::Delete => return Ok(Verdict::Keep),
         };
 
         let added_metadata = write.metadata_bytes().saturating_sub(metadata_bytes);
         memory.grow((changed.as_ref().map_or(0, Bytes::len) + added_metadata) as u64)?;
-        let Some(changed) = changed else { return Ok(Verdict::Drop) };
+        let Some(changed) = changed else {
+            return Ok(Verdict::Drop);
+        };
 
         match &mut write.action {
-            DocumentAction::Index { source } | DocumentAction::Create { source } => *source = changed,
+            DocumentAction::Index { source } | DocumentAction::Create { source } => {
+                *source = changed
+            }
             DocumentAction::Update(body) => body.body = changed,
             DocumentAction::Delete => {}
         }
@@ -271,7 +346,13 @@ impl Worker<'_> {
     }
 
     /// Sets the metadata of the write, and returns its new source unless it is dropped.
-    fn document(&mut self, write: &mut DocumentWrite, plan: &Plan, metadata: &Metadata, source: &[u8]) -> Result<Option<Bytes>> {
+    fn document(
+        &mut self,
+        write: &mut DocumentWrite,
+        plan: &Plan,
+        metadata: &Metadata,
+        source: &[u8],
+    ) -> Result<Option<Bytes>> {
         let original = Document::parse_source(source)?;
         let mut document = Document::new(&original, metadata, self.state)?;
 
@@ -282,8 +363,11 @@ impl Worker<'_> {
             }
             let index = document.index()?;
             if index != write.index {
-                // The pipeline has redirected the document, so the final pipeline is that of the new index.
-                write.index = self.state.confine_write(&write.index, date_math_names(index, clock::wall_millis)?)?;
+                // The pipeline has redirected the document, so the final pipeline is that of the
+                // new index.
+                write.index = self
+                    .state
+                    .confine_write(&write.index, date_math_names(index, clock::wall_millis)?)?;
                 document.set("_index", write.index.as_str().into())?;
                 last = self.plans.of(self.state, &write.index).last;
             }
@@ -294,7 +378,9 @@ impl Worker<'_> {
                 return Ok(None);
             }
             if document.index()? != write.index {
-                return Err(Error::IllegalState { reason: format!("FINAL pipeline [{last}] can't change the target index") });
+                return Err(Error::IllegalState {
+                    reason: format!("FINAL pipeline [{last}] can't change the target index"),
+                });
             }
         }
 
@@ -303,33 +389,61 @@ impl Worker<'_> {
         let versioning = Versioning {
             if_seq_no: changed.if_seq_no.or(write.versioning.if_seq_no),
             if_primary_term: changed.if_primary_term.or(write.versioning.if_primary_term),
-            version: if version_type == VersionType::Internal { None } else { changed.version },
+            version: if version_type == VersionType::Internal {
+                None
+            } else {
+                changed.version
+            },
             version_type,
         };
         write.versioning = versioning.checked()?;
         write.id = changed.id;
         write.routing = changed.routing;
 
-        document.source_for(self.state, &write.index, &original).map(Some)
+        document
+            .source_for(self.state, &write.index, &original)
+            .map(Some)
     }
 
     /// Returns the body of an update with another document under `key`.
-    fn upsert(&mut self, key: &str, plan: &Plan, metadata: &Metadata, body: &[u8]) -> Result<Option<Bytes>> {
+    fn upsert(
+        &mut self,
+        key: &str,
+        plan: &Plan,
+        metadata: &Metadata,
+        body: &[u8],
+    ) -> Result<Option<Bytes>> {
         let root = json::parse_tree(body)?;
-        let original = root.get(key).ok_or_else(|| Error::internal("the update has no document to insert"))?;
-        let Some(source) = self.in_place(plan, metadata, original)? else { return Ok(None) };
+        let original = root
+            .get(key)
+            .ok_or_else(|| Error::internal("the update has no document to insert"))?;
+        let Some(source) = self.in_place(plan, metadata, original)? else {
+            return Ok(None);
+        };
 
         let changed = json::parse_tree(&source)?;
         let mut fields = Vec::new();
         for field in root.fields() {
             let (name, node) = field?;
-            fields.push((name.into(), if name == key { changed.clone() } else { node.clone() }));
+            fields.push((
+                name.into(),
+                if name == key {
+                    changed.clone()
+                } else {
+                    node.clone()
+                },
+            ));
         }
         json::to_bytes(&Node::from(NodeValue::Object(fields))).map(Some)
     }
 
     /// Runs the pipelines on a document whose metadata are fixed.
-    fn in_place(&mut self, plan: &Plan, metadata: &Metadata, original: &Node<'_>) -> Result<Option<Bytes>> {
+    fn in_place(
+        &mut self,
+        plan: &Plan,
+        metadata: &Metadata,
+        original: &Node<'_>,
+    ) -> Result<Option<Bytes>> {
         let mut document = Document::new(original, metadata, self.state)?;
         for id in plan.first.iter().chain(&plan.last) {
             if self.execution.run(id, &mut document)? == Verdict::Drop {
@@ -337,11 +451,14 @@ impl Worker<'_> {
             }
         }
         document.take_metadata()?;
-        document.source_for(self.state, &metadata.index, original).map(Some)
+        document
+            .source_for(self.state, &metadata.index, original)
+            .map(Some)
     }
 }
 
-/// Runs the pipelines of an index on the result of a single update, on its primary. Returns `None` if they drop it.
+/// Runs the pipelines of an index on the result of a single update, on its primary. Returns `None`
+/// if they drop it.
 pub(super) async fn of_update(
     services: &Services,
     index: &IndexMetadata,
@@ -358,9 +475,20 @@ pub(super) async fn of_update(
 
     let version = Some(ANY_VERSION);
     let version_type = Some(VersionType::Internal.parameter().to_owned());
-    let metadata = Metadata { index: index.name.clone(), id: Some(id.to_owned()), routing, version, version_type, ..Metadata::default() };
+    let metadata = Metadata {
+        index: index.name.clone(),
+        id: Some(id.to_owned()),
+        routing,
+        version,
+        version_type,
+        ..Metadata::default()
+    };
     let work = move || {
-        let mut worker = Worker { execution: Execution::new(&service, &state), state: &state, plans: Plans::default() };
+        let mut worker = Worker {
+            execution: Execution::new(&service, &state),
+            state: &state,
+            plans: Plans::default(),
+        };
         let original = Document::parse_source(&source)?;
         worker.in_place(&plan, &metadata, &original)
     };
@@ -380,7 +508,10 @@ mod tests {
 
         for (level, expected) in [(13, None), (14, Some("redact"))] {
             state.feature_level = level;
-            assert_eq!(Plan::of_settings(&state, &settings).first.as_deref(), expected);
+            assert_eq!(
+                Plan::of_settings(&state, &settings).first.as_deref(),
+                expected
+            );
         }
     }
 }

@@ -1,7 +1,9 @@
-//! Divides the items of a shard bulk into runs. A run is sequenced together, and waits for one translog sync.
+//! Divides the items of a shard bulk into runs. A run is sequenced together, and waits for one
+//! translog sync.
 //!
-//! The items of a run that have the id of an update form a [chain](super::chains). Where a chain breaks, the rest of the run was planned in
-//! vain. So runs get shorter after a break and longer without one, which keeps the work linear in the number of items.
+//! The items of a run that have the id of an update form a [chain](super::chains). Where a chain
+//! breaks, the rest of the run was planned in vain. So runs get shorter after a break and longer
+//! without one, which keeps the work linear in the number of items.
 
 use super::DocumentAction;
 use super::shard_bulk::ShardItem;
@@ -49,8 +51,20 @@ pub(super) struct RunQueue {
 
 impl RunQueue {
     pub(super) fn new(items: Vec<(usize, ShardItem)>) -> Self {
-        let items: VecDeque<_> = items.into_iter().map(|(position, item)| PendingItem { position, item, conflicts: 0 }).collect();
-        Self { has_updates: items.iter().any(PendingItem::is_update), items, lookahead: LOOKAHEAD_MAX, lookahead_max: LOOKAHEAD_MAX }
+        let items: VecDeque<_> = items
+            .into_iter()
+            .map(|(position, item)| PendingItem {
+                position,
+                item,
+                conflicts: 0,
+            })
+            .collect();
+        Self {
+            has_updates: items.iter().any(PendingItem::is_update),
+            items,
+            lookahead: LOOKAHEAD_MAX,
+            lookahead_max: LOOKAHEAD_MAX,
+        }
     }
 
     /// Ends a run at each repeated id, for updates whose result is changed after it was planned.
@@ -63,7 +77,10 @@ impl RunQueue {
             return None;
         }
         if !self.has_updates {
-            return Some(Run { plain: std::mem::take(&mut self.items).into(), chains: Vec::new() });
+            return Some(Run {
+                plain: std::mem::take(&mut self.items).into(),
+                chains: Vec::new(),
+            });
         }
 
         let mut by_document: Vec<Vec<PendingItem>> = Vec::new();
@@ -111,12 +128,19 @@ impl RunQueue {
 
     /// Removes the items, and returns their positions.
     pub(super) fn abandon(&mut self) -> Vec<usize> {
-        self.items.drain(..).map(|pending| pending.position).collect()
+        self.items
+            .drain(..)
+            .map(|pending| pending.position)
+            .collect()
     }
 
     /// Ends a run, and puts the items that it left without an outcome first in the queue.
     pub(super) fn end_run(&mut self, mut unsettled: Vec<PendingItem>) {
-        self.lookahead = if unsettled.is_empty() { LOOKAHEAD_MAX.min(self.lookahead * 2 + 1) } else { self.lookahead / 4 };
+        self.lookahead = if unsettled.is_empty() {
+            LOOKAHEAD_MAX.min(self.lookahead * 2 + 1)
+        } else {
+            self.lookahead / 4
+        };
         unsettled.sort_unstable_by_key(|pending| pending.position);
         for pending in unsettled.into_iter().rev() {
             self.items.push_front(pending);
@@ -143,8 +167,18 @@ mod tests {
     use tandem_shard::Condition;
 
     fn updates_of_one_document(count: usize) -> RunQueue {
-        let action = DocumentAction::Update(UpdateBody { body: "{}".into(), retry_on_conflict: 0, source_filter: None });
-        let item = ShardItem { id: "1".to_owned(), generated: false, action, routing: None, condition: Condition::None };
+        let action = DocumentAction::Update(UpdateBody {
+            body: "{}".into(),
+            retry_on_conflict: 0,
+            source_filter: None,
+        });
+        let item = ShardItem {
+            id: "1".to_owned(),
+            generated: false,
+            action,
+            routing: None,
+            condition: Condition::None,
+        };
         RunQueue::new(std::iter::repeat_n(item, count).enumerate().collect())
     }
 

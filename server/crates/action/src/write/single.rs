@@ -21,10 +21,21 @@ pub struct SingleWriteRequest {
 /// # Errors
 /// Any error that a bulk request reports for one item.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, request: SingleWriteRequest) -> Result<WriteResponse> {
-    let bulk = BulkRequest { items: vec![request.write], refresh: request.refresh, wait_for_active_shards: request.wait_for_active_shards };
+pub async fn execute(
+    services: &Services,
+    context: &Context,
+    request: SingleWriteRequest,
+) -> Result<WriteResponse> {
+    let bulk = BulkRequest {
+        items: vec![request.write],
+        refresh: request.refresh,
+        wait_for_active_shards: request.wait_for_active_shards,
+    };
     let mut bulk_response = bulk::run(services, context, bulk, Origin::Single).await?;
-    let item = bulk_response.items.pop().ok_or_else(|| Error::internal("the document was not answered for"))?;
+    let item = bulk_response
+        .items
+        .pop()
+        .ok_or_else(|| Error::internal("the document was not answered for"))?;
     let mut response = item.outcome?;
 
     // Unlike in a bulk request, a single noop reports zero shards.

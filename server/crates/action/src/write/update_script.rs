@@ -28,7 +28,13 @@ impl UpdateScripts {
     }
 
     /// Runs a script on an existing document.
-    pub(super) fn update(&self, script: &Script, index: &str, id: &str, found: &GetResult) -> Result<Decision> {
+    pub(super) fn update(
+        &self,
+        script: &Script,
+        index: &str,
+        id: &str,
+        found: &GetResult,
+    ) -> Result<Decision> {
         let metadata = vec![
             ("_index", index.into()),
             ("_id", id.into()),
@@ -43,17 +49,32 @@ impl UpdateScripts {
         self.run(script, "create", source, Vec::new())
     }
 
-    fn run(&self, script: &Script, op: &'static str, source: &[u8], mut entries: Vec<(&'static str, Value)>) -> Result<Decision> {
+    fn run(
+        &self,
+        script: &Script,
+        op: &'static str,
+        source: &[u8],
+        mut entries: Vec<(&'static str, Value)>,
+    ) -> Result<Decision> {
         if clock::now() >= self.deadline {
-            return Err(Error::Timeout { reason: "the request timed out before the script of the update ran".to_owned() });
+            return Err(Error::Timeout {
+                reason: "the request timed out before the script of the update ran".to_owned(),
+            });
         }
 
         let now_millis = clock::wall_millis();
         let original = json::parse_tree(source)?;
-        entries.extend([("op", op.into()), ("_now", now_millis.into()), ("_source", Value::from_node(&original))]);
+        entries.extend([
+            ("op", op.into()),
+            ("_now", now_millis.into()),
+            ("_source", Value::from_node(&original)),
+        ]);
         let ctx = Value::object(entries)?;
 
-        let mut runner = script.compile(&contexts::UPDATE, &self.state.scripts).map_err(failed)?.runner();
+        let mut runner = script
+            .compile(&contexts::UPDATE, &self.state.scripts)
+            .map_err(failed)?
+            .runner();
         runner.set(0, ctx.clone());
         runner.run(&mut NoDocument).map_err(failed)?;
 
@@ -61,7 +82,9 @@ impl UpdateScripts {
             Some("delete") => Ok(Decision::Delete),
             Some(chosen) if chosen == op => match ctx.get("_source").filter(Value::is_map) {
                 Some(changed) => Ok(Decision::Write(changed.to_source(Some(&original))?.into())),
-                None => Err(failed(Error::illegal_argument("[ctx._source] must be a map"))),
+                None => Err(failed(Error::illegal_argument(
+                    "[ctx._source] must be a map",
+                ))),
             },
             // OpenSearch treats every other operation like `none`.
             _ => Ok(Decision::Noop),
@@ -70,5 +93,8 @@ impl UpdateScripts {
 }
 
 fn failed(cause: Error) -> Error {
-    Error::IllegalArgument { reason: "failed to execute script".to_owned(), cause: Some(Box::new(cause)) }
+    Error::IllegalArgument {
+        reason: "failed to execute script".to_owned(),
+        cause: Some(Box::new(cause)),
+    }
 }

@@ -10,21 +10,33 @@ const ID_BYTES_MAX: usize = 512;
 /// Returns the condition of each item.
 ///
 /// # Errors
-/// `action_request_validation_exception` with the reasons of all items; an update whose body cannot be parsed.
+/// `action_request_validation_exception` with the reasons of all items; an update whose body cannot
+/// be parsed.
 pub(super) fn validate(items: &[DocumentWrite]) -> Result<Vec<Condition>> {
     if items.is_empty() {
         return Err(Error::invalid_request("no requests added"));
     }
     let mut reasons = Vec::new();
-    let conditions = items.iter().map(|item| validate_item(item, &mut reasons)).collect::<Result<_>>()?;
-    if reasons.is_empty() { Ok(conditions) } else { Err(Error::ActionRequestValidation { reasons }) }
+    let conditions = items
+        .iter()
+        .map(|item| validate_item(item, &mut reasons))
+        .collect::<Result<_>>()?;
+    if reasons.is_empty() {
+        Ok(conditions)
+    } else {
+        Err(Error::ActionRequestValidation { reasons })
+    }
 }
 
 /// Returns the condition of an item that a pipeline has changed.
 pub(super) fn validate_again(item: &DocumentWrite) -> Result<Condition> {
     let mut reasons = Vec::new();
     let condition = validate_item(item, &mut reasons)?;
-    if reasons.is_empty() { Ok(condition) } else { Err(Error::ActionRequestValidation { reasons }) }
+    if reasons.is_empty() {
+        Ok(condition)
+    } else {
+        Err(Error::ActionRequestValidation { reasons })
+    }
 }
 
 fn validate_item(item: &DocumentWrite, reasons: &mut Vec<String>) -> Result<Condition> {
@@ -32,17 +44,28 @@ fn validate_item(item: &DocumentWrite, reasons: &mut Vec<String>) -> Result<Cond
     if item.index.is_empty() {
         reasons.push("index is missing".to_owned());
     }
-    if id.is_empty() && matches!(item.action, DocumentAction::Update(_) | DocumentAction::Delete) {
+    if id.is_empty()
+        && matches!(
+            item.action,
+            DocumentAction::Update(_) | DocumentAction::Delete
+        )
+    {
         reasons.push("id is missing".to_owned());
     }
 
-    let condition = item.versioning.condition(matches!(item.action, DocumentAction::Create { .. })).unwrap_or_else(|found| {
-        reasons.extend(found);
-        Condition::None
-    });
+    let condition = item
+        .versioning
+        .condition(matches!(item.action, DocumentAction::Create { .. }))
+        .unwrap_or_else(|found| {
+            reasons.extend(found);
+            Condition::None
+        });
 
     if id.len() > ID_BYTES_MAX {
-        reasons.push(format!("id [{id}] is too long, must be no longer than {ID_BYTES_MAX} bytes but was: {}", id.len()));
+        reasons.push(format!(
+            "id [{id}] is too long, must be no longer than {ID_BYTES_MAX} bytes but was: {}",
+            id.len()
+        ));
     }
     if item.pipeline.as_deref() == Some("") {
         reasons.push("pipeline cannot be an empty string".to_owned());
@@ -50,7 +73,11 @@ fn validate_item(item: &DocumentWrite, reasons: &mut Vec<String>) -> Result<Cond
 
     match &item.action {
         DocumentAction::Index { .. }
-            if item.id.is_none() && matches!(condition, Condition::External(_) | Condition::ExternalOrEqual(_)) =>
+            if item.id.is_none()
+                && matches!(
+                    condition,
+                    Condition::External(_) | Condition::ExternalOrEqual(_)
+                ) =>
         {
             reasons.push("an id must be provided if version type or value are set".to_owned());
         }
@@ -81,7 +108,10 @@ mod tests {
             id: id.map(str::to_owned),
             action: DocumentAction::Delete,
             routing: None,
-            versioning: Versioning { if_seq_no, ..Versioning::default() },
+            versioning: Versioning {
+                if_seq_no,
+                ..Versioning::default()
+            },
             require_alias: false,
             pipeline: None,
         }
@@ -89,10 +119,18 @@ mod tests {
 
     #[test]
     fn the_reasons_of_all_items_are_reported_together() {
-        assert_eq!(validate(&[delete("i", Some("1"), None)]), Ok(vec![Condition::None]));
-        assert_eq!(validate(&[]).unwrap_err().to_string(), "Validation Failed: 1: no requests added;");
         assert_eq!(
-            validate(&[delete("", None, None), delete("i", Some(""), Some(9))]).unwrap_err().to_string(),
+            validate(&[delete("i", Some("1"), None)]),
+            Ok(vec![Condition::None])
+        );
+        assert_eq!(
+            validate(&[]).unwrap_err().to_string(),
+            "Validation Failed: 1: no requests added;"
+        );
+        assert_eq!(
+            validate(&[delete("", None, None), delete("i", Some(""), Some(9))])
+                .unwrap_err()
+                .to_string(),
             "Validation Failed: 1: index is missing;2: id is missing;3: id is missing;4: ifSeqNo is set, but primary term is [0];"
         );
     }

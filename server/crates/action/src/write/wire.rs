@@ -1,4 +1,5 @@
-//! Converts shard bulk items and their outcomes to and from the messages exchanged with the primary's node.
+//! Converts shard bulk items and their outcomes to and from the messages exchanged with the
+//! primary's node.
 
 use super::shard_bulk::{Outcome, ShardBulk, ShardItem};
 use super::{DocumentAction, UpdateBody, WriteResponse, WriteResult};
@@ -13,11 +14,19 @@ use tandem_proto::shard as wire;
 use tandem_shard::Condition;
 use tandem_state::{IndexMetadata, settings};
 
-pub(super) fn bulk_to_wire(context: &Context, bulk: &ShardBulk, wait_for: Option<&str>) -> Result<wire::WriteRequest> {
+pub(super) fn bulk_to_wire(
+    context: &Context,
+    bulk: &ShardBulk,
+    wait_for: Option<&str>,
+) -> Result<wire::WriteRequest> {
     Ok(wire::WriteRequest {
         index_uuid: bulk.index.uuid.to_string(),
         shard: bulk.shard,
-        items: bulk.items.iter().map(|(position, item)| item_to_wire(*position, item)).collect::<Result<_>>()?,
+        items: bulk
+            .items
+            .iter()
+            .map(|(position, item)| item_to_wire(*position, item))
+            .collect::<Result<_>>()?,
         refresh: refresh_to_wire(bulk.refresh),
         wait_for_active_shards: wait_for.map(str::to_owned),
         first_operation_id: bulk.first_operation_id,
@@ -48,23 +57,41 @@ pub(super) fn bulk_from_wire(
         fixed_mapping: request.fixed_mapping,
         pipes_updates: request.pipes_updates,
         shard_bulks: request.shard_bulks.max(1),
-        items: request.items.into_iter().map(item_from_wire).collect::<Result<_>>()?,
+        items: request
+            .items
+            .into_iter()
+            .map(item_from_wire)
+            .collect::<Result<_>>()?,
     };
     Ok((context, bulk, request.wait_for_active_shards))
 }
 
 /// Builds the response, and moves the warnings of `context` into it.
-pub(super) fn response_to_wire(context: &Context, outcomes: Vec<Outcome>) -> Result<wire::WriteResponse> {
+pub(super) fn response_to_wire(
+    context: &Context,
+    outcomes: Vec<Outcome>,
+) -> Result<wire::WriteResponse> {
     Ok(wire::WriteResponse {
-        outcomes: outcomes.into_iter().map(outcome_to_wire).collect::<Result<_>>()?,
+        outcomes: outcomes
+            .into_iter()
+            .map(outcome_to_wire)
+            .collect::<Result<_>>()?,
         warnings: context.warnings.take(),
     })
 }
 
 /// Returns the outcomes of a response, and adds its warnings to `context`.
-pub(super) fn response_from_wire(context: &Context, index: &str, response: wire::WriteResponse) -> Result<Vec<Outcome>> {
+pub(super) fn response_from_wire(
+    context: &Context,
+    index: &str,
+    response: wire::WriteResponse,
+) -> Result<Vec<Outcome>> {
     context.warnings.extend(response.warnings);
-    response.outcomes.into_iter().map(|outcome| outcome_from_wire(index, outcome)).collect()
+    response
+        .outcomes
+        .into_iter()
+        .map(|outcome| outcome_from_wire(index, outcome))
+        .collect()
 }
 
 pub(super) fn refresh_to_wire(refresh: RefreshPolicy) -> u32 {
@@ -100,7 +127,11 @@ pub(super) fn item_to_wire(position: usize, item: &ShardItem) -> Result<wire::It
         kind,
         source,
         routing: item.routing.clone(),
-        condition: if item.condition == Condition::None { Bytes::new() } else { to_bytes(&item.condition)? },
+        condition: if item.condition == Condition::None {
+            Bytes::new()
+        } else {
+            to_bytes(&item.condition)?
+        },
         retry_on_conflict: update.map_or(0, |body| body.retry_on_conflict),
         source_filter: filter.map(to_bytes).transpose()?.unwrap_or_default(),
     })
@@ -108,20 +139,41 @@ pub(super) fn item_to_wire(position: usize, item: &ShardItem) -> Result<wire::It
 
 pub(super) fn item_from_wire(item: wire::Item) -> Result<(usize, ShardItem)> {
     let action = match item.kind {
-        0 => DocumentAction::Index { source: item.source },
-        1 => DocumentAction::Create { source: item.source },
+        0 => DocumentAction::Index {
+            source: item.source,
+        },
+        1 => DocumentAction::Create {
+            source: item.source,
+        },
         2 => DocumentAction::Update(UpdateBody {
             body: item.source,
             retry_on_conflict: item.retry_on_conflict,
-            source_filter: if item.source_filter.is_empty() { None } else { Some(decode(&item.source_filter)?) },
+            source_filter: if item.source_filter.is_empty() {
+                None
+            } else {
+                Some(decode(&item.source_filter)?)
+            },
         }),
         3 => DocumentAction::Delete,
         _ => return Err(malformed_message("kind")),
     };
 
-    let condition = if item.condition.is_empty() { Condition::None } else { decode(&item.condition)? };
+    let condition = if item.condition.is_empty() {
+        Condition::None
+    } else {
+        decode(&item.condition)?
+    };
     let position = usize::try_from(item.position).map_err(|_| malformed_message("position"))?;
-    Ok((position, ShardItem { id: item.id, generated: item.generated, action, routing: item.routing, condition }))
+    Ok((
+        position,
+        ShardItem {
+            id: item.id,
+            generated: item.generated,
+            action,
+            routing: item.routing,
+            condition,
+        },
+    ))
 }
 
 pub(crate) fn document_to_wire(found: FoundDocument) -> wire::Document {
@@ -148,7 +200,13 @@ pub(super) fn outcome_to_wire((position, outcome): Outcome) -> Result<wire::Item
     let position = position as u64;
     let response = match outcome {
         Ok(response) => response,
-        Err(error) => return Ok(wire::ItemOutcome { position, error: to_bytes(&error)?, ..wire::ItemOutcome::default() }),
+        Err(error) => {
+            return Ok(wire::ItemOutcome {
+                position,
+                error: to_bytes(&error)?,
+                ..wire::ItemOutcome::default()
+            });
+        }
     };
 
     let result = match response.result {
@@ -199,7 +257,13 @@ pub(super) fn outcome_from_wire(index: &str, outcome: wire::ItemOutcome) -> Resu
     let get = found.map(|found| {
         let index = index.to_owned();
         let id = outcome.id.clone();
-        Box::new(GetResponse { index, id, found: Some(found), fields: serde_json::Map::new(), ignored: Vec::new() })
+        Box::new(GetResponse {
+            index,
+            id,
+            found: Some(found),
+            fields: serde_json::Map::new(),
+            ignored: Vec::new(),
+        })
     });
 
     let response = WriteResponse {
@@ -227,32 +291,63 @@ mod tests {
         let source = Bytes::from_static(b"{\"a\":1}");
         let conditions = [
             Condition::None,
-            Condition::IfSeqNo { seq_no: SeqNo(3), primary_term: PrimaryTerm(2) },
+            Condition::IfSeqNo {
+                seq_no: SeqNo(3),
+                primary_term: PrimaryTerm(2),
+            },
             Condition::External(7),
             Condition::ExternalOrEqual(8),
         ];
-        let update = UpdateBody { body: source.clone(), retry_on_conflict: 4, source_filter: Some(Default::default()) };
+        let update = UpdateBody {
+            body: source.clone(),
+            retry_on_conflict: 4,
+            source_filter: Some(Default::default()),
+        };
         let actions = [
-            DocumentAction::Index { source: source.clone() },
-            DocumentAction::Create { source: source.clone() },
+            DocumentAction::Index {
+                source: source.clone(),
+            },
+            DocumentAction::Create {
+                source: source.clone(),
+            },
             DocumentAction::Update(update),
             DocumentAction::Delete,
         ];
         for (position, (action, condition)) in actions.into_iter().zip(conditions).enumerate() {
-            let item = ShardItem { id: "x".into(), generated: position == 1, action, routing: Some("r".into()), condition };
+            let item = ShardItem {
+                id: "x".into(),
+                generated: position == 1,
+                action,
+                routing: Some("r".into()),
+                condition,
+            };
             let back = item_from_wire(item_to_wire(position, &item).unwrap()).unwrap();
             assert_eq!(back, (position, item));
         }
         let error: Outcome = (3, Err(Error::IndexNotFound { index: "i".into() }));
-        assert_eq!(outcome_from_wire("i", outcome_to_wire(error.clone()).unwrap()).unwrap(), error);
-        let found = FoundDocument { version: 2, seq_no: SeqNo(5), primary_term: PrimaryTerm(3), routing: None, source: Some(source) };
+        assert_eq!(
+            outcome_from_wire("i", outcome_to_wire(error.clone()).unwrap()).unwrap(),
+            error
+        );
+        let found = FoundDocument {
+            version: 2,
+            seq_no: SeqNo(5),
+            primary_term: PrimaryTerm(3),
+            routing: None,
+            source: Some(source),
+        };
         let response = WriteResponse {
             index: "i".into(),
             id: "x".into(),
             version: 2,
             result: WriteResult::Updated,
             forced_refresh: true,
-            shards: ShardsHeader { total: 3, successful: 2, failed: 1, ..ShardsHeader::default() },
+            shards: ShardsHeader {
+                total: 3,
+                successful: 2,
+                failed: 1,
+                ..ShardsHeader::default()
+            },
             seq_no: SeqNo(5),
             primary_term: PrimaryTerm(3),
             get: Some(Box::new(GetResponse {
@@ -265,6 +360,9 @@ mod tests {
             history: Some(HistoryId("h".into())),
         };
         let written: Outcome = (0, Ok(response));
-        assert_eq!(outcome_from_wire("i", outcome_to_wire(written.clone()).unwrap()).unwrap(), written);
+        assert_eq!(
+            outcome_from_wire("i", outcome_to_wire(written.clone()).unwrap()).unwrap(),
+            written
+        );
     }
 }

@@ -44,7 +44,9 @@ pub(super) async fn make(
     let indices = in_turn(&state, named(services, context, &state, expression, ALTER)?);
     if indices.len() > INDICES_MAX {
         let count = indices.len();
-        return Err(Error::illegal_argument(format!("[{expression}] names [{count}] indices; alter at most [{INDICES_MAX}] at a time")));
+        return Err(Error::illegal_argument(format!(
+            "[{expression}] names [{count}] indices; alter at most [{INDICES_MAX}] at a time"
+        )));
     }
     for index in &indices {
         access::require_index(&services.access, context, &[ALTER], &index.name)?;
@@ -52,32 +54,57 @@ pub(super) async fn make(
     }
 
     let sample_documents = (SAMPLE_DOCUMENTS / indices.len().max(1)).max(SAMPLE_DOCUMENTS_MIN);
-    let planning: Vec<_> = indices.iter().map(|index| plan_one(services, context, index, request, sample_documents)).collect();
+    let planning: Vec<_> = indices
+        .iter()
+        .map(|index| plan_one(services, context, index, request, sample_documents))
+        .collect();
     let mut plans = Vec::new();
     let mut skipped = Vec::new();
     let mut queued = Vec::new();
     let mut copied_bytes = 0;
-    for (index, planned) in indices.iter().zip(join_in_batches(PLANNED_AT_ONCE, planning).await) {
+    for (index, planned) in indices
+        .iter()
+        .zip(join_in_batches(PLANNED_AT_ONCE, planning).await)
+    {
         match planned? {
-            Planned::Skipped(reason) => skipped.push(SkippedIndex { index: index.name.clone(), reason }),
+            Planned::Skipped(reason) => skipped.push(SkippedIndex {
+                index: index.name.clone(),
+                reason,
+            }),
             Planned::Altered(plan) => {
-                copied_bytes += plan.size_in_bytes * u64::from(state.data_nodes().min(index.number_of_replicas().saturating_add(1)));
+                copied_bytes += plan.size_in_bytes
+                    * u64::from(
+                        state
+                            .data_nodes()
+                            .min(index.number_of_replicas().saturating_add(1)),
+                    );
                 plans.push(plan);
-                queued.push(QueuedIndex { name: index.name.clone(), creation_date: index.creation_date });
+                queued.push(QueuedIndex {
+                    name: index.name.clone(),
+                    creation_date: index.creation_date,
+                });
             }
         }
     }
 
     let mut whole = summed_up(expression, plans, skipped);
-    whole.warnings.extend(templates::warnings(&state, &indices, request)?);
-    if queued.len() > 1 && would_reach_high_watermark(services, context, &state, copied_bytes).await? {
+    whole
+        .warnings
+        .extend(templates::warnings(&state, &indices, request)?);
+    if queued.len() > 1
+        && would_reach_high_watermark(services, context, &state, copied_bytes).await?
+    {
         whole.warnings.push(format!(
             "the old indices are kept beside the new ones, which need about {} together. A disk will reach the high watermark, at which \
              the oldest deleted indices are purged before their time, also those that were deleted otherwise",
             format_bytes(copied_bytes)
         ));
     }
-    if state.alter_queues.get(expression).is_some_and(|queue| queue.is_running()) {
+    if state
+        .alter_queues
+        .get(expression)
+        .is_some_and(|queue| queue.is_running())
+    {
         whole.blockers = vec![format!("[{expression}] is being altered already")];
     }
     Ok((whole, queued))
@@ -91,21 +118,43 @@ pub(super) fn named(
     expression: &str,
     action: &str,
 ) -> Result<Vec<Arc<IndexMetadata>>> {
-    let options = IndicesOptions { allow_no_indices: false, expand_closed: true, ..IndicesOptions::default() };
-    let names = IndexNames { names: expression.split(',').map(str::to_owned).collect(), options };
+    let options = IndicesOptions {
+        allow_no_indices: false,
+        expand_closed: true,
+        ..IndicesOptions::default()
+    };
+    let names = IndexNames {
+        names: expression.split(',').map(str::to_owned).collect(),
+        options,
+    };
     let names = access::cut(&services.access, context, &[action], &names)?;
     resolve::indices(state, &names, Purpose::Metadata)
 }
 
 /// Whether a disk reaches the high watermark if the data nodes share `added_bytes` evenly.
 #[tandem_common::boxed]
-async fn would_reach_high_watermark(services: &CcrServices, context: &Context, state: &ClusterState, added_bytes: u64) -> Result<bool> {
+async fn would_reach_high_watermark(
+    services: &CcrServices,
+    context: &Context,
+    state: &ClusterState,
+    added_bytes: u64,
+) -> Result<bool> {
     let share = added_bytes / u64::from(state.data_nodes().max(1));
     let watermarks = Watermarks::new(state);
-    let data_nodes: Vec<_> = state.nodes.values().filter(|node| node.is_data() && DISK_THRESHOLD.get(state)).collect();
+    let data_nodes: Vec<_> = state
+        .nodes
+        .values()
+        .filter(|node| node.is_data() && DISK_THRESHOLD.get(state))
+        .collect();
     for node in data_nodes {
-        let (total, available) = ask(services, context, &node.id, GetDiskSpace, STATS_TIMEOUT).await?;
-        if watermarks.has_reached(DiskLevel::High, &state.disk_usage_with(&node.id, total, available).after_adding(share)) {
+        let (total, available) =
+            ask(services, context, &node.id, GetDiskSpace, STATS_TIMEOUT).await?;
+        if watermarks.has_reached(
+            DiskLevel::High,
+            &state
+                .disk_usage_with(&node.id, total, available)
+                .after_adding(share),
+        ) {
             return Ok(true);
         }
     }
@@ -133,25 +182,47 @@ async fn plan_one(
     };
     match planned {
         Ok((mut plan, _)) => {
-            plan.blockers.extend(earlier.map(|run| run.blocker(request)));
+            plan.blockers
+                .extend(earlier.map(|run| run.blocker(request)));
             Ok(Planned::Altered(plan))
         }
         Err(Error::IndexNotFound { .. }) => Ok(Planned::Skipped("it was deleted".to_owned())),
-        // The request may fit some of the indices, as when only they have an analyzer. The plan names the others.
-        Err(error) if error.class() == ErrorClass::Invalid => {
-            Ok(Planned::Altered(AlterPlan { index: index.name.clone(), blockers: vec![error.to_string()], ..AlterPlan::default() }))
-        }
+        // The request may fit some of the indices, as when only they have an analyzer. The plan
+        // names the others.
+        Err(error) if error.class() == ErrorClass::Invalid => Ok(Planned::Altered(AlterPlan {
+            index: index.name.clone(),
+            blockers: vec![error.to_string()],
+            ..AlterPlan::default()
+        })),
         Err(error) => Err(error),
     }
 }
 
-/// Puts the write indices first, so that new documents get the new types soon. The others follow, the newest first. Pure.
+/// Puts the write indices first, so that new documents get the new types soon. The others follow,
+/// the newest first. Pure.
 fn in_turn(state: &ClusterState, mut indices: Vec<Arc<IndexMetadata>>) -> Vec<Arc<IndexMetadata>> {
-    let groups: BTreeSet<&str> =
-        indices.iter().flat_map(|index| index.aliases.keys().map(String::as_str).chain(index.backed_stream())).collect();
-    let written: BTreeSet<String> =
-        groups.into_iter().filter_map(|name| index_names::write_index(state, name).ok()).map(|index| index.name.clone()).collect();
-    indices.sort_by_cached_key(|index| Reverse((written.contains(&index.name), index.creation_date, index.name.clone())));
+    let groups: BTreeSet<&str> = indices
+        .iter()
+        .flat_map(|index| {
+            index
+                .aliases
+                .keys()
+                .map(String::as_str)
+                .chain(index.backed_stream())
+        })
+        .collect();
+    let written: BTreeSet<String> = groups
+        .into_iter()
+        .filter_map(|name| index_names::write_index(state, name).ok())
+        .map(|index| index.name.clone())
+        .collect();
+    indices.sort_by_cached_key(|index| {
+        Reverse((
+            written.contains(&index.name),
+            index.creation_date,
+            index.name.clone(),
+        ))
+    });
     indices
 }
 
@@ -167,10 +238,16 @@ fn summed_up(expression: &str, plans: Vec<AlterPlan>, skipped: Vec<SkippedIndex>
                 }
             }
         }
-        let shown = found.into_iter().map(|(sentence, indices)| match indices.as_slice() {
-            [only] => format!("[{only}]: {sentence}"),
-            several => format!("[{}] and {} more: {sentence}", several[0], several.len() - 1),
-        });
+        let shown = found
+            .into_iter()
+            .map(|(sentence, indices)| match indices.as_slice() {
+                [only] => format!("[{only}]: {sentence}"),
+                several => format!(
+                    "[{}] and {} more: {sentence}",
+                    several[0],
+                    several.len() - 1
+                ),
+            });
         shown.collect()
     };
 

@@ -1,4 +1,5 @@
-//! `add_regex_start_end_anchors` of Wikimedia's plugin, which every index of CirrusSearch names: marks both ends of a text.
+//! `add_regex_start_end_anchors` of Wikimedia's plugin, which every index of CirrusSearch names:
+//! marks both ends of a text.
 
 use super::{CharFilter, Corrections, Filtered};
 use crate::chain::utf16_length;
@@ -11,7 +12,10 @@ impl CharFilter for Anchors {
         let mut corrections = Corrections::default();
         corrections.add(1, -1);
         corrections.add(utf16_length(text) + 2, -2);
-        Filtered { text: format!("\u{FDD0}{text}\u{FDD1}"), corrections }
+        Filtered {
+            text: format!("\u{FDD0}{text}\u{FDD1}"),
+            corrections,
+        }
     }
 
     fn growth(&self) -> f64 {

@@ -7,8 +7,9 @@ use std::sync::LazyLock;
 
 /// Inline tags are removed without a trace. Other tags become a line break.
 const INLINE_TAGS: &[&str] = &[
-    "a", "abbr", "acronym", "b", "basefont", "bdo", "big", "cite", "code", "dfn", "em", "font", "i", "img", "input", "kbd", "label", "q",
-    "s", "samp", "select", "small", "span", "strike", "strong", "sub", "sup", "textarea", "tt", "u", "var",
+    "a", "abbr", "acronym", "b", "basefont", "bdo", "big", "cite", "code", "dfn", "em", "font",
+    "i", "img", "input", "kbd", "label", "q", "s", "samp", "select", "small", "span", "strike",
+    "strong", "sub", "sup", "textarea", "tt", "u", "var",
 ];
 
 /// Elements whose content is removed too.
@@ -18,7 +19,11 @@ const CODE_TAGS: &[&str] = &["script", "style"];
 static ENTITIES: LazyLock<HashMap<&'static str, char>> = LazyLock::new(|| {
     let lines = include_str!("html_entities.txt").lines();
     lines
-        .filter_map(|line| line.split_once(' ').and_then(|(name, code)| Some((name, char::from_u32(u32::from_str_radix(code, 16).ok()?)?))))
+        .filter_map(|line| {
+            line.split_once(' ').and_then(|(name, code)| {
+                Some((name, char::from_u32(u32::from_str_radix(code, 16).ok()?)?))
+            })
+        })
         .collect()
 });
 
@@ -36,7 +41,9 @@ pub(super) struct HtmlStrip {
 
 impl HtmlStrip {
     pub(super) fn new(kept: Vec<String>) -> HtmlStrip {
-        HtmlStrip { kept: kept.into_iter().map(|tag| tag.to_lowercase()).collect() }
+        HtmlStrip {
+            kept: kept.into_iter().map(|tag| tag.to_lowercase()).collect(),
+        }
     }
 }
 
@@ -48,7 +55,8 @@ struct Scanner<'t> {
     written: usize,
     further: isize,
     corrections: Corrections,
-    /// Whether the rest of the text has no more `"` or `'`, so that it is not scanned for them again.
+    /// Whether the rest of the text has no more `"` or `'`, so that it is not scanned for them
+    /// again.
     ended: [bool; 2],
 }
 
@@ -79,7 +87,10 @@ impl<'t> Scanner<'t> {
     /// Removes the text through `ending`, or to its end.
     fn remove_through(&mut self, from: usize, ending: &str) {
         let rest = self.rest();
-        let length = rest.get(from..).and_then(|inner| inner.find(ending)).map_or(rest.len(), |at| from + at + ending.len());
+        let length = rest
+            .get(from..)
+            .and_then(|inner| inner.find(ending))
+            .map_or(rest.len(), |at| from + at + ending.len());
         self.replace(length, "");
     }
 }
@@ -92,7 +103,8 @@ fn name_length(text: &str) -> usize {
     if !text.starts_with(is_name_start) {
         return 0;
     }
-    text.find(|letter: char| !(letter.is_alphanumeric() || matches!(letter, '_' | ':' | '-' | '.'))).unwrap_or(text.len())
+    text.find(|letter: char| !(letter.is_alphanumeric() || matches!(letter, '_' | ':' | '-' | '.')))
+        .unwrap_or(text.len())
 }
 
 fn blanks(text: &str) -> usize {
@@ -120,7 +132,14 @@ impl<'t> Scanner<'t> {
         let name = rest.get(at..at + length)?;
         at += length;
         let after = rest.get(at..)?;
-        let tag = |length, is_empty| Some(Tag { length, name, closes, is_empty });
+        let tag = |length, is_empty| {
+            Some(Tag {
+                length,
+                name,
+                closes,
+                is_empty,
+            })
+        };
         if after.is_empty() {
             return tag(at, false);
         }
@@ -136,7 +155,12 @@ impl<'t> Scanner<'t> {
         }
         at += gap;
         if closes {
-            return rest.get(at..)?.starts_with('>').then_some(Tag { length: at + 1, name, closes, is_empty: false });
+            return rest.get(at..)?.starts_with('>').then_some(Tag {
+                length: at + 1,
+                name,
+                closes,
+                is_empty: false,
+            });
         }
         let mut slash = false;
         let bytes = rest.as_bytes();
@@ -146,7 +170,11 @@ impl<'t> Scanner<'t> {
                 b'<' => return None,
                 b'"' | b'\'' => {
                     let ended = usize::from(*byte == b'\'');
-                    let closing = if self.ended.get(ended) == Some(&true) { None } else { rest.get(at + 1..)?.find(char::from(*byte)) };
+                    let closing = if self.ended.get(ended) == Some(&true) {
+                        None
+                    } else {
+                        rest.get(at + 1..)?.find(char::from(*byte))
+                    };
                     match closing {
                         Some(length) => at += length + 1,
                         None => {
@@ -174,8 +202,14 @@ impl<'t> Scanner<'t> {
             }
             return;
         }
-        let length = body.bytes().take(ENTITY_NAME_MAX + 1).take_while(u8::is_ascii_alphanumeric).count();
-        let Some(letter) = body.get(..length).and_then(|name| ENTITIES.get(name)) else { return self.copy(1) };
+        let length = body
+            .bytes()
+            .take(ENTITY_NAME_MAX + 1)
+            .take_while(u8::is_ascii_alphanumeric)
+            .count();
+        let Some(letter) = body.get(..length).and_then(|name| ENTITIES.get(name)) else {
+            return self.copy(1);
+        };
         let after = body.get(length..).unwrap_or_default();
         if after.starts_with(';') {
             self.replace(length + 2, letter.encode_utf8(&mut [0; 4]));
@@ -191,7 +225,11 @@ impl<'t> Scanner<'t> {
             return self.replace(length, letter.encode_utf8(&mut [0; 4]));
         }
         // A surrogate pair may be written as two entities.
-        let next = self.rest().get(length..).and_then(|rest| rest.strip_prefix("&#")).and_then(number_of);
+        let next = self
+            .rest()
+            .get(length..)
+            .and_then(|rest| rest.strip_prefix("&#"))
+            .and_then(number_of);
         if let (0xD800..=0xDBFF, Some((low @ 0xDC00..=0xDFFF, more))) = (code, next) {
             let both = 0x10000 + ((code - 0xD800) << 10) + (low - 0xDC00);
             let letter = char::from_u32(both).unwrap_or(char::REPLACEMENT_CHARACTER);
@@ -207,11 +245,17 @@ fn number_of(text: &str) -> Option<(u32, usize)> {
         Some(digits) => (16, digits),
         None => (10, text),
     };
-    let length = digits.chars().take(ENTITY_DIGITS_MAX + 1).take_while(|digit| digit.is_digit(radix)).count();
+    let length = digits
+        .chars()
+        .take(ENTITY_DIGITS_MAX + 1)
+        .take_while(|digit| digit.is_digit(radix))
+        .count();
     if length == 0 || !digits.get(length..)?.starts_with(';') {
         return None;
     }
-    let code = u32::from_str_radix(digits.get(..length)?, radix).ok().filter(|code| *code <= 0x10_FFFF)?;
+    let code = u32::from_str_radix(digits.get(..length)?, radix)
+        .ok()
+        .filter(|code| *code <= 0x10_FFFF)?;
     Some((code, length + 1 + (text.len() - digits.len())))
 }
 
@@ -221,7 +265,8 @@ fn end_tag(text: &str, name: &str) -> Option<usize> {
     let found = rest.get(..name.len())?;
     let after = rest.get(name.len()..)?;
     let gap = blanks(after);
-    (found.eq_ignore_ascii_case(name) && after.get(gap..)?.starts_with('>')).then_some(2 + name.len() + gap + 1)
+    (found.eq_ignore_ascii_case(name) && after.get(gap..)?.starts_with('>'))
+        .then_some(2 + name.len() + gap + 1)
 }
 
 impl CharFilter for HtmlStrip {
@@ -259,13 +304,18 @@ impl CharFilter for HtmlStrip {
         }
         let left = scanner.rest().len();
         scanner.copy(left);
-        Filtered { text: scanner.out, corrections: scanner.corrections }
+        Filtered {
+            text: scanner.out,
+            corrections: scanner.corrections,
+        }
     }
 }
 
 impl HtmlStrip {
     fn tag(&self, scanner: &mut Scanner<'_>) {
-        let Some(tag) = scanner.tag() else { return scanner.copy(1) };
+        let Some(tag) = scanner.tag() else {
+            return scanner.copy(1);
+        };
         let name = tag.name.to_ascii_lowercase();
         if self.kept.contains(&name) {
             return scanner.copy(tag.length);
@@ -274,14 +324,20 @@ impl HtmlStrip {
             // The whole element becomes one line break, or nothing if it is not closed.
             let all = scanner.rest();
             let rest = all.get(tag.length..).unwrap_or_default();
-            let found = rest.match_indices("</").find_map(|(at, _)| Some((at, end_tag(rest.get(at..)?, &name)?)));
+            let found = rest
+                .match_indices("</")
+                .find_map(|(at, _)| Some((at, end_tag(rest.get(at..)?, &name)?)));
             match found {
                 Some((at, length)) => scanner.replace(tag.length + at + length, "\n"),
                 None => scanner.replace(all.len(), ""),
             }
             return;
         }
-        let behind = if INLINE_TAGS.contains(&name.as_str()) { "" } else { "\n" };
+        let behind = if INLINE_TAGS.contains(&name.as_str()) {
+            ""
+        } else {
+            "\n"
+        };
         scanner.replace(tag.length, behind);
     }
 }
@@ -294,7 +350,11 @@ mod tests {
     fn stripped(html: &str) -> (String, usize, usize) {
         let filtered = HtmlStrip::new(Vec::new()).apply(html);
         let length = utf16_length(&filtered.text);
-        (filtered.text.clone(), filtered.corrections.original(0), filtered.corrections.original(length))
+        (
+            filtered.text.clone(),
+            filtered.corrections.original(0),
+            filtered.corrections.original(length),
+        )
     }
 
     #[test]
@@ -312,7 +372,12 @@ mod tests {
             ("<![CDATA[a<b>c]]>d", "a<b>cd", 9, 18),
             ("<script>var a='<b>';</script>z", "\nz", 0, 30),
             ("<script>never ends", "", 18, 18),
-            ("&#65;&#x42;&#x43 &#68 &#;&#x;", "AB&#x43 &#68 &#;&#x;", 0, 29),
+            (
+                "&#65;&#x42;&#x43 &#68 &#;&#x;",
+                "AB&#x43 &#68 &#;&#x;",
+                0,
+                29,
+            ),
             ("&#1114112;x", "&#1114112;x", 0, 11),
             ("&#55296;x&#xD83D;&#xDE00;y", "\u{FFFD}x😀y", 0, 26),
             ("&amp;lt;", "&lt;", 0, 8),

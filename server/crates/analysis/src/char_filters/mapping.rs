@@ -25,11 +25,16 @@ impl Mapping {
     /// # Errors
     /// A rule has no `=>`, or two rules have the same left side.
     pub(super) fn new(rules: &[String]) -> Result<Mapping> {
-        let mut mapping = Mapping { nodes: vec![Node::default()], growth: 1.0 };
+        let mut mapping = Mapping {
+            nodes: vec![Node::default()],
+            growth: 1.0,
+        };
         for rule in rules {
             // Split at the last arrow, as a greedy regular expression would.
             let Some((from, to)) = rule.rsplit_once("=>") else {
-                return Err(Error::illegal_argument(format!("Invalid mapping rule : [{rule}]")));
+                return Err(Error::illegal_argument(format!(
+                    "Invalid mapping rule : [{rule}]"
+                )));
             };
             let from = unescape(from.trim())?;
             let to = unescape(to.trim())?;
@@ -47,14 +52,18 @@ impl Mapping {
         for letter in from.chars() {
             budget::tick();
             let fresh = self.nodes.len();
-            let Some(node) = self.nodes.get_mut(at) else { return Ok(()) };
+            let Some(node) = self.nodes.get_mut(at) else {
+                return Ok(());
+            };
             at = *node.next.entry(letter).or_insert(fresh);
             if at == fresh {
                 self.nodes.push(Node::default());
             }
         }
         match self.nodes.get_mut(at) {
-            Some(node) if node.replacement.is_some() => Err(Error::illegal_argument(format!("match \"{from}\" was already added"))),
+            Some(node) if node.replacement.is_some() => Err(Error::illegal_argument(format!(
+                "match \"{from}\" was already added"
+            ))),
             Some(node) => {
                 node.replacement = Some(to);
                 Ok(())
@@ -69,7 +78,13 @@ impl Mapping {
         let mut best = None;
         for (byte, letter) in text.char_indices() {
             budget::tick();
-            let Some(next) = node.next.get(&letter).and_then(|next| self.nodes.get(*next)) else { break };
+            let Some(next) = node
+                .next
+                .get(&letter)
+                .and_then(|next| self.nodes.get(*next))
+            else {
+                break;
+            };
             node = next;
             if let Some(replacement) = &node.replacement {
                 best = Some((byte + letter.len_utf8(), replacement.as_str()));
@@ -89,7 +104,11 @@ fn unescape(text: &str) -> Result<String> {
             continue;
         }
         match letters.next() {
-            None => return Err(Error::illegal_argument(format!("Invalid escaped char in [{text}]"))),
+            None => {
+                return Err(Error::illegal_argument(format!(
+                    "Invalid escaped char in [{text}]"
+                )));
+            }
             Some('n') => out.push('\n'),
             Some('t') => out.push('\t'),
             Some('r') => out.push('\r'),
@@ -97,10 +116,20 @@ fn unescape(text: &str) -> Result<String> {
             Some('f') => out.push('\u{C}'),
             Some('u') => {
                 let digits: String = letters.by_ref().take(4).collect();
-                let code = if digits.len() == 4 { u32::from_str_radix(&digits, 16).ok() } else { None };
+                let code = if digits.len() == 4 {
+                    u32::from_str_radix(&digits, 16).ok()
+                } else {
+                    None
+                };
                 match code {
-                    Some(code) => out.push(char::from_u32(code).unwrap_or(char::REPLACEMENT_CHARACTER)),
-                    None => return Err(Error::illegal_argument(format!("Invalid escaped char in [{text}]"))),
+                    Some(code) => {
+                        out.push(char::from_u32(code).unwrap_or(char::REPLACEMENT_CHARACTER))
+                    }
+                    None => {
+                        return Err(Error::illegal_argument(format!(
+                            "Invalid escaped char in [{text}]"
+                        )));
+                    }
                 }
             }
             Some(other) => out.push(other),
@@ -120,7 +149,8 @@ impl CharFilter for Mapping {
         let mut byte = 0;
         let mut written = 0;
         while let Some(letter) = text.get(byte..).and_then(|rest| rest.chars().next()) {
-            let Some((length, replacement)) = self.longest(text.get(byte..).unwrap_or_default()) else {
+            let Some((length, replacement)) = self.longest(text.get(byte..).unwrap_or_default())
+            else {
                 out.push(letter);
                 byte += letter.len_utf8();
                 written += letter.len_utf16();
@@ -130,7 +160,10 @@ impl CharFilter for Mapping {
             let replaced = utf16_length(replacement);
             let before = corrections.last();
             if replaced < matched {
-                corrections.add(written + replaced, before + (matched - replaced).cast_signed());
+                corrections.add(
+                    written + replaced,
+                    before + (matched - replaced).cast_signed(),
+                );
             } else {
                 for extra in 0..replaced - matched {
                     corrections.add(written + matched + extra, before - extra.cast_signed() - 1);
@@ -140,7 +173,10 @@ impl CharFilter for Mapping {
             written += replaced;
             byte += length;
         }
-        Filtered { text: out, corrections }
+        Filtered {
+            text: out,
+            corrections,
+        }
     }
 }
 
@@ -153,18 +189,29 @@ mod tests {
         let rules = ["a => x", "ab => yyyy", "ph => f", "\\u0041 => "].map(str::to_owned);
         let filtered = Mapping::new(&rules).unwrap().apply("ab phA ac");
         assert_eq!(filtered.text, "yyyy f xc");
-        let origins: Vec<usize> = (0..=filtered.text.len()).map(|unit| filtered.corrections.original(unit)).collect();
+        let origins: Vec<usize> = (0..=filtered.text.len())
+            .map(|unit| filtered.corrections.original(unit))
+            .collect();
         assert_eq!(origins, [0, 1, 1, 1, 2, 3, 6, 7, 8, 9]);
     }
 
     #[test]
     fn invalid_rules_are_rejected() {
-        for (rule, reason) in [("ab", "Invalid mapping rule : [ab]"), ("a\\ => b", "match \"a \" was already added")] {
+        for (rule, reason) in [
+            ("ab", "Invalid mapping rule : [ab]"),
+            ("a\\ => b", "match \"a \" was already added"),
+        ] {
             let rules = [rule.to_owned(), "a\\u0020 => c".to_owned()];
             let refused = Mapping::new(&rules);
-            assert!(refused.is_err() || !reason.starts_with("Invalid mapping"), "{rule}");
+            assert!(
+                refused.is_err() || !reason.starts_with("Invalid mapping"),
+                "{rule}"
+            );
         }
         let twice = ["a => b".to_owned(), "a => c".to_owned()];
-        assert_eq!(Mapping::new(&twice).unwrap_err().to_string(), "match \"a\" was already added");
+        assert_eq!(
+            Mapping::new(&twice).unwrap_err().to_string(),
+            "match \"a\" was already added"
+        );
     }
 }

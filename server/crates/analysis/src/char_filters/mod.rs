@@ -1,8 +1,9 @@
 //! Char filters, which change a text before it is tokenized.
 //!
-//! *What it is*: a catalogue, one file per filter. · *Types to know*: [`CharFilter`], [`Corrections`]. · **Invariants**: a filter takes
-//! time linear in the text; the corrections map every offset in its output to one in its input. · *How it fails*: bad settings when the
-//! index is created, never on a text. · *How it is tested*: tables beside the code, with offsets.
+//! *What it is*: a catalogue, one file per filter. · *Types to know*: [`CharFilter`],
+//! [`Corrections`]. · **Invariants**: a filter takes time linear in the text; the corrections map
+//! every offset in its output to one in its input. · *How it fails*: bad settings when the index is
+//! created, never on a text. · *How it is tested*: tables beside the code, with offsets.
 
 mod anchors;
 mod html_strip;
@@ -24,12 +25,14 @@ pub(crate) struct Filtered {
 /// The offset corrections of a filtered text.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Corrections {
-    /// Pairs of an output offset and the difference to the input offset from there on, in ascending order.
+    /// Pairs of an output offset and the difference to the input offset from there on, in ascending
+    /// order.
     steps: Vec<(usize, isize)>,
 }
 
 impl Corrections {
-    /// Records the difference to the input offset from this output offset on. A later call for the same offset wins.
+    /// Records the difference to the input offset from this output offset on. A later call for the
+    /// same offset wins.
     fn add(&mut self, unit: usize, further: isize) {
         budget::tick();
         match self.steps.last_mut() {
@@ -45,12 +48,16 @@ impl Corrections {
     /// Maps an output offset to the input offset.
     pub(crate) fn original(&self, unit: usize) -> usize {
         let known = self.steps.partition_point(|(from, _)| *from <= unit);
-        let further = known.checked_sub(1).and_then(|last| self.steps.get(last)).map_or(0, |(_, further)| *further);
+        let further = known
+            .checked_sub(1)
+            .and_then(|last| self.steps.get(last))
+            .map_or(0, |(_, further)| *further);
         unit.saturating_add_signed(further)
     }
 }
 
-/// Builds a filtered text piece by piece, with the corrections that Lucene's normalizing char filters record.
+/// Builds a filtered text piece by piece, with the corrections that Lucene's normalizing char
+/// filters record.
 #[derive(Default)]
 pub(crate) struct Rewritten {
     text: String,
@@ -73,15 +80,22 @@ impl Rewritten {
         self.keep(new);
         let new_length = self.units - start;
         if new_length < old_length {
-            self.corrections.add(self.units, further + (old_length - new_length).cast_signed());
+            self.corrections.add(
+                self.units,
+                further + (old_length - new_length).cast_signed(),
+            );
         }
         for extra in 1..=new_length.saturating_sub(old_length) {
-            self.corrections.add(start + extra, further - extra.cast_signed());
+            self.corrections
+                .add(start + extra, further - extra.cast_signed());
         }
     }
 
     pub(crate) fn finish(self) -> Filtered {
-        Filtered { text: self.text, corrections: self.corrections }
+        Filtered {
+            text: self.text,
+            corrections: self.corrections,
+        }
     }
 }
 
@@ -107,13 +121,27 @@ pub fn strip_html(text: &str) -> String {
 /// A setting is missing or invalid.
 pub(crate) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Arc<dyn CharFilter>>> {
     Ok(Some(match type_name {
-        "html_strip" => Arc::new(html_strip::HtmlStrip::new(section.list("escaped_tags").unwrap_or_default())),
+        "html_strip" => Arc::new(html_strip::HtmlStrip::new(
+            section.list("escaped_tags").unwrap_or_default(),
+        )),
         "mapping" => {
             // `# => x` is a rule, not a comment.
             let is_rule = |line: &str| !line.starts_with('#') || line.contains("=>");
-            let parse = |lines: &[String]| mapping::Mapping::new(&Vec::from_iter(lines.iter().filter(|line| is_rule(line)).cloned()));
-            let missing = || Error::illegal_argument("mapping requires either `mappings` or `mappings_path` to be configured");
-            Arc::new(section.parse_lines("mappings", is_rule, parse)?.ok_or_else(missing)?)
+            let parse = |lines: &[String]| {
+                mapping::Mapping::new(&Vec::from_iter(
+                    lines.iter().filter(|line| is_rule(line)).cloned(),
+                ))
+            };
+            let missing = || {
+                Error::illegal_argument(
+                    "mapping requires either `mappings` or `mappings_path` to be configured",
+                )
+            };
+            Arc::new(
+                section
+                    .parse_lines("mappings", is_rule, parse)?
+                    .ok_or_else(missing)?,
+            )
         }
         "add_regex_start_end_anchors" => Arc::new(anchors::Anchors),
         "pattern_replace" => Arc::new(pattern_replace::PatternReplace::new(section)?),

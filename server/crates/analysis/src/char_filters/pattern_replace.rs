@@ -26,7 +26,10 @@ impl PatternReplace {
             )));
         };
         let regex = JavaRegex::new(pattern, section.text("flags").unwrap_or_default())?;
-        Ok(PatternReplace { regex, replacement: section.text("replacement").unwrap_or_default().to_owned() })
+        Ok(PatternReplace {
+            regex,
+            replacement: section.text("replacement").unwrap_or_default().to_owned(),
+        })
     }
 }
 
@@ -44,12 +47,15 @@ impl CharFilter for PatternReplace {
         let mut written = 0_usize;
         let mut further = 0_isize;
         while let Some(groups) = self.regex.groups_at(text, at) {
-            let Some((start, end)) = groups.get(0) else { break };
+            let Some((start, end)) = groups.get(0) else {
+                break;
+            };
             let skipped = text.get(copied..start).unwrap_or_default();
             out.push_str(skipped);
             written += utf16_length(skipped);
             let before = out.len();
-            self.regex.expand(&self.replacement, text, &groups, &mut out);
+            self.regex
+                .expand(&self.replacement, text, &groups, &mut out);
             let replaced = utf16_length(out.get(before..).unwrap_or_default());
             let matched = utf16_length(text.get(start..end).unwrap_or_default());
             if replaced < matched {
@@ -66,6 +72,9 @@ impl CharFilter for PatternReplace {
             at = JavaRegex::after(text, (start, end));
         }
         out.push_str(text.get(copied..).unwrap_or_default());
-        Filtered { text: out, corrections }
+        Filtered {
+            text: out,
+            corrections,
+        }
     }
 }

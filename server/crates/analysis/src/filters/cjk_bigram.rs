@@ -20,7 +20,12 @@ struct CjkBigramExpander<'a> {
 
 impl ExpanderFactory for CjkBigram {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(CjkBigramExpander { settings: self, pending: None, is_paired: false, last_end: None })
+        Box::new(CjkBigramExpander {
+            settings: self,
+            pending: None,
+            is_paired: false,
+            last_end: None,
+        })
     }
 }
 
@@ -29,7 +34,13 @@ impl CjkBigramExpander<'_> {
         if let Some((letter, start, end)) = self.pending
             && (self.settings.unigrams || !self.is_paired)
         {
-            out.push_back(Word { text: letter.into(), start, end, kind: TokenKind::SINGLE, ..Word::default() });
+            out.push_back(Word {
+                text: letter.into(),
+                start,
+                end,
+                kind: TokenKind::SINGLE,
+                ..Word::default()
+            });
         }
     }
 
@@ -57,15 +68,31 @@ impl Expander for CjkBigramExpander<'_> {
         let mut at = word.start;
         for letter in word.text.chars() {
             let next = at + letter.len_utf16();
-            let (start, end) = if is_plain { (at, next) } else { (word.start, word.end) };
+            let (start, end) = if is_plain {
+                (at, next)
+            } else {
+                (word.start, word.end)
+            };
             at = next;
             if let Some((before, before_start, _)) = self.pending {
                 if self.settings.unigrams {
                     self.single(out);
                 }
                 let text = [before, letter].iter().collect();
-                let (increment, length) = if self.settings.unigrams { (0, 2) } else { (1, 1) };
-                out.push_back(Word { text, increment, length, start: before_start, end, kind: TokenKind::DOUBLE, ..Word::default() });
+                let (increment, length) = if self.settings.unigrams {
+                    (0, 2)
+                } else {
+                    (1, 1)
+                };
+                out.push_back(Word {
+                    text,
+                    increment,
+                    length,
+                    start: before_start,
+                    end,
+                    kind: TokenKind::DOUBLE,
+                    ..Word::default()
+                });
                 self.is_paired = true;
             }
             self.pending = Some((letter, start, end));

@@ -27,14 +27,22 @@ impl ConcatenateGraph {
     pub(super) fn read(section: &Section<'_>) -> Result<Self> {
         let separator = section.text("token_separator").unwrap_or(" ");
         if separator.chars().count() > 1 {
-            return Err(Error::illegal_argument("token_separator must be either empty or a single character"));
+            return Err(Error::illegal_argument(
+                "token_separator must be either empty or a single character",
+            ));
         }
         let expansions_max = section.count("max_graph_expansions", 100)?;
         if expansions_max > EXPANSIONS_MAX {
-            return Err(Error::illegal_argument(format!("max_graph_expansions must be at most [{EXPANSIONS_MAX}]")));
+            return Err(Error::illegal_argument(format!(
+                "max_graph_expansions must be at most [{EXPANSIONS_MAX}]"
+            )));
         }
         let preserve_position_increments = section.flag("preserve_position_increments", false)?;
-        Ok(ConcatenateGraph { separator: separator.to_owned(), expansions_max, preserve_position_increments })
+        Ok(ConcatenateGraph {
+            separator: separator.to_owned(),
+            expansions_max,
+            preserve_position_increments,
+        })
     }
 }
 
@@ -44,7 +52,10 @@ impl ExpanderFactory for ConcatenateGraph {
     }
 
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(Paths { settings: self, words: Vec::new() })
+        Box::new(Paths {
+            settings: self,
+            words: Vec::new(),
+        })
     }
 }
 
@@ -55,16 +66,33 @@ impl Expander for Paths<'_> {
     }
 
     fn finish(&mut self, out: &mut Queue, end: &mut End) {
-        let ConcatenateGraph { separator, expansions_max, preserve_position_increments } = self.settings;
+        let ConcatenateGraph {
+            separator,
+            expansions_max,
+            preserve_position_increments,
+        } = self.settings;
         // Each path has its text so far, and the position at which it continues.
         let mut paths = vec![(String::new(), 1)];
         for stacked in self.words.chunk_by(|a, b| a.0 == b.0) {
             let position = stacked[0].0;
-            for (text, next) in paths.extract_if(.., |(_, next)| *next <= position).collect::<Vec<_>>() {
+            for (text, next) in paths
+                .extract_if(.., |(_, next)| *next <= position)
+                .collect::<Vec<_>>()
+            {
                 budget::tick();
-                let gap = separator.repeat(usize::from(next > 1) + if *preserve_position_increments { position - next } else { 0 });
-                let taken = stacked.len().min(expansions_max.saturating_sub(paths.len()));
-                // The last token takes the text itself, so that a stream without alternatives costs linear time.
+                let gap = separator.repeat(
+                    usize::from(next > 1)
+                        + if *preserve_position_increments {
+                            position - next
+                        } else {
+                            0
+                        },
+                );
+                let taken = stacked
+                    .len()
+                    .min(expansions_max.saturating_sub(paths.len()));
+                // The last token takes the text itself, so that a stream without alternatives costs
+                // linear time.
                 for ((_, word), text) in stacked.iter().zip(std::iter::repeat_n(text, taken)) {
                     budget::tick();
                     paths.push((text + &gap + &word.text, position + word.length));
@@ -77,7 +105,12 @@ impl Expander for Paths<'_> {
             paths.clear();
         }
         for (number, (text, _)) in paths.into_iter().enumerate() {
-            out.push_back(Word { text, increment: usize::from(number == 0), end: end.offset, ..Word::default() });
+            out.push_back(Word {
+                text,
+                increment: usize::from(number == 0),
+                end: end.offset,
+                ..Word::default()
+            });
         }
     }
 }

@@ -51,7 +51,13 @@ struct KeepExpander {
 
 impl ExpanderFactory for Keep {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(KeepExpander { judge: ScriptEvaluator { script: self.0.runner(), positions: 0 }, empty: 0 })
+        Box::new(KeepExpander {
+            judge: ScriptEvaluator {
+                script: self.0.runner(),
+                positions: 0,
+            },
+            empty: 0,
+        })
     }
 }
 
@@ -73,7 +79,8 @@ impl Expander for KeepExpander {
 struct ConditionExpander<'a> {
     judge: ScriptEvaluator,
     filters: &'a [Filter],
-    /// The latest consecutive tokens that satisfy the script. The filters see them as a token stream of their own.
+    /// The latest consecutive tokens that satisfy the script. The filters see them as a token
+    /// stream of their own.
     run: Vec<Word>,
     /// The position gap that the filters left before the next token.
     empty: usize,
@@ -85,8 +92,16 @@ impl ExpanderFactory for Condition {
     }
 
     fn start(&self) -> Box<dyn Expander + '_> {
-        let judge = ScriptEvaluator { script: self.script.runner(), positions: 0 };
-        Box::new(ConditionExpander { judge, filters: &self.filters, run: Vec::new(), empty: 0 })
+        let judge = ScriptEvaluator {
+            script: self.script.runner(),
+            positions: 0,
+        };
+        Box::new(ConditionExpander {
+            judge,
+            filters: &self.filters,
+            run: Vec::new(),
+            empty: 0,
+        })
     }
 }
 
@@ -158,7 +173,16 @@ mod tests {
             let position_increment = 1;
             let position_length = 1;
             let keyword = false;
-            let token = TokenView { term, position, position_increment, position_length, start_offset, end_offset, token_type, keyword };
+            let token = TokenView {
+                term,
+                position,
+                position_increment,
+                position_length,
+                start_offset,
+                end_offset,
+                token_type,
+                keyword,
+            };
             runner.set(0, token.value());
             if runner.run_bool(&mut NoDocument).map_err(reason)? {
                 wanted.push(*term);
@@ -174,7 +198,10 @@ mod tests {
             ("token.getTerm().length() > 3", "quick1"),
             ("token.term.length()>1&&token.type=='<NUM>'", "12"),
             ("return token.position % 2 == 0;", "a quick1 été"),
-            ("if (token.position >> 1 == 0) { return true } false", "a bb"),
+            (
+                "if (token.position >> 1 == 0) { return true } false",
+                "a bb",
+            ),
             ("token.isKeyword()", ""),
             ("token.startOffset > 3 && token.endOffset < 17", "quick1 12"),
             ("token.term == 'a'", ""),
@@ -202,28 +229,62 @@ mod tests {
 
     #[test]
     fn the_scripts_of_indices_from_earlier_releases_still_compile() {
-        for script in ["token.position > 4.", "token.position > 4.d", "token.position > 4.e0", "token.position == 5 || false && 1 / 0 == 1"]
-        {
+        for script in [
+            "token.position > 4.",
+            "token.position > 4.d",
+            "token.position > 4.e0",
+            "token.position == 5 || false && 1 / 0 == 1",
+        ] {
             assert_eq!(wanted(script).as_deref(), Ok("Foo"), "{script}");
         }
-        assert_eq!(wanted(&["token.type =~ /<NUM/"; 101].join(" || ")).as_deref(), Ok("12"));
+        assert_eq!(
+            wanted(&["token.type =~ /<NUM/"; 101].join(" || ")).as_deref(),
+            Ok("12")
+        );
     }
 
     #[test]
     fn scripts_that_opensearch_rejects_are_rejected() {
         for (script, reason) in [
-            ("token.term.length()", "Cannot cast from [int] to [boolean]."),
-            ("token.term =~ /^a/", "Cannot cast from [java.lang.CharSequence] to [java.lang.String]."),
+            (
+                "token.term.length()",
+                "Cannot cast from [int] to [boolean].",
+            ),
+            (
+                "token.term =~ /^a/",
+                "Cannot cast from [java.lang.CharSequence] to [java.lang.String].",
+            ),
             ("token.term.length() >", "unexpected end of script."),
             ("token.position > 0 || token.position / 0 == 1", "/ by zero"),
-            ("token.term.charAt(1) == 1", "Index 1 out of bounds for length 1"),
-            ("token.type.substring(4,1) == 'NUM'", "Range [4, 1) out of bounds for length 10"),
+            (
+                "token.term.charAt(1) == 1",
+                "Index 1 out of bounds for length 1",
+            ),
+            (
+                "token.type.substring(4,1) == 'NUM'",
+                "Range [4, 1) out of bounds for length 10",
+            ),
         ] {
             assert_eq!(wanted(script).unwrap_err(), reason, "{script}");
         }
-        let types = ["token.term.startsWith('a')", "token.term.charAt(3) == 'c'", "token.position == '1'", "1 < 2 < 3", "'a' > 'b'"];
-        let words =
-            ["", "return", "token.foo", "token.position > 0;;", "(true", "true)", "2147483648 == 1", "'abc", "/a(/.matcher('a').find()"];
+        let types = [
+            "token.term.startsWith('a')",
+            "token.term.charAt(3) == 'c'",
+            "token.position == '1'",
+            "1 < 2 < 3",
+            "'a' > 'b'",
+        ];
+        let words = [
+            "",
+            "return",
+            "token.foo",
+            "token.position > 0;;",
+            "(true",
+            "true)",
+            "2147483648 == 1",
+            "'abc",
+            "/a(/.matcher('a').find()",
+        ];
         for script in types.iter().chain(&words) {
             assert!(compile(script).is_err(), "{script}");
         }

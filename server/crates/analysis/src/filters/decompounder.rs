@@ -1,4 +1,5 @@
-//! `dictionary_decompounder` and `hyphenation_decompounder`: add the words of a list that a compound word contains.
+//! `dictionary_decompounder` and `hyphenation_decompounder`: add the words of a list that a
+//! compound word contains.
 
 use super::hyphenation::Hyphenator;
 use super::words::WordSet;
@@ -23,11 +24,18 @@ pub(super) struct Decompounder {
 impl Decompounder {
     pub(super) fn read(section: &Section<'_>) -> Result<Self> {
         let missing = || {
-            Error::illegal_argument(format!("word_list must be provided for [{}], either as a path to a file, or directly", section.name()))
+            Error::illegal_argument(format!(
+                "word_list must be provided for [{}], either as a path to a file, or directly",
+                section.name()
+            ))
         };
         let words = section.words("word_list")?.ok_or_else(missing)?;
         // A part of a hyphenated word may end in a linking letter.
-        let longest = words.iter().map(|word| word.chars().count() + 1).max().unwrap_or(0);
+        let longest = words
+            .iter()
+            .map(|word| word.chars().count() + 1)
+            .max()
+            .unwrap_or(0);
         Ok(Decompounder {
             words: WordSet::new(words, section.flag("word_list_case", false)?),
             word_size_min: section.count("min_word_size", 5)?,
@@ -51,16 +59,32 @@ impl ExpanderFactory for Decompounder {
 
 impl Expander for &Decompounder {
     fn push(&mut self, word: Word, out: &mut Queue) {
-        let bounds: Vec<usize> = word.text.char_indices().map(|(at, _)| at).chain([word.text.len()]).collect();
+        let bounds: Vec<usize> = word
+            .text
+            .char_indices()
+            .map(|(at, _)| at)
+            .chain([word.text.len()])
+            .collect();
         out.push_back(word.clone());
-        let start_count = if bounds.len() > self.word_size_min { bounds.len() } else { 0 };
+        let start_count = if bounds.len() > self.word_size_min {
+            bounds.len()
+        } else {
+            0
+        };
         for start in 0..start_count {
             budget::spend(self.subword_size_max);
             let parts = (self.subword_size_min..=self.subword_size_max)
                 .map_while(|size| Some(&word.text[bounds[start]..*bounds.get(start + size)?]));
             let known: Vec<&str> = parts.filter(|part| self.words.contains(part)).collect();
-            let skipped = if self.only_longest_match { known.len().saturating_sub(1) } else { 0 };
-            out.extend(known[skipped..].iter().map(|part| Word { increment: 0, ..word.with_text(*part) }));
+            let skipped = if self.only_longest_match {
+                known.len().saturating_sub(1)
+            } else {
+                0
+            };
+            out.extend(known[skipped..].iter().map(|part| Word {
+                increment: 0,
+                ..word.with_text(*part)
+            }));
         }
     }
 }
@@ -80,7 +104,9 @@ impl HyphenationDecompounder {
     pub(super) fn read(section: &Section<'_>) -> Result<Self> {
         let common = Decompounder::read(section)?;
         let Some(path) = section.text("hyphenation_patterns_path") else {
-            return Err(Error::illegal_argument("hyphenation_patterns_path is a required setting."));
+            return Err(Error::illegal_argument(
+                "hyphenation_patterns_path is a required setting.",
+            ));
         };
         let invalid = |why: String| Error::IllegalArgument {
             reason: "Exception while reading hyphenation_patterns_path.".to_owned(),
@@ -90,20 +116,33 @@ impl HyphenationDecompounder {
         let hyphenator = Hyphenator::parse(&file).map_err(invalid)?;
         let no_sub_matches = section.flag("no_sub_matches", false)?;
         let no_overlapping_matches = section.flag("no_overlapping_matches", false)?;
-        Ok(HyphenationDecompounder { common, hyphenator, no_sub_matches, no_overlapping_matches })
+        Ok(HyphenationDecompounder {
+            common,
+            hyphenator,
+            no_sub_matches,
+            no_overlapping_matches,
+        })
     }
 
-    /// Returns the word of the list that `part` is, with or without a linking letter such as the `s` of `Arbeitszeit`.
+    /// Returns the word of the list that `part` is, with or without a linking letter such as the
+    /// `s` of `Arbeitszeit`.
     fn known<'w>(&self, part: &'w str) -> Option<&'w str> {
         let shorter = &part[..part.char_indices().next_back()?.0];
-        [part, shorter].into_iter().find(|word| self.common.words.contains(word))
+        [part, shorter]
+            .into_iter()
+            .find(|word| self.common.words.contains(word))
     }
 
     fn subwords<'w>(&self, word: &'w str) -> Vec<&'w str> {
-        let bounds: Vec<usize> = word.char_indices().map(|(at, _)| at).chain([word.len()]).collect();
+        let bounds: Vec<usize> = word
+            .char_indices()
+            .map(|(at, _)| at)
+            .chain([word.len()])
+            .collect();
         let length = bounds.len() - 1;
         let mut found = Vec::new();
-        let only_longest = self.common.only_longest_match || self.no_sub_matches || self.no_overlapping_matches;
+        let only_longest =
+            self.common.only_longest_match || self.no_sub_matches || self.no_overlapping_matches;
         if length < self.common.word_size_min || (only_longest && self.known(word).is_some()) {
             return found;
         }
@@ -115,7 +154,11 @@ impl HyphenationDecompounder {
             if self.no_overlapping_matches && first < covered {
                 continue;
             }
-            let after = if self.no_sub_matches { covered.max(first) } else { first };
+            let after = if self.no_sub_matches {
+                covered.max(first)
+            } else {
+                first
+            };
             for last in (after + 1..syllables.len().min(first + size_max + 2)).rev() {
                 budget::tick();
                 let size = syllables[last].saturating_sub(start);
@@ -146,6 +189,9 @@ impl ExpanderFactory for HyphenationDecompounder {
 impl Expander for &HyphenationDecompounder {
     fn push(&mut self, word: Word, out: &mut Queue) {
         out.push_back(word.clone());
-        out.extend(self.subwords(&word.text).into_iter().map(|part| Word { increment: 0, ..word.with_text(part) }));
+        out.extend(self.subwords(&word.text).into_iter().map(|part| Word {
+            increment: 0,
+            ..word.with_text(part)
+        }));
     }
 }

@@ -6,10 +6,15 @@ use crate::token::Word;
 use foldhash::HashMap;
 use std::sync::LazyLock;
 
-/// The ASCII replacement of each character. Each line of the file has a replacement and the characters that fold to it.
+/// The ASCII replacement of each character. Each line of the file has a replacement and the
+/// characters that fold to it.
 static TABLE: LazyLock<HashMap<char, &'static str>> = LazyLock::new(|| {
-    let lines = include_str!("folding.txt").lines().filter_map(|line| line.split_once('\t'));
-    lines.flat_map(|(plain, letters)| letters.chars().map(move |letter| (letter, plain))).collect()
+    let lines = include_str!("folding.txt")
+        .lines()
+        .filter_map(|line| line.split_once('\t'));
+    lines
+        .flat_map(|(plain, letters)| letters.chars().map(move |letter| (letter, plain)))
+        .collect()
 });
 
 /// Folds each token.
@@ -18,7 +23,11 @@ pub(crate) struct AsciiFolding;
 
 /// Returns the folded text, or `None` if it is unchanged.
 pub(crate) fn folded(text: &str) -> Option<String> {
-    if text.is_ascii() || !text.chars().any(|letter| !letter.is_ascii() && TABLE.contains_key(&letter)) {
+    if text.is_ascii()
+        || !text
+            .chars()
+            .any(|letter| !letter.is_ascii() && TABLE.contains_key(&letter))
+    {
         return None;
     }
     let mut out = buffers::take();
@@ -66,7 +75,10 @@ impl Expander for PreserveOriginalExpander {
         match folded(&word.text) {
             Some(text) => {
                 out.push_back(word.with_text(text));
-                out.push_back(Word { increment: 0, ..word });
+                out.push_back(Word {
+                    increment: 0,
+                    ..word
+                });
             }
             None => out.push_back(word),
         }
@@ -79,7 +91,12 @@ mod tests {
 
     #[test]
     fn diacritics_are_removed() {
-        for (word, expected) in [("Café", "Cafe"), ("Straße", "Strasse"), ("Ærø", "AEro"), ("⑴", "(1)")] {
+        for (word, expected) in [
+            ("Café", "Cafe"),
+            ("Straße", "Strasse"),
+            ("Ærø", "AEro"),
+            ("⑴", "(1)"),
+        ] {
             assert_eq!(folded(word).as_deref(), Some(expected));
         }
         assert_eq!(folded("日本"), None);

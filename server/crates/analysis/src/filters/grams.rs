@@ -30,20 +30,32 @@ impl ExpanderFactory for Grams {
     }
 
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(GramsExpander { grams: *self, increment: 0 })
+        Box::new(GramsExpander {
+            grams: *self,
+            increment: 0,
+        })
     }
 }
 
 impl Expander for GramsExpander {
     fn push(&mut self, word: Word, out: &mut Queue) {
-        let Grams { min, max, only_edges, preserve_original } = self.grams;
+        let Grams {
+            min,
+            max,
+            only_edges,
+            preserve_original,
+        } = self.grams;
         self.increment += word.increment;
-        let mut bounds: SmallVec<[usize; 32]> = word.text.char_indices().map(|(byte, _)| byte).collect();
+        let mut bounds: SmallVec<[usize; 32]> =
+            word.text.char_indices().map(|(byte, _)| byte).collect();
         bounds.push(word.text.len());
         let length = bounds.len() - 1;
         if length < min {
             if preserve_original {
-                out.push_back(Word { increment: std::mem::take(&mut self.increment), ..word });
+                out.push_back(Word {
+                    increment: std::mem::take(&mut self.increment),
+                    ..word
+                });
             } else {
                 buffers::recycle(word.text);
             }
@@ -53,11 +65,17 @@ impl Expander for GramsExpander {
         for (number, start) in bounds.iter().take(starts).enumerate() {
             for end in bounds.iter().skip(number + min).take(max + 1 - min) {
                 let piece = word.text.get(*start..*end).unwrap_or_default();
-                out.push_back(Word { increment: std::mem::take(&mut self.increment), ..word.with_copy(piece) });
+                out.push_back(Word {
+                    increment: std::mem::take(&mut self.increment),
+                    ..word.with_copy(piece)
+                });
             }
         }
         if preserve_original && length > max {
-            out.push_back(Word { increment: std::mem::take(&mut self.increment), ..word });
+            out.push_back(Word {
+                increment: std::mem::take(&mut self.increment),
+                ..word
+            });
         } else {
             buffers::recycle(word.text);
         }

@@ -10,7 +10,8 @@ use std::collections::HashMap;
 pub(super) struct Hyphenator {
     /// The letters of the language, each with the form that patterns use.
     classes: HashMap<char, char>,
-    /// The weight before each letter of a pattern and after its last. The highest weight counts, and an odd one is a hyphen.
+    /// The weight before each letter of a pattern and after its last. The highest weight counts,
+    /// and an odd one is a hyphen.
     patterns: HashMap<Vec<char>, Vec<u8>>,
     longest: usize,
     /// Words with their hyphens.
@@ -21,11 +22,19 @@ impl Hyphenator {
     pub(super) fn parse(file: &[u8]) -> Result<Hyphenator, String> {
         let text = declared_encoding(file).unwrap_or(UTF_8).decode(file).0;
         // The parser's message quotes the file, which the caller may not be allowed to read.
-        let (sections, hyphen) = sections(&text).map_err(|_| "it is not well-formed XML".to_owned())?;
-        let entries = |name: &str| sections.get(name).into_iter().flat_map(|text| text.split_whitespace());
+        let (sections, hyphen) =
+            sections(&text).map_err(|_| "it is not well-formed XML".to_owned())?;
+        let entries = |name: &str| {
+            sections
+                .get(name)
+                .into_iter()
+                .flat_map(|text| text.split_whitespace())
+        };
         let mut hyphenator = Hyphenator::default();
         for class in entries("classes") {
-            hyphenator.classes.extend(class.chars().zip(class.chars().take(1).cycle()));
+            hyphenator
+                .classes
+                .extend(class.chars().zip(class.chars().take(1).cycle()));
         }
         for pattern in entries("patterns") {
             let mut letters = Vec::new();
@@ -51,22 +60,37 @@ impl Hyphenator {
             hyphens.retain(|at| *at > 0 && at + 1 < letters.len());
             hyphenator.exceptions.insert(letters, hyphens);
         }
-        if hyphenator.patterns.is_empty() { Err("there are no patterns".to_owned()) } else { Ok(hyphenator) }
+        if hyphenator.patterns.is_empty() {
+            Err("there are no patterns".to_owned())
+        } else {
+            Ok(hyphenator)
+        }
     }
 
-    /// Returns the bounds of the syllables of a word, in characters; none unless it has several. Other characters than letters may only
-    /// stand at its ends.
+    /// Returns the bounds of the syllables of a word, in characters; none unless it has several.
+    /// Other characters than letters may only stand at its ends.
     pub(super) fn syllables(&self, word: &str) -> Vec<usize> {
         let is_other = |letter: char| !self.classes.contains_key(&letter);
         let skipped = word.chars().take_while(|letter| is_other(*letter)).count();
-        let letters: Option<Vec<char>> = word.trim_matches(is_other).chars().map(|letter| self.classes.get(&letter).copied()).collect();
+        let letters: Option<Vec<char>> = word
+            .trim_matches(is_other)
+            .chars()
+            .map(|letter| self.classes.get(&letter).copied())
+            .collect();
         let letters = letters.unwrap_or_default();
-        let hyphens = self.exceptions.get(&letters).cloned().unwrap_or_else(|| self.hyphens(&letters));
+        let hyphens = self
+            .exceptions
+            .get(&letters)
+            .cloned()
+            .unwrap_or_else(|| self.hyphens(&letters));
         if hyphens.is_empty() {
             return hyphens;
         }
         // As in Lucene, the outer bounds are not moved past the skipped characters.
-        [0].into_iter().chain(hyphens.into_iter().map(|at| at + skipped)).chain([letters.len()]).collect()
+        [0].into_iter()
+            .chain(hyphens.into_iter().map(|at| at + skipped))
+            .chain([letters.len()])
+            .collect()
     }
 
     fn hyphens(&self, letters: &[char]) -> Vec<usize> {
@@ -75,15 +99,22 @@ impl Hyphenator {
         for start in 0..marked.len() {
             let pieces = (1..=self.longest).map_while(|length| marked.get(start..start + length));
             for weights in pieces.filter_map(|piece| self.patterns.get(piece)) {
-                highest[start..].iter_mut().zip(weights).for_each(|(known, weight)| *known = (*known).max(*weight));
+                highest[start..]
+                    .iter_mut()
+                    .zip(weights)
+                    .for_each(|(known, weight)| *known = (*known).max(*weight));
             }
         }
-        (1..letters.len()).filter(|at| highest[at + 1] % 2 == 1).collect()
+        (1..letters.len())
+            .filter(|at| highest[at + 1] % 2 == 1)
+            .collect()
     }
 }
 
 fn declared_encoding(file: &[u8]) -> Option<&'static Encoding> {
-    let Ok(Event::Decl(declaration)) = Reader::from_reader(file).read_event() else { return None };
+    let Ok(Event::Decl(declaration)) = Reader::from_reader(file).read_event() else {
+        return None;
+    };
     Encoding::for_label(&declaration.encoding()?.ok()?)
 }
 
@@ -100,7 +131,9 @@ fn sections(xml: &str) -> quick_xml::Result<(HashMap<String, String>, char)> {
                 match element.name().as_ref() {
                     b"hyphen-char" => {
                         let value = element.try_get_attribute("value")?;
-                        hyphen = value.and_then(|value| String::from_utf8_lossy(&value.value).chars().next()).unwrap_or(hyphen);
+                        hyphen = value
+                            .and_then(|value| String::from_utf8_lossy(&value.value).chars().next())
+                            .unwrap_or(hyphen);
                     }
                     b"hyphen" => sections.entry(open.clone()).or_default().push(hyphen),
                     name => open = String::from_utf8_lossy(name).into_owned(),
@@ -109,7 +142,9 @@ fn sections(xml: &str) -> quick_xml::Result<(HashMap<String, String>, char)> {
             }
             Event::Text(text) => text.decode()?.into_owned(),
             Event::CData(text) => text.decode()?.into_owned(),
-            Event::GeneralRef(name) => quick_xml::escape::unescape(&format!("&{};", name.decode()?))?.into_owned(),
+            Event::GeneralRef(name) => {
+                quick_xml::escape::unescape(&format!("&{};", name.decode()?))?.into_owned()
+            }
             _ => continue,
         };
         sections.entry(open.clone()).or_default().push_str(&text);

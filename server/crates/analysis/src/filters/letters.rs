@@ -1,5 +1,5 @@
-//! Filters that change the characters of a token: `lowercase`, `uppercase`, `trim`, `reverse`, `truncate`, `length`, `decimal_digit`,
-//! `apostrophe`, `classic`, `elision`, `cjk_width`.
+//! Filters that change the characters of a token: `lowercase`, `uppercase`, `trim`, `reverse`,
+//! `truncate`, `length`, `decimal_digit`, `apostrophe`, `classic`, `elision`, `cjk_width`.
 
 use crate::buffers;
 use crate::chain::{Caching, FilterOutcome, WordFilter, utf16_length};
@@ -19,7 +19,11 @@ pub(crate) enum Lowercase {
 
 impl WordFilter for Lowercase {
     fn caching(&self) -> Caching {
-        if *self == Lowercase::Plain { Caching::Allowed } else { Caching::Wanted }
+        if *self == Lowercase::Plain {
+            Caching::Allowed
+        } else {
+            Caching::Wanted
+        }
     }
 
     fn keeps_initial(&self) -> bool {
@@ -62,12 +66,26 @@ fn irish(text: &mut String) {
     let mut letters = text.chars();
     let first = letters.next();
     let second = letters.next();
-    let vowel = second.is_some_and(|letter| matches!(letter, 'A' | 'E' | 'I' | 'O' | 'U' | 'Á' | 'É' | 'Í' | 'Ó' | 'Ú'));
-    let small = |letter: char| if u32::from(letter) < 0x1_0000 { lowercase(letter) } else { letter };
+    let vowel = second.is_some_and(|letter| {
+        matches!(
+            letter,
+            'A' | 'E' | 'I' | 'O' | 'U' | 'Á' | 'É' | 'Í' | 'Ó' | 'Ú'
+        )
+    });
+    let small = |letter: char| {
+        if u32::from(letter) < 0x1_0000 {
+            lowercase(letter)
+        } else {
+            letter
+        }
+    };
     let lowered: String = match first {
         Some(prefix @ ('t' | 'n')) if vowel => {
             let rest = text.get(prefix.len_utf8()..).unwrap_or_default();
-            [prefix, '-'].into_iter().chain(rest.chars().map(small)).collect()
+            [prefix, '-']
+                .into_iter()
+                .chain(rest.chars().map(small))
+                .collect()
         }
         _ => text.chars().map(small).collect(),
     };
@@ -84,7 +102,10 @@ fn turkish(text: &mut String) {
         match letter {
             'I' => {
                 // Other combining marks may come between the letter and its dot.
-                let marks = letters.iter().skip(at).take_while(|letter| is_mark(**letter));
+                let marks = letters
+                    .iter()
+                    .skip(at)
+                    .take_while(|letter| is_mark(**letter));
                 match marks.clone().position(|mark| *mark == '\u{307}') {
                     Some(dot) => {
                         out.push('i');
@@ -190,7 +211,11 @@ impl WordFilter for Length {
     }
 
     fn apply(&self, word: &mut Word) -> FilterOutcome {
-        if (self.min..=self.max).contains(&utf16_length(&word.text)) { FilterOutcome::Kept } else { FilterOutcome::Dropped }
+        if (self.min..=self.max).contains(&utf16_length(&word.text)) {
+            FilterOutcome::Kept
+        } else {
+            FilterOutcome::Dropped
+        }
     }
 }
 
@@ -222,9 +247,17 @@ fn ascii_digit(letter: char) -> char {
         return letter;
     }
     // The ten digits of a script are consecutive code points, and such ranges may be adjacent.
-    let before = (1..).take_while(|back| u32::from(letter).checked_sub(*back).and_then(char::from_u32).is_some_and(is_digit));
+    let before = (1..).take_while(|back| {
+        u32::from(letter)
+            .checked_sub(*back)
+            .and_then(char::from_u32)
+            .is_some_and(is_digit)
+    });
     let value = before.count() % 10;
-    u32::try_from(value).ok().and_then(|value| char::from_digit(value, 10)).unwrap_or(letter)
+    u32::try_from(value)
+        .ok()
+        .and_then(|value| char::from_digit(value, 10))
+        .unwrap_or(letter)
 }
 
 /// Removes the first apostrophe and everything after it.
@@ -250,7 +283,9 @@ impl WordFilter for Classic {
     }
 
     fn apply(&self, word: &mut Word) -> FilterOutcome {
-        if word.kind == TokenKind::APOSTROPHE && (word.text.ends_with("'s") || word.text.ends_with("'S")) {
+        if word.kind == TokenKind::APOSTROPHE
+            && (word.text.ends_with("'s") || word.text.ends_with("'S"))
+        {
             word.text.truncate(word.text.len() - 2);
         } else if word.kind == TokenKind::ACRONYM {
             word.text.retain(|letter| letter != '.');
@@ -279,7 +314,8 @@ impl WordFilter for Elision {
         if let Some(at) = word.text.find(['\'', '\u{2019}']) {
             let article = word.text.get(..at).unwrap_or_default();
             let known = if self.ignore_case {
-                self.articles.contains(&article.chars().map(lowercase).collect::<String>())
+                self.articles
+                    .contains(&article.chars().map(lowercase).collect::<String>())
             } else {
                 self.articles.contains(article)
             };
@@ -298,8 +334,7 @@ impl WordFilter for Elision {
 pub(crate) struct CjkWidth;
 
 /// The fullwidth forms of the katakana from U+FF65 on.
-const WIDE_KATAKANA: &str =
-    "・ヲァィゥェォャュョッーアイウエオカキクケコサシスセソタチツテトナニヌネノハヒフヘホマミムメモヤユヨラリルレロワン\u{3099}\u{309A}";
+const WIDE_KATAKANA: &str = "・ヲァィゥェォャュョッーアイウエオカキクケコサシスセソタチツテトナニヌネノハヒフヘホマミムメモヤユヨラリルレロワン\u{3099}\u{309A}";
 
 impl WordFilter for CjkWidth {
     fn normalizes(&self) -> bool {
@@ -307,14 +342,20 @@ impl WordFilter for CjkWidth {
     }
 
     fn apply(&self, word: &mut Word) -> FilterOutcome {
-        if !word.text.chars().any(|letter| matches!(letter, '\u{FF01}'..='\u{FF5E}' | '\u{FF65}'..='\u{FF9F}')) {
+        if !word
+            .text
+            .chars()
+            .any(|letter| matches!(letter, '\u{FF01}'..='\u{FF5E}' | '\u{FF65}'..='\u{FF9F}'))
+        {
             return FilterOutcome::Kept;
         }
         let mut out = String::with_capacity(word.text.len());
         for letter in word.text.chars() {
             let code = u32::from(letter);
             match letter {
-                '\u{FF01}'..='\u{FF5E}' => out.push(char::from_u32(code - 0xFEE0).unwrap_or(letter)),
+                '\u{FF01}'..='\u{FF5E}' => {
+                    out.push(char::from_u32(code - 0xFEE0).unwrap_or(letter))
+                }
                 '\u{FF9E}' | '\u{FF9F}' => {
                     let before = out.chars().next_back();
                     match before.and_then(|before| voiced(before, letter == '\u{FF9E}')) {
@@ -335,18 +376,24 @@ impl WordFilter for CjkWidth {
 }
 
 fn wide(code: u32) -> Option<char> {
-    WIDE_KATAKANA.chars().nth(usize::try_from(code - 0xFF65).ok()?)
+    WIDE_KATAKANA
+        .chars()
+        .nth(usize::try_from(code - 0xFF65).ok()?)
 }
 
 /// Combines a kana with the voiced or semi-voiced sound mark.
 fn voiced(letter: char, fully: bool) -> Option<char> {
     if !fully {
-        return matches!(letter, 'ハ' | 'ヒ' | 'フ' | 'ヘ' | 'ホ').then(|| char::from_u32(u32::from(letter) + 2)).flatten();
+        return matches!(letter, 'ハ' | 'ヒ' | 'フ' | 'ヘ' | 'ホ')
+            .then(|| char::from_u32(u32::from(letter) + 2))
+            .flatten();
     }
     match letter {
         'ウ' => Some('ヴ'),
-        'カ' | 'キ' | 'ク' | 'ケ' | 'コ' | 'サ' | 'シ' | 'ス' | 'セ' | 'ソ' | 'タ' | 'チ' | 'ツ' | 'テ' | 'ト' | 'ハ' | 'ヒ' | 'フ'
-        | 'ヘ' | 'ホ' | 'ヽ' => char::from_u32(u32::from(letter) + 1),
+        'カ' | 'キ' | 'ク' | 'ケ' | 'コ' | 'サ' | 'シ' | 'ス' | 'セ' | 'ソ' | 'タ' | 'チ'
+        | 'ツ' | 'テ' | 'ト' | 'ハ' | 'ヒ' | 'フ' | 'ヘ' | 'ホ' | 'ヽ' => {
+            char::from_u32(u32::from(letter) + 1)
+        }
         'ワ' => Some('ヷ'),
         'ヰ' => Some('ヸ'),
         'ヱ' => Some('ヹ'),
@@ -360,14 +407,20 @@ mod tests {
     use super::*;
 
     fn after(filter: &dyn WordFilter, text: &str) -> String {
-        let mut word = Word { text: text.to_owned(), ..Word::default() };
+        let mut word = Word {
+            text: text.to_owned(),
+            ..Word::default()
+        };
         filter.apply(&mut word);
         word.text
     }
 
     #[test]
     fn lowercase_follows_the_rules_of_the_language() {
-        assert_eq!(after(&Lowercase::Turkish, "ISPARTA İZMİR I\u{307}x"), "ısparta izmir ix");
+        assert_eq!(
+            after(&Lowercase::Turkish, "ISPARTA İZMİR I\u{307}x"),
+            "ısparta izmir ix"
+        );
         assert_eq!(after(&Lowercase::Greek, "ΆΪΣς"), "αισσ");
         assert_eq!(after(&Lowercase::Irish, "nAthair tSEAN"), "n-athair tsean");
         assert_eq!(after(&Lowercase::Plain, "Ünï İ"), "ünï i");

@@ -33,14 +33,23 @@ impl ExpanderFactory for MinHash {
     }
 
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(MinHashExpander { settings: *self, sets: vec![vec![BTreeSet::new(); self.buckets]; self.hashes], any: false, end: 0 })
+        Box::new(MinHashExpander {
+            settings: *self,
+            sets: vec![vec![BTreeSet::new(); self.buckets]; self.hashes],
+            any: false,
+            end: 0,
+        })
     }
 }
 
 impl Expander for MinHashExpander {
     fn push(&mut self, word: Word, _out: &mut Queue) {
         (self.any, self.end) = (true, word.end);
-        let bytes: Vec<u8> = word.text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let bytes: Vec<u8> = word
+            .text
+            .encode_utf16()
+            .flat_map(u16::to_le_bytes)
+            .collect();
         let hash = murmur3_128(&bytes);
         let buckets = self.settings.buckets as u64;
         let bucket_size = (1_u64 << 32).div_ceil(buckets.max(1));
@@ -68,8 +77,15 @@ impl Expander for MinHashExpander {
         for (number, buckets) in self.sets.iter().enumerate() {
             for bucket in 0..buckets.len() {
                 let own = buckets.get(bucket).filter(|set| !set.is_empty());
-                let neighbour =
-                    || buckets.iter().cycle().skip(bucket).take(buckets.len()).inspect(|_| budget::tick()).find(|set| !set.is_empty());
+                let neighbour = || {
+                    buckets
+                        .iter()
+                        .cycle()
+                        .skip(bucket)
+                        .take(buckets.len())
+                        .inspect(|_| budget::tick())
+                        .find(|set| !set.is_empty())
+                };
                 let set = match own {
                     Some(set) => Some(set),
                     None if self.settings.rotates => neighbour(),
@@ -78,7 +94,13 @@ impl Expander for MinHashExpander {
                 for hash in set.into_iter().flatten() {
                     budget::tick();
                     let text = text_of(*hash, many.then_some(number));
-                    out.push_back(Word { text, increment, end: self.end, kind: TokenKind::MIN_HASH, ..Word::default() });
+                    out.push_back(Word {
+                        text,
+                        increment,
+                        end: self.end,
+                        kind: TokenKind::MIN_HASH,
+                        ..Word::default()
+                    });
                     increment = 0;
                 }
             }

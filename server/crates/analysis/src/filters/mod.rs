@@ -1,9 +1,11 @@
 //! Token filters, which change, remove or add tokens after the tokenizer.
 //!
-//! *What it is*: a catalogue, one file per family. · *Types to know*: [`Part`] (a filter that may still depend on other filters),
-//! [`super::chain::Filter`]. · **Invariants**: a filter is built from settings alone and never fails on a text; it takes time linear in the
-//! text and in its output; a removed token leaves a position gap unless the filter says otherwise. · *How it fails*: bad settings when the
-//! index is created. · *How it is tested*: table tests beside the code and in `analysis/registry_tests.rs`, against OpenSearch's output.
+//! *What it is*: a catalogue, one file per family. · *Types to know*: [`Part`] (a filter that may
+//! still depend on other filters), [`super::chain::Filter`]. · **Invariants**: a filter is built
+//! from settings alone and never fails on a text; it takes time linear in the text and in its
+//! output; a removed token leaves a position gap unless the filter says otherwise. · *How it
+//! fails*: bad settings when the index is created. · *How it is tested*: table tests beside the
+//! code and in `analysis/registry_tests.rs`, against OpenSearch's output.
 
 mod cjk_bigram;
 mod concatenate;
@@ -55,9 +57,15 @@ pub(crate) enum Part {
     /// Synonyms, whose rules are analyzed with the tokenizer and the preceding filters.
     Synonyms(SynonymSettings),
     /// Several chains of named filters.
-    Multiplexer { chains: Vec<String>, preserve_original: bool },
+    Multiplexer {
+        chains: Vec<String>,
+        preserve_original: bool,
+    },
     /// Named filters for the tokens that satisfy a script.
-    Condition { script: Compiled, filters: Vec<String> },
+    Condition {
+        script: Compiled,
+        filters: Vec<String>,
+    },
 }
 
 /// The maximum number of hashes that `min_hash` keeps per text.
@@ -88,22 +96,37 @@ pub(crate) fn needs_settings(type_name: &str) -> bool {
 
 /// Whether a filter only changes characters, so that a normalizer may use it.
 pub(crate) fn is_for_normalizers(type_name: &str) -> bool {
-    matches!(type_name, "lowercase" | "uppercase" | "asciifolding" | "trim" | "elision" | "decimal_digit" | "cjk_width" | "pattern_replace")
-        || matches!(type_name, "icu_folding" | "icu_normalizer" | "icu_transform" | "truncate_norm")
-        || Normalization::named(type_name).is_some()
+    matches!(
+        type_name,
+        "lowercase"
+            | "uppercase"
+            | "asciifolding"
+            | "trim"
+            | "elision"
+            | "decimal_digit"
+            | "cjk_width"
+            | "pattern_replace"
+    ) || matches!(
+        type_name,
+        "icu_folding" | "icu_normalizer" | "icu_transform" | "truncate_norm"
+    ) || Normalization::named(type_name).is_some()
 }
 
-/// Returns the form in which a filter analyzes the rules of a later synonym filter under the revised rule for tokens. A rule must be a
-/// plain sequence, so what stacks tokens is left out. `IndexMetadata::revised_components` names the indices in which this matters.
+/// Returns the form in which a filter analyzes the rules of a later synonym filter under the
+/// revised rule for tokens. A rule must be a plain sequence, so what stacks tokens is left out.
+/// `IndexMetadata::revised_components` names the indices in which this matters.
 pub(crate) fn for_synonym_rules(type_name: &str, filter: &Filter) -> Option<Filter> {
     match type_name {
-        "dictionary_decompounder" | "hyphenation_decompounder" | "synonym" | "synonym_graph" => None,
+        "dictionary_decompounder" | "hyphenation_decompounder" | "synonym" | "synonym_graph" => {
+            None
+        }
         "asciifolding" => Some(Filter::word(folding::AsciiFolding)),
         _ => Some(filter.clone()),
     }
 }
 
-/// Whether the filter must not precede a synonym filter, because synonym rules cannot be analyzed with it.
+/// Whether the filter must not precede a synonym filter, because synonym rules cannot be analyzed
+/// with it.
 pub(crate) fn is_invalid_before_synonyms(type_name: &str) -> bool {
     matches!(
         type_name,
@@ -154,12 +177,14 @@ fn missing(reason: impl Into<String>) -> Error {
 /// A setting is missing or invalid.
 pub(crate) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Part>> {
     let filter = match type_name {
-        "lowercase" => Filter::word(match section.text("language").map(str::to_lowercase).as_deref() {
-            Some("greek") => Lowercase::Greek,
-            Some("irish") => Lowercase::Irish,
-            Some("turkish") => Lowercase::Turkish,
-            _ => Lowercase::Plain,
-        }),
+        "lowercase" => Filter::word(
+            match section.text("language").map(str::to_lowercase).as_deref() {
+                Some("greek") => Lowercase::Greek,
+                Some("irish") => Lowercase::Irish,
+                Some("turkish") => Lowercase::Turkish,
+                _ => Lowercase::Plain,
+            },
+        ),
         "uppercase" => Filter::word(letters::Uppercase),
         "trim" => Filter::word(letters::Trim),
         "reverse" => Filter::word(letters::Reverse),
@@ -167,7 +192,8 @@ pub(crate) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Par
         "apostrophe" => Filter::word(letters::Apostrophe),
         "classic" => Filter::word(letters::Classic),
         "cjk_width" => Filter::word(letters::CjkWidth),
-        // The second is of Wikimedia's plugin, and every index of CirrusSearch has it. Normalizers may use it.
+        // The second is of Wikimedia's plugin, and every index of CirrusSearch has it. Normalizers
+        // may use it.
         "truncate" | "truncate_norm" => match section.count("length", 0)? {
             0 => return Err(missing("length parameter must be provided")),
             length => Filter::word(letters::Truncate(length)),
@@ -176,43 +202,78 @@ pub(crate) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Par
             let min = section.integer("min", 0)?;
             let max = section.integer("max", i32::MAX)?;
             if min < 0 {
-                return Err(missing("minimum length must be greater than or equal to zero"));
+                return Err(missing(
+                    "minimum length must be greater than or equal to zero",
+                ));
             }
             if min > max {
-                return Err(missing("maximum length must not be greater than minimum length"));
+                return Err(missing(
+                    "maximum length must not be greater than minimum length",
+                ));
             }
-            Filter::word(letters::Length { min: section.count("min", 0)?, max: section.count("max", i32::MAX as usize)? })
+            Filter::word(letters::Length {
+                min: section.count("min", 0)?,
+                max: section.count("max", i32::MAX as usize)?,
+            })
         }
-        "asciifolding" if section.flag("preserve_original", false)? => Filter::expand(folding::FoldingWithOriginal),
+        "asciifolding" if section.flag("preserve_original", false)? => {
+            Filter::expand(folding::FoldingWithOriginal)
+        }
         "asciifolding" => Filter::word(folding::AsciiFolding),
         "elision" => {
             let Some(articles) = section.words("articles")? else {
-                return Err(missing("elision filter requires [articles] or [articles_path] setting"));
+                return Err(missing(
+                    "elision filter requires [articles] or [articles_path] setting",
+                ));
             };
             let ignore_case = section.flag("articles_case", false)?;
-            let small = |article: String| if ignore_case { article.to_lowercase() } else { article };
+            let small = |article: String| {
+                if ignore_case {
+                    article.to_lowercase()
+                } else {
+                    article
+                }
+            };
             let articles: HashSet<String> = articles.into_iter().map(small).collect();
-            Filter::word(letters::Elision { articles: Arc::new(articles), ignore_case })
+            Filter::word(letters::Elision {
+                articles: Arc::new(articles),
+                ignore_case,
+            })
         }
         "stop" => stop_filter(section, "english")?,
         "keep" => {
             let Some(words) = section.words("keep_words")? else {
-                return Err(missing("keep requires either `keep_words` or `keep_words_path` to be configured"));
+                return Err(missing(
+                    "keep requires either `keep_words` or `keep_words_path` to be configured",
+                ));
             };
-            Filter::word(words::Keep(WordSet::new(words, section.flag("keep_words_case", false)?)))
+            Filter::word(words::Keep(WordSet::new(
+                words,
+                section.flag("keep_words_case", false)?,
+            )))
         }
         "keep_types" => keep_types(section)?,
         "keyword_marker" => keyword_marker(section)?,
         "stemmer_override" => match section.parse_words("rules", words::StemmerOverride::new)? {
             Some(overrides) => Filter::word(overrides),
-            None => return Err(missing("stemmer override filter requires either `rules` or `rules_path` to be configured")),
+            None => {
+                return Err(missing(
+                    "stemmer override filter requires either `rules` or `rules_path` to be configured",
+                ));
+            }
         },
-        "unique" => Filter::expand(repeats::Unique { only_on_same_position: section.flag("only_on_same_position", false)? }),
-        "remove_duplicates" => Filter::expand(repeats::Unique { only_on_same_position: true }),
+        "unique" => Filter::expand(repeats::Unique {
+            only_on_same_position: section.flag("only_on_same_position", false)?,
+        }),
+        "remove_duplicates" => Filter::expand(repeats::Unique {
+            only_on_same_position: true,
+        }),
         "keyword_repeat" => Filter::expand(repeats::KeywordRepeat),
         "limit" => match section.integer("max_token_count", 1)? {
             ..1 => return Err(missing("maxTokenCount must be greater than zero")),
-            _ => Filter::expand(repeats::Limit { words_max: section.count("max_token_count", 1)? }),
+            _ => Filter::expand(repeats::Limit {
+                words_max: section.count("max_token_count", 1)?,
+            }),
         },
         "fingerprint" => fingerprint(section)?,
         "min_hash" => min_hash(section)?,
@@ -220,32 +281,48 @@ pub(crate) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Par
         "shingle" => shingle(section)?,
         "common_grams" => common_grams(section)?,
         "cjk_bigram" => cjk_bigram(section)?,
-        "word_delimiter" | "word_delimiter_graph" => word_delimiter(section, type_name == "word_delimiter_graph")?,
+        "word_delimiter" | "word_delimiter_graph" => {
+            word_delimiter(section, type_name == "word_delimiter_graph")?
+        }
         "pattern_replace" => pattern_replace(section)?,
         "pattern_capture" => pattern_capture(section)?,
         "concatenate_graph" => Filter::expand(concatenate::ConcatenateGraph::read(section)?),
         "dictionary_decompounder" => Filter::expand(decompounder::Decompounder::read(section)?),
-        "hyphenation_decompounder" => Filter::expand(decompounder::HyphenationDecompounder::read(section)?),
-        "hunspell" => Filter::expand(hunspell::Hunspell::read(section)?),
-        "delimited_term_freq" => Filter::word(term_frequency::DelimitedTermFrequency(section.letter("delimiter", '|')?)),
-        "delimited_payload" => {
-            Filter::word(payloads::DelimitedPayload(section.text("delimiter").and_then(|text| text.chars().next()).unwrap_or('|')))
+        "hyphenation_decompounder" => {
+            Filter::expand(decompounder::HyphenationDecompounder::read(section)?)
         }
+        "hunspell" => Filter::expand(hunspell::Hunspell::read(section)?),
+        "delimited_term_freq" => Filter::word(term_frequency::DelimitedTermFrequency(
+            section.letter("delimiter", '|')?,
+        )),
+        "delimited_payload" => Filter::word(payloads::DelimitedPayload(
+            section
+                .text("delimiter")
+                .and_then(|text| text.chars().next())
+                .unwrap_or('|'),
+        )),
         "type_as_payload" => Filter::Both(Vec::new()),
         "flatten_graph" => Filter::expand(synonyms::FlattenGraph),
         "multiplexer" => {
             let chains = section.list("filters").unwrap_or_default();
-            return Ok(Some(Part::Multiplexer { chains, preserve_original: section.flag("preserve_original", true)? }));
+            return Ok(Some(Part::Multiplexer {
+                chains,
+                preserve_original: section.flag("preserve_original", true)?,
+            }));
         }
         "synonym" | "synonym_graph" => {
-            return SynonymSettings::read(section, type_name == "synonym_graph").map(|settings| Some(Part::Synonyms(settings)));
+            return SynonymSettings::read(section, type_name == "synonym_graph")
+                .map(|settings| Some(Part::Synonyms(settings)));
         }
         "predicate_token_filter" => Filter::expand(conditions::Keep(script(section)?)),
         "condition" => {
             let script = script(section)?;
             let filters: Vec<String> = section.list("filter").unwrap_or_default();
             if filters.is_empty() {
-                return Err(missing(format!("Empty list of filters provided to tokenfilter [{}]", section.name())));
+                return Err(missing(format!(
+                    "Empty list of filters provided to tokenfilter [{}]",
+                    section.name()
+                )));
             }
             return Ok(Some(Part::Condition { script, filters }));
         }
@@ -269,11 +346,20 @@ pub(crate) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Par
 pub(crate) fn pre_configured(name: &str) -> Result<Option<Filter>> {
     Ok(Some(match name {
         "truncate" => Filter::word(letters::Truncate(10)),
-        "edge_ngram" => Filter::expand(grams::Grams { min: 1, max: 1, only_edges: true, preserve_original: false }),
+        "edge_ngram" => Filter::expand(grams::Grams {
+            min: 1,
+            max: 1,
+            only_edges: true,
+            preserve_original: false,
+        }),
         "common_grams" => Filter::Both(Vec::new()),
         "elision" => Filter::word(languages::french_elision()),
         "edgeNGram" | "nGram" => {
-            let new = if name == "nGram" { "ngram" } else { "edge_ngram" };
+            let new = if name == "nGram" {
+                "ngram"
+            } else {
+                "edge_ngram"
+            };
             return Err(Error::illegal_argument(format!(
                 "The [{name}] token filter name was deprecated in 6.4 and cannot be used in new indices. Please change the filter name \
                  to [{new}] instead."
@@ -285,7 +371,11 @@ pub(crate) fn pre_configured(name: &str) -> Result<Option<Filter>> {
 
 /// The error for the removed names `nGram` and `edgeNGram`.
 pub(crate) fn old_name(name: &str, _what: &str) -> Error {
-    let new = if name == "nGram" { "ngram" } else { "edge_ngram" };
+    let new = if name == "nGram" {
+        "ngram"
+    } else {
+        "edge_ngram"
+    };
     Error::illegal_argument(format!(
         "The [{name}] tokenizer name was deprecated pre 1.0. Please change the tokenizer name to [{new}] for indices created in versions \
          3.0 or higher instead."
@@ -295,32 +385,53 @@ pub(crate) fn old_name(name: &str, _what: &str) -> Error {
 /// Compiles the `script` of the settings.
 fn script(section: &Section<'_>) -> Result<Compiled> {
     if section.has("script.id") {
-        return Err(missing(format!("Cannot use stored scripts in tokenfilter [{}]", section.name())));
+        return Err(missing(format!(
+            "Cannot use stored scripts in tokenfilter [{}]",
+            section.name()
+        )));
     }
     let Some(source) = section.text("script.source") else {
-        return Err(missing("must specify either [source] for an inline script or [id] for a stored script"));
+        return Err(missing(
+            "must specify either [source] for an inline script or [id] for a stored script",
+        ));
     };
-    Script { lang: section.text("script.lang").map(str::to_owned), ..Script::inline(source) }
-        .compile(&contexts::ANALYSIS, &StoredScripts::new())
+    Script {
+        lang: section.text("script.lang").map(str::to_owned),
+        ..Script::inline(source)
+    }
+    .compile(&contexts::ANALYSIS, &StoredScripts::new())
 }
 
 /// Builds a `stop` filter whose default is the list of this name.
 pub(crate) fn stop_filter(section: &Section<'_>, default: &str) -> Result<Filter> {
     let ignore_case = section.flag("ignore_case", false)?;
     let words = WordSet::new(stop_words(section, default)?, ignore_case);
-    Ok(if section.flag("remove_trailing", true)? { Filter::word(words::Stop(words)) } else { Filter::expand(words::StopBefore(words)) })
+    Ok(if section.flag("remove_trailing", true)? {
+        Filter::word(words::Stop(words))
+    } else {
+        Filter::expand(words::StopBefore(words))
+    })
 }
 
 /// Returns the stop filter of a built-in analyzer.
 pub(crate) fn analyzer_stop(section: &Section<'_>, words: Vec<String>) -> Filter {
-    Filter::word(words::Stop(WordSet::new(words, section.text("stopwords_case") == Some("true"))))
+    Filter::word(words::Stop(WordSet::new(
+        words,
+        section.text("stopwords_case") == Some("true"),
+    )))
 }
 
 /// Reads `stopwords`: words, or the names of predefined language lists.
 pub(crate) fn stop_words(section: &Section<'_>, default: &str) -> Result<Vec<String>> {
     // Unlike other lists, an inline list takes precedence over a file.
-    let words = if section.has("stopwords") { section.list("stopwords") } else { section.words("stopwords")? };
-    let Some(words) = words else { return Ok(languages::stop_words(default).map(str::to_owned).collect()) };
+    let words = if section.has("stopwords") {
+        section.list("stopwords")
+    } else {
+        section.words("stopwords")?
+    };
+    let Some(words) = words else {
+        return Ok(languages::stop_words(default).map(str::to_owned).collect());
+    };
     if words == ["_none_"] {
         return Ok(Vec::new());
     }
@@ -329,8 +440,10 @@ pub(crate) fn stop_words(section: &Section<'_>, default: &str) -> Result<Vec<Str
         match word
             .strip_prefix('_')
             .and_then(|word| word.strip_suffix('_'))
-            .filter(|name| languages::has_stop_words(name) || (*name == default && languages::is_plugin_list(name)))
-        {
+            .filter(|name| {
+                languages::has_stop_words(name)
+                    || (*name == default && languages::is_plugin_list(name))
+            }) {
             Some(name) => all.extend(languages::stop_words(name).map(str::to_owned)),
             None => all.push(word),
         }
@@ -346,44 +459,67 @@ fn keep_types(section: &Section<'_>) -> Result<Filter> {
         "include" => true,
         "exclude" => false,
         other => {
-            return Err(missing(format!("`keep_types` tokenfilter mode can only be [include] or [exclude] but was [{other}].")));
+            return Err(missing(format!(
+                "`keep_types` tokenfilter mode can only be [include] or [exclude] but was [{other}]."
+            )));
         }
     };
-    Ok(Filter::word(words::KeepTypes { types: types.into_iter().collect(), include }))
+    Ok(Filter::word(words::KeepTypes {
+        types: types.into_iter().collect(),
+        include,
+    }))
 }
 
 fn keyword_marker(section: &Section<'_>) -> Result<Filter> {
     let words = section.words("keywords")?;
-    Ok(Filter::word(match (section.text("keywords_pattern"), words) {
-        (Some(_), Some(_)) => {
-            return Err(missing("cannot specify both `keywords_pattern` and `keywords` or `keywords_path`"));
-        }
-        (Some(pattern), None) => words::KeywordMarker::Pattern(JavaRegex::whole(pattern)?),
-        (None, Some(words)) => words::KeywordMarker::Words(WordSet::new(words, section.flag("ignore_case", false)?)),
-        (None, None) => {
-            return Err(missing("keyword filter requires either `keywords`, `keywords_path`, or `keywords_pattern` to be configured"));
-        }
-    }))
+    Ok(Filter::word(
+        match (section.text("keywords_pattern"), words) {
+            (Some(_), Some(_)) => {
+                return Err(missing(
+                    "cannot specify both `keywords_pattern` and `keywords` or `keywords_path`",
+                ));
+            }
+            (Some(pattern), None) => words::KeywordMarker::Pattern(JavaRegex::whole(pattern)?),
+            (None, Some(words)) => words::KeywordMarker::Words(WordSet::new(
+                words,
+                section.flag("ignore_case", false)?,
+            )),
+            (None, None) => {
+                return Err(missing(
+                    "keyword filter requires either `keywords`, `keywords_path`, or `keywords_pattern` to be configured",
+                ));
+            }
+        },
+    ))
 }
 
 /// `separator` and `max_output_size` of `fingerprint`.
 pub(crate) fn fingerprint(section: &Section<'_>) -> Result<Filter> {
     let separator = section.letter("separator", ' ')?;
     let output_max = section.count("max_output_size", 255)?;
-    Ok(Filter::expand(repeats::Fingerprint { separator, output_max }))
+    Ok(Filter::expand(repeats::Fingerprint {
+        separator,
+        output_max,
+    }))
 }
 
 fn min_hash(section: &Section<'_>) -> Result<Filter> {
     let hashes = section.integer("hash_count", 1)?;
     let buckets = section.integer("bucket_count", 512)?;
     let set_size = section.integer("hash_set_size", 1)?;
-    for (name, value) in [("hashCount", hashes), ("bucketCount", buckets), ("hashSetSize", set_size)] {
+    for (name, value) in [
+        ("hashCount", hashes),
+        ("bucketCount", buckets),
+        ("hashSetSize", set_size),
+    ] {
         if value < 1 {
             return Err(missing(format!("{name} must be greater than zero")));
         }
     }
     if i64::from(hashes) * i64::from(buckets) * i64::from(set_size) > MIN_HASHES_MAX {
-        return Err(missing(format!("[min_hash] may not keep more than [{MIN_HASHES_MAX}] hashes of a text")));
+        return Err(missing(format!(
+            "[min_hash] may not keep more than [{MIN_HASHES_MAX}] hashes of a text"
+        )));
     }
     let rotates = section.flag("with_rotation", buckets > 1)?;
     Ok(Filter::expand(min_hash::MinHash {
@@ -417,9 +553,18 @@ fn grams(section: &Section<'_>, only_edges: bool) -> Result<Filter> {
     let preserve_original = section.flag("preserve_original", false)?;
     let min = usize::try_from(min).unwrap_or(1);
     let max = usize::try_from(max).unwrap_or(1);
-    let filter = Filter::expand(grams::Grams { min, max, only_edges, preserve_original });
+    let filter = Filter::expand(grams::Grams {
+        min,
+        max,
+        only_edges,
+        preserve_original,
+    });
     if from_behind {
-        return Ok(Filter::Both(vec![Filter::word(letters::Reverse), filter, Filter::word(letters::Reverse)]));
+        return Ok(Filter::Both(vec![
+            Filter::word(letters::Reverse),
+            filter,
+            Filter::word(letters::Reverse),
+        ]));
     }
     Ok(filter)
 }
@@ -470,13 +615,21 @@ fn shingle(section: &Section<'_>) -> Result<Filter> {
 }
 
 fn common_grams(section: &Section<'_>) -> Result<Filter> {
-    let Some(words) = section.words("common_words")?.filter(|words| !words.is_empty()) else {
-        return Err(missing("missing or empty [common_words] or [common_words_path] configuration for common_grams token filter"));
+    let Some(words) = section
+        .words("common_words")?
+        .filter(|words| !words.is_empty())
+    else {
+        return Err(missing(
+            "missing or empty [common_words] or [common_words_path] configuration for common_grams token filter",
+        ));
     };
     let common = WordSet::new(words, section.flag("ignore_case", false)?);
     let grams = Filter::expand(shingles::CommonGrams { common });
     if section.flag("query_mode", false)? {
-        return Ok(Filter::Both(vec![grams, Filter::expand(shingles::OnlyGrams)]));
+        return Ok(Filter::Both(vec![
+            grams,
+            Filter::expand(shingles::OnlyGrams),
+        ]));
     }
     Ok(grams)
 }
@@ -489,12 +642,21 @@ fn cjk_bigram(section: &Section<'_>) -> Result<Filter> {
         ("katakana", TokenKind::KATAKANA),
         ("hangul", TokenKind::HANGUL),
     ];
-    let kinds = scripts.into_iter().filter(|(name, _)| !ignored.iter().any(|other| other == name)).map(|(_, kind)| kind).collect();
-    Ok(Filter::expand(cjk_bigram::CjkBigram { kinds, unigrams: section.flag("output_unigrams", false)? }))
+    let kinds = scripts
+        .into_iter()
+        .filter(|(name, _)| !ignored.iter().any(|other| other == name))
+        .map(|(_, kind)| kind)
+        .collect();
+    Ok(Filter::expand(cjk_bigram::CjkBigram {
+        kinds,
+        unigrams: section.flag("output_unigrams", false)?,
+    }))
 }
 
 fn word_delimiter(section: &Section<'_>, graph: bool) -> Result<Filter> {
-    let table = section.parse_words("type_table", subwords::Types::read_table)?.unwrap_or_default();
+    let table = section
+        .parse_words("type_table", subwords::Types::read_table)?
+        .unwrap_or_default();
     let types = subwords::Types {
         table,
         split_on_case_change: section.flag("split_on_case_change", true)?,
@@ -518,23 +680,47 @@ fn word_delimiter(section: &Section<'_>, graph: bool) -> Result<Filter> {
 
 fn pattern_replace(section: &Section<'_>) -> Result<Filter> {
     let Some(pattern) = section.text("pattern") else {
-        return Err(missing(format!("pattern is missing for [{}] token filter of type 'pattern_replace'", section.name())));
+        return Err(missing(format!(
+            "pattern is missing for [{}] token filter of type 'pattern_replace'",
+            section.name()
+        )));
     };
     let regex = JavaRegex::new(pattern, section.text("flags").unwrap_or_default())?;
     let replacement = section.text("replacement").unwrap_or_default().to_owned();
-    Ok(Filter::word(patterns::PatternReplace { regex, replacement, all: section.flag("all", true)? }))
+    Ok(Filter::word(patterns::PatternReplace {
+        regex,
+        replacement,
+        all: section.flag("all", true)?,
+    }))
 }
 
 fn pattern_capture(section: &Section<'_>) -> Result<Filter> {
     let Some(patterns) = section.list("patterns") else {
-        return Err(missing(format!("required setting 'patterns' is missing for token filter [{}]", section.name())));
+        return Err(missing(format!(
+            "required setting 'patterns' is missing for token filter [{}]",
+            section.name()
+        )));
     };
-    let patterns = patterns.iter().map(|pattern| JavaRegex::new(pattern, "")).collect::<Result<_>>()?;
-    Ok(Filter::expand(patterns::PatternCapture { patterns, preserve_original: section.flag("preserve_original", true)? }))
+    let patterns = patterns
+        .iter()
+        .map(|pattern| JavaRegex::new(pattern, ""))
+        .collect::<Result<_>>()?;
+    Ok(Filter::expand(patterns::PatternCapture {
+        patterns,
+        preserve_original: section.flag("preserve_original", true)?,
+    }))
 }
 
 /// The `cjk_bigram` filter for all scripts, as the `cjk` analyzer uses it.
 pub(crate) fn cjk_bigrams() -> Filter {
-    let kinds = vec![TokenKind::IDEOGRAPHIC, TokenKind::HIRAGANA, TokenKind::KATAKANA, TokenKind::HANGUL];
-    Filter::expand(cjk_bigram::CjkBigram { kinds, unigrams: false })
+    let kinds = vec![
+        TokenKind::IDEOGRAPHIC,
+        TokenKind::HIRAGANA,
+        TokenKind::KATAKANA,
+        TokenKind::HANGUL,
+    ];
+    Filter::expand(cjk_bigram::CjkBigram {
+        kinds,
+        unigrams: false,
+    })
 }

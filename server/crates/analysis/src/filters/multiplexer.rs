@@ -1,6 +1,7 @@
 //! `multiplexer`: runs each token through several filter chains, one after the other.
 //!
-//! The first token of each chain is stacked on the last token of the chain before. Under the original rule all are at one position.
+//! The first token of each chain is stacked on the last token of the chain before. Under the
+//! original rule all are at one position.
 
 use super::repeats::Unique;
 use crate::chain::{End, Expander, ExpanderFactory, Filter, Queue, run};
@@ -14,10 +15,15 @@ pub(crate) fn multiplexer(chains: Vec<Vec<Filter>>, rule: Option<TokenRule>) -> 
     let is_original = rule == Some(TokenRule::Original);
     if chains.len() < 2 && !is_original {
         // Nothing interrupts a single chain, so it sees the whole text.
-        let unique = Filter::expand(Unique { only_on_same_position: true });
+        let unique = Filter::expand(Unique {
+            only_on_same_position: true,
+        });
         return Filter::Both(chains.into_iter().flatten().chain([unique]).collect());
     }
-    Filter::expand(Multiplexer { chains, is_original })
+    Filter::expand(Multiplexer {
+        chains,
+        is_original,
+    })
 }
 
 #[derive(Debug)]
@@ -28,14 +34,21 @@ struct Multiplexer {
 
 impl ExpanderFactory for Multiplexer {
     fn growth(&self, bytes: f64) -> f64 {
-        self.chains.iter().map(|chain| growth_of(chain, bytes)).sum()
+        self.chains
+            .iter()
+            .map(|chain| growth_of(chain, bytes))
+            .sum()
     }
 
     fn start(&self) -> Box<dyn Expander + '_> {
         if self.is_original {
             return Box::new(OnePosition(&self.chains));
         }
-        Box::new(InSequence { chains: &self.chains, gap: 0, at_position: HashSet::new() })
+        Box::new(InSequence {
+            chains: &self.chains,
+            gap: 0,
+            at_position: HashSet::new(),
+        })
     }
 }
 
@@ -51,11 +64,19 @@ impl Expander for InSequence<'_> {
     fn push(&mut self, word: Word, out: &mut Queue) {
         let mut has_words = false;
         for (number, chain) in self.chains.iter().enumerate() {
-            let increment = (if number == 0 { word.increment } else { 0 }).saturating_add_signed(self.gap);
-            // A token stream cannot begin with a stacked token, so the chain borrows a position. If it then emits nothing and leaves no
-            // gap, the next token is stacked on what earlier chains have emitted, as in Lucene.
+            let increment =
+                (if number == 0 { word.increment } else { 0 }).saturating_add_signed(self.gap);
+            // A token stream cannot begin with a stacked token, so the chain borrows a position. If
+            // it then emits nothing and leaves no gap, the next token is stacked on what earlier
+            // chains have emitted, as in Lucene.
             let mut borrowed = usize::from(increment == 0);
-            let (words, trailing) = run(chain, vec![Word { increment: increment + borrowed, ..word.clone() }]);
+            let (words, trailing) = run(
+                chain,
+                vec![Word {
+                    increment: increment + borrowed,
+                    ..word.clone()
+                }],
+            );
             has_words |= !words.is_empty();
             for mut made in words {
                 made.increment = made.increment.saturating_sub(std::mem::take(&mut borrowed));
@@ -69,7 +90,8 @@ impl Expander for InSequence<'_> {
             let gap = trailing.cast_signed() - borrowed.cast_signed();
             self.gap = match (has_words, number) {
                 (true, _) => gap,
-                // A token that the first chain removes gets a position of its own, even if the token before asked for it to be stacked.
+                // A token that the first chain removes gets a position of its own, even if the
+                // token before asked for it to be stacked.
                 (false, 0) if self.gap < 0 => trailing.cast_signed(),
                 (false, _) => gap.max(0),
             };

@@ -90,7 +90,8 @@ fn persian(letter: char) -> Option<char> {
     })
 }
 
-/// `ä`, `ö` and `ü` become `a`, `o` and `u`. `ae` and `oe` lose their e, and so does `ue` unless a vowel or q precedes it.
+/// `ä`, `ö` and `ü` become `a`, `o` and `u`. `ae` and `oe` lose their e, and so does `ue` unless a
+/// vowel or q precedes it.
 fn german(text: &mut String) {
     #[derive(PartialEq)]
     enum State {
@@ -110,7 +111,11 @@ fn german(text: &mut String) {
                 out.push(letter);
             }
             'u' => {
-                state = if state == State::Plain { State::Umlaut } else { State::Vowel };
+                state = if state == State::Plain {
+                    State::Umlaut
+                } else {
+                    State::Vowel
+                };
                 out.push(letter);
             }
             'e' => {
@@ -322,13 +327,15 @@ fn bengali(text: &mut String) {
             '\u{9DC}' | '\u{9DD}' => out.push('\u{9B0}'),
             '\u{9CE}' => out.push('\u{9A4}'),
             '\u{999}' => out.push('\u{982}'),
-            // A final visarga is removed from a long word and becomes an h in a short one. Before a letter, it doubles that letter.
+            // A final visarga is removed from a long word and becomes an h in a short one. Before a
+            // letter, it doubles that letter.
             '\u{983}' => match next {
                 None if out.len() > 2 => {}
                 None => out.push('\u{9B9}'),
                 Some(next) => out.push(next),
             },
-            // A ya-phala, a y joined to the previous letter, is pronounced as a vowel after the first letter.
+            // A ya-phala, a y joined to the previous letter, is pronounced as a vowel after the
+            // first letter.
             '\u{9CD}' if next == Some('\u{9AF}') => {
                 position += 1;
                 if out.len() == 1 {
@@ -336,10 +343,12 @@ fn bengali(text: &mut String) {
                     position += usize::from(source.get(position) == Some(&'\u{9BE}'));
                 }
             }
-            // A ba-phala, a joined b, doubles the previous letter, unless that starts the word or is joined itself.
+            // A ba-phala, a joined b, doubles the previous letter, unless that starts the word or
+            // is joined itself.
             '\u{9CD}' if next == Some('\u{9AC}') => {
                 position += 1;
-                let joined = out.len().checked_sub(2).and_then(|at| out.get(at)) == Some(&'\u{9CD}');
+                let joined =
+                    out.len().checked_sub(2).and_then(|at| out.get(at)) == Some(&'\u{9CD}');
                 if out.len() > 1 && !joined {
                     out.extend(out.last().copied());
                 }
@@ -391,7 +400,10 @@ fn indic(text: &mut String) {
     let mut out: Vec<char> = Vec::new();
     for letter in text.chars() {
         let joined = out.last().and_then(|before| {
-            INDIC_PAIRS.iter().find(|(first, second, _)| first == before && *second == letter).map(|(_, _, joined)| *joined)
+            INDIC_PAIRS
+                .iter()
+                .find(|(first, second, _)| first == before && *second == letter)
+                .map(|(_, _, joined)| *joined)
         });
         match joined {
             Some(joined) => {
@@ -410,8 +422,13 @@ mod tests {
 
     #[test]
     fn german_umlauts_have_one_form() {
-        for (text, expected) in [("weißbier", "weissbier"), ("fuenf", "funf"), ("quelle", "quelle"), ("bäcker", "backer"), ("neue", "neue")]
-        {
+        for (text, expected) in [
+            ("weißbier", "weissbier"),
+            ("fuenf", "funf"),
+            ("quelle", "quelle"),
+            ("bäcker", "backer"),
+            ("neue", "neue"),
+        ] {
             let mut changed = text.to_owned();
             german(&mut changed);
             assert_eq!(changed, expected);

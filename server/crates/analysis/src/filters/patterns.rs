@@ -24,9 +24,12 @@ impl WordFilter for PatternReplace {
         let mut at = 0;
         let mut copied = 0;
         while let Some(groups) = self.regex.groups_at(&text, at) {
-            let Some((start, end)) = groups.get(0) else { break };
+            let Some((start, end)) = groups.get(0) else {
+                break;
+            };
             out.push_str(text.get(copied..start).unwrap_or_default());
-            self.regex.expand(&self.replacement, &text, &groups, &mut out);
+            self.regex
+                .expand(&self.replacement, &text, &groups, &mut out);
             copied = end;
             at = JavaRegex::after(&text, (start, end));
             if !self.all {
@@ -60,7 +63,8 @@ impl ExpanderFactory for PatternCapture {
 }
 
 impl PatternCapture {
-    /// Returns the byte range of every group, ordered by start. Ties keep the order of the patterns.
+    /// Returns the byte range of every group, ordered by start. Ties keep the order of the
+    /// patterns.
     fn captured(&self, text: &str) -> Vec<(usize, usize)> {
         let mut found = Vec::new();
         for (number, pattern) in self.patterns.iter().enumerate() {
@@ -80,7 +84,10 @@ impl PatternCapture {
             }
         }
         found.sort_by_key(|(start, ..)| *start);
-        found.into_iter().map(|(start, _, _, end)| (start, end)).collect()
+        found
+            .into_iter()
+            .map(|(start, _, _, end)| (start, end))
+            .collect()
     }
 }
 
@@ -92,8 +99,15 @@ impl Expander for PatternCaptureExpander<'_> {
         }
         for (number, (start, end)) in captured.into_iter().enumerate() {
             let piece = word.text.get(start..end).unwrap_or_default();
-            let increment = if number == 0 && !self.0.preserve_original { word.increment } else { 0 };
-            out.push_back(Word { increment, ..word.with_text(piece) });
+            let increment = if number == 0 && !self.0.preserve_original {
+                word.increment
+            } else {
+                0
+            };
+            out.push_back(Word {
+                increment,
+                ..word.with_text(piece)
+            });
         }
     }
 }

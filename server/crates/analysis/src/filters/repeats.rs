@@ -1,4 +1,5 @@
-//! Token filters that repeat, deduplicate or limit tokens: `unique`, `remove_duplicates`, `keyword_repeat`, `limit`, `fingerprint`.
+//! Token filters that repeat, deduplicate or limit tokens: `unique`, `remove_duplicates`,
+//! `keyword_repeat`, `limit`, `fingerprint`.
 
 use crate::buffers;
 use crate::chain::{End, Expander, ExpanderFactory, Queue, utf16_length};
@@ -19,7 +20,10 @@ struct UniqueExpander {
 
 impl ExpanderFactory for Unique {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(UniqueExpander { only_on_same_position: self.only_on_same_position, seen: foldhash::HashSet::default() })
+        Box::new(UniqueExpander {
+            only_on_same_position: self.only_on_same_position,
+            seen: foldhash::HashSet::default(),
+        })
     }
 }
 
@@ -53,8 +57,15 @@ impl ExpanderFactory for KeywordRepeat {
 
 impl Expander for KeywordRepeatExpander {
     fn push(&mut self, word: Word, out: &mut Queue) {
-        out.push_back(Word { keyword: true, ..word.with_copy(&word.text) });
-        out.push_back(Word { keyword: false, increment: 0, ..word });
+        out.push_back(Word {
+            keyword: true,
+            ..word.with_copy(&word.text)
+        });
+        out.push_back(Word {
+            keyword: false,
+            increment: 0,
+            ..word
+        });
     }
 }
 
@@ -70,7 +81,9 @@ struct LimitExpander {
 
 impl ExpanderFactory for Limit {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(LimitExpander { left: self.words_max })
+        Box::new(LimitExpander {
+            left: self.words_max,
+        })
     }
 }
 
@@ -103,7 +116,11 @@ struct FingerprintExpander<'a> {
 
 impl ExpanderFactory for Fingerprint {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(FingerprintExpander { settings: self, words: HashSet::new(), units: 0 })
+        Box::new(FingerprintExpander {
+            settings: self,
+            words: HashSet::new(),
+            units: 0,
+        })
     }
 }
 
@@ -128,6 +145,11 @@ impl Expander for FingerprintExpander<'_> {
         let mut words: Vec<String> = self.words.drain().collect();
         words.sort_by(|first, second| java_order(first, second));
         let text = words.join(self.settings.separator.encode_utf8(&mut [0; 4]));
-        out.push_back(Word { text, end: end.offset, kind: TokenKind::FINGERPRINT, ..Word::default() });
+        out.push_back(Word {
+            text,
+            end: end.offset,
+            kind: TokenKind::FINGERPRINT,
+            ..Word::default()
+        });
     }
 }

@@ -30,11 +30,18 @@ struct ShinglesExpander<'a> {
 impl ExpanderFactory for Shingles {
     fn growth(&self, _bytes: f64) -> f64 {
         let longest = self.max as f64;
-        1.0 + growth_by(longest + 1.0 - self.min as f64, longest * (1 + self.separator.len() + self.filler.len()) as f64)
+        1.0 + growth_by(
+            longest + 1.0 - self.min as f64,
+            longest * (1 + self.separator.len() + self.filler.len()) as f64,
+        )
     }
 
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(ShinglesExpander { settings: self, window: VecDeque::new(), any_shingle: false })
+        Box::new(ShinglesExpander {
+            settings: self,
+            window: VecDeque::new(),
+            any_shingle: false,
+        })
     }
 }
 
@@ -48,12 +55,20 @@ impl ShinglesExpander<'_> {
 
     /// Emits every shingle that starts with the first token of the window, and removes that token.
     fn emit(&mut self, out: &mut Queue, unigrams: bool) {
-        let Some((first, first_is_filler)) = self.window.front() else { return };
+        let Some((first, first_is_filler)) = self.window.front() else {
+            return;
+        };
         let mut given = 0;
         let mut one = |text: &str, end: usize, kind: TokenKind, length: usize| {
             let increment = usize::from(given == 0);
             given += 1;
-            out.push_back(Word { increment, length, end, kind, ..first.with_copy(text) });
+            out.push_back(Word {
+                increment,
+                length,
+                end,
+                kind,
+                ..first.with_copy(text)
+            });
         };
         if (self.settings.unigrams || unigrams) && !first_is_filler {
             one(&first.text, first.end, first.kind, 1);
@@ -69,7 +84,11 @@ impl ShinglesExpander<'_> {
             all_fillers &= is_filler;
             let size = number + 1;
             if size >= self.settings.min && size > 1 && !all_fillers {
-                let length = if self.settings.unigrams { size } else { (size + 1).saturating_sub(self.settings.min).max(1) };
+                let length = if self.settings.unigrams {
+                    size
+                } else {
+                    (size + 1).saturating_sub(self.settings.min).max(1)
+                };
                 one(&text, word.end, TokenKind::SHINGLE, length);
                 self.any_shingle = true;
             }
@@ -82,7 +101,11 @@ impl ShinglesExpander<'_> {
 
     fn fillers(&mut self, empty: usize, offset: usize, like: &Word, out: &mut Queue) {
         for _ in 0..empty.min(self.settings.max.saturating_sub(1)) {
-            let filler = Word { start: offset, end: offset, ..like.with_copy(&self.settings.filler) };
+            let filler = Word {
+                start: offset,
+                end: offset,
+                ..like.with_copy(&self.settings.filler)
+            };
             self.add(filler, true, out);
         }
     }
@@ -98,7 +121,9 @@ impl Expander for ShinglesExpander<'_> {
         if self.window.iter().any(|(_, is_filler)| !is_filler) {
             self.fillers(end.trailing, end.offset, &Word::default(), out);
         }
-        let too_few = !self.any_shingle && self.window.len() < self.settings.min && self.settings.unigrams_if_no_shingles;
+        let too_few = !self.any_shingle
+            && self.window.len() < self.settings.min
+            && self.settings.unigrams_if_no_shingles;
         while self.window.iter().any(|(_, is_filler)| !is_filler) {
             self.emit(out, too_few);
         }
@@ -119,7 +144,10 @@ struct CommonGramsExpander<'a> {
 
 impl ExpanderFactory for CommonGrams {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(CommonGramsExpander { common: &self.common, before: None })
+        Box::new(CommonGramsExpander {
+            common: &self.common,
+            before: None,
+        })
     }
 }
 
@@ -131,7 +159,13 @@ impl Expander for CommonGramsExpander<'_> {
             && (before_is_common || is_common)
         {
             let text = format!("{before}_{}", word.text);
-            let gram = Word { increment: 0, length: 2, start: before_start, kind: TokenKind::GRAM, ..word.with_text(text) };
+            let gram = Word {
+                increment: 0,
+                length: 2,
+                start: before_start,
+                kind: TokenKind::GRAM,
+                ..word.with_text(text)
+            };
             out.push_back(gram);
         }
         self.before = Some((word.text.clone(), start, is_common));
@@ -150,7 +184,10 @@ struct OnlyGramsExpander {
 
 impl ExpanderFactory for OnlyGrams {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(OnlyGramsExpander { previous: None, given: None })
+        Box::new(OnlyGramsExpander {
+            previous: None,
+            given: None,
+        })
     }
 }
 

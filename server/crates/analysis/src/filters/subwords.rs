@@ -30,7 +30,9 @@ impl Types {
     pub(crate) fn read_table(rules: &[String]) -> Result<HashMap<char, u8>> {
         let mut table = HashMap::new();
         for rule in rules {
-            let bad = |what: &str| Error::illegal_argument(format!("Invalid Mapping Rule : [{rule}]{what}"));
+            let bad = |what: &str| {
+                Error::illegal_argument(format!("Invalid Mapping Rule : [{rule}]{what}"))
+            };
             let (left, right) = rule.rsplit_once("=>").ok_or_else(|| bad(""))?;
             let text = unescaped(left.trim());
             let mut letters = text.chars();
@@ -64,7 +66,8 @@ impl Types {
         } else if letter.is_ascii() {
             Types::DELIMITER
         } else if u32::from(letter) < 0x100 && self.table.is_empty() {
-            // The first 256 characters have a default table in which fractions are delimiters. A custom table replaces it.
+            // The first 256 characters have a default table in which fractions are delimiters. A
+            // custom table replaces it.
             if letter.is_lowercase() {
                 Types::LOWER
             } else if letter.is_uppercase() {
@@ -104,7 +107,9 @@ impl Types {
         if last & Types::UPPER != 0 && kind & alpha != 0 {
             return false;
         }
-        if !self.split_on_numerics && (last & alpha != 0 && kind & digit != 0 || last & digit != 0 && kind & alpha != 0) {
+        if !self.split_on_numerics
+            && (last & alpha != 0 && kind & digit != 0 || last & digit != 0 && kind & alpha != 0)
+        {
             return false;
         }
         true
@@ -123,7 +128,9 @@ fn unescaped(text: &str) -> String {
         Some('b') => "\u{8}".into(),
         Some('f') => "\u{C}".into(),
         Some('u') => {
-            let code = u32::from_str_radix(letters.as_str(), 16).ok().and_then(char::from_u32);
+            let code = u32::from_str_radix(letters.as_str(), 16)
+                .ok()
+                .and_then(char::from_u32);
             code.map_or_else(|| text.to_owned(), String::from)
         }
         Some(other) => other.into(),
@@ -148,7 +155,10 @@ pub(super) struct Subwords<'a> {
 impl<'a> Subwords<'a> {
     /// Starts at the first subword.
     pub(super) fn new(text: &str, types: &'a Types) -> Subwords<'a> {
-        let letters: SmallVec<[(char, u8); 16]> = text.chars().map(|letter| (letter, types.of(letter))).collect();
+        let letters: SmallVec<[(char, u8); 16]> = text
+            .chars()
+            .map(|letter| (letter, types.of(letter)))
+            .collect();
         let mut units = SmallVec::with_capacity(letters.len() + 1);
         let mut unit = 0;
         for (letter, _) in &letters {
@@ -158,9 +168,22 @@ impl<'a> Subwords<'a> {
         units.push(unit);
         let is_sign = |(_, kind): &(char, u8)| kind & Types::DELIMITER != 0;
         let first = letters.iter().take_while(|letter| is_sign(letter)).count();
-        let behind = letters.iter().rev().take_while(|letter| is_sign(letter)).count();
+        let behind = letters
+            .iter()
+            .rev()
+            .take_while(|letter| is_sign(letter))
+            .count();
         let last = (letters.len() - behind).max(first);
-        let mut subwords = Subwords { types, letters, units, first, last, final_possessive: false, current: None, skip_possessive: false };
+        let mut subwords = Subwords {
+            types,
+            letters,
+            units,
+            first,
+            last,
+            final_possessive: false,
+            current: None,
+            skip_possessive: false,
+        };
         if subwords.ends_with_possessive(last) {
             subwords.final_possessive = true;
         }
@@ -169,11 +192,17 @@ impl<'a> Subwords<'a> {
     }
 
     fn kind_at(&self, position: usize) -> u8 {
-        self.letters.get(position).map_or(Types::DELIMITER, |(_, kind)| *kind)
+        self.letters
+            .get(position)
+            .map_or(Types::DELIMITER, |(_, kind)| *kind)
     }
 
     fn ends_with_possessive(&self, position: usize) -> bool {
-        let letter = |back: usize| position.checked_sub(back).and_then(|at| self.letters.get(at));
+        let letter = |back: usize| {
+            position
+                .checked_sub(back)
+                .and_then(|at| self.letters.get(at))
+        };
         self.types.stem_possessive
             && position > 2
             && letter(2).is_some_and(|(letter, _)| *letter == '\'')
@@ -183,7 +212,11 @@ impl<'a> Subwords<'a> {
     }
 
     fn bound(&self) -> usize {
-        if self.final_possessive { self.last - 2 } else { self.last }
+        if self.final_possessive {
+            self.last - 2
+        } else {
+            self.last
+        }
     }
 
     fn find(&mut self, from: usize) {
@@ -228,7 +261,11 @@ impl<'a> Subwords<'a> {
     /// The type of the subword, which is that of its first character.
     pub(super) fn kind(&self) -> u8 {
         let kind = self.current.map_or(0, |(start, _)| self.kind_at(start));
-        if matches!(kind, Types::LOWER | Types::UPPER) { Types::ALPHA } else { kind }
+        if matches!(kind, Types::LOWER | Types::UPPER) {
+            Types::ALPHA
+        } else {
+            kind
+        }
     }
 
     /// Whether the subword is the whole original token.
@@ -243,7 +280,12 @@ impl<'a> Subwords<'a> {
 
     /// The characters of a part.
     pub(super) fn text(&self, start: usize, end: usize) -> String {
-        self.letters.get(start..end).unwrap_or_default().iter().map(|(letter, _)| letter).collect()
+        self.letters
+            .get(start..end)
+            .unwrap_or_default()
+            .iter()
+            .map(|(letter, _)| letter)
+            .collect()
     }
 
     /// The UTF-16 offset of a character.

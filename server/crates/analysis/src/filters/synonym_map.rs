@@ -34,7 +34,11 @@ struct Node {
 
 impl SynonymMap {
     pub(super) fn new() -> SynonymMap {
-        SynonymMap { nodes: vec![Node::default()], longest: 0, growth: 0.0 }
+        SynonymMap {
+            nodes: vec![Node::default()],
+            longest: 0,
+            growth: 0.0,
+        }
     }
 
     /// Adds a rule; the same rule twice counts once.
@@ -43,7 +47,9 @@ impl SynonymMap {
         let mut at = 0;
         for word in input {
             let fresh = self.nodes.len();
-            let Some(node) = self.nodes.get_mut(at) else { return };
+            let Some(node) = self.nodes.get_mut(at) else {
+                return;
+            };
             at = *node.next.entry(word.clone()).or_insert(fresh);
             if at == fresh {
                 self.nodes.push(Node::default());
@@ -54,18 +60,27 @@ impl SynonymMap {
             let synonyms = node.synonyms.get_or_insert_default();
             synonyms.keeps_original |= keeps_original;
             if synonyms.outputs.insert(output.to_vec()) {
-                synonyms.growth += output.iter().map(|word| growth_by(1.0, word.len() as f64)).sum::<f64>();
+                synonyms.growth += output
+                    .iter()
+                    .map(|word| growth_by(1.0, word.len() as f64))
+                    .sum::<f64>();
                 self.growth = self.growth.max(synonyms.growth);
             }
         }
     }
 
-    /// Finds the longest input that these tokens start with. Returns its length in tokens, and its synonyms.
-    pub(super) fn longest_match<'w>(&self, words: impl Iterator<Item = &'w str>) -> Option<(usize, &Synonyms)> {
+    /// Finds the longest input that these tokens start with. Returns its length in tokens, and its
+    /// synonyms.
+    pub(super) fn longest_match<'w>(
+        &self,
+        words: impl Iterator<Item = &'w str>,
+    ) -> Option<(usize, &Synonyms)> {
         let mut node = self.nodes.first()?;
         let mut best = None;
         for (number, word) in words.enumerate() {
-            let Some(next) = node.next.get(word).and_then(|next| self.nodes.get(*next)) else { break };
+            let Some(next) = node.next.get(word).and_then(|next| self.nodes.get(*next)) else {
+                break;
+            };
             node = next;
             if let Some(synonyms) = &node.synonyms {
                 best = Some((number + 1, synonyms));

@@ -4,19 +4,32 @@ use super::synonym_map::SynonymMap;
 use std::collections::BTreeMap;
 use tandem_common::budget;
 
-/// Analyzes a text of a rule. Returns `None` if the result is empty or not a plain sequence of tokens.
+/// Analyzes a text of a rule. Returns `None` if the result is empty or not a plain sequence of
+/// tokens.
 pub(super) type ReadWords<'a> = dyn Fn(&str) -> Option<Vec<String>> + 'a;
 
 /// Parses a rule in the Solr format. Returns false and adds nothing if it is invalid.
-pub(super) fn read_solr(line: &str, expand: bool, words: &ReadWords<'_>, map: &mut SynonymMap) -> bool {
+pub(super) fn read_solr(
+    line: &str,
+    expand: bool,
+    words: &ReadWords<'_>,
+    map: &mut SynonymMap,
+) -> bool {
     if line.is_empty() || line.starts_with('#') {
         return true;
     }
     let sides = split(line, "=>");
-    let read = |side: &str| split(side, ",").iter().map(|phrase| words(unescape(phrase).trim())).collect::<Option<Vec<_>>>();
+    let read = |side: &str| {
+        split(side, ",")
+            .iter()
+            .map(|phrase| words(unescape(phrase).trim()))
+            .collect::<Option<Vec<_>>>()
+    };
     match sides.as_slice() {
         [all] => {
-            let Some(phrases) = read(all) else { return false };
+            let Some(phrases) = read(all) else {
+                return false;
+            };
             for (number, input) in phrases.iter().enumerate() {
                 if expand {
                     for (other, output) in phrases.iter().enumerate() {
@@ -31,7 +44,9 @@ pub(super) fn read_solr(line: &str, expand: bool, words: &ReadWords<'_>, map: &m
             true
         }
         [left, right] => {
-            let (Some(inputs), Some(outputs)) = (read(left), read(right)) else { return false };
+            let (Some(inputs), Some(outputs)) = (read(left), read(right)) else {
+                return false;
+            };
             for input in &inputs {
                 for output in &outputs {
                     map.add(input, output, false);
@@ -85,9 +100,15 @@ fn unescape(text: &str) -> String {
     out
 }
 
-/// Parses rules in the WordNet format, `s(100000001,1,'word',v,1,0).`, where words with the same number are synonyms. Returns false if a
-/// line is invalid and `lenient` does not skip it.
-pub(super) fn read_wordnet(lines: &[String], expand: bool, lenient: bool, words: &ReadWords<'_>, map: &mut SynonymMap) -> bool {
+/// Parses rules in the WordNet format, `s(100000001,1,'word',v,1,0).`, where words with the same
+/// number are synonyms. Returns false if a line is invalid and `lenient` does not skip it.
+pub(super) fn read_wordnet(
+    lines: &[String],
+    expand: bool,
+    lenient: bool,
+    words: &ReadWords<'_>,
+    map: &mut SynonymMap,
+) -> bool {
     let mut groups: BTreeMap<&str, Vec<Vec<String>>> = BTreeMap::new();
     for line in lines {
         let parsed = wordnet_line(line).and_then(|(group, text)| Some((group, words(&text)?)));
@@ -138,16 +159,52 @@ mod tests {
         assert!(!read_solr("a => b => c", true, &words, &mut map));
         assert!(!read_solr("a => ", true, &words, &mut map));
         let found = map.longest_match(["i", "pod", "x"].into_iter()).unwrap();
-        assert_eq!((found.0, Vec::from_iter(&found.1.outputs), found.1.keeps_original), (2, vec![&vec!["ipod".to_owned()]], false));
-        assert_eq!(Vec::from_iter(map.longest_match(["a,b"].into_iter()).unwrap().1.outputs.clone()), [["c"]]);
+        assert_eq!(
+            (
+                found.0,
+                Vec::from_iter(&found.1.outputs),
+                found.1.keeps_original
+            ),
+            (2, vec![&vec!["ipod".to_owned()]], false)
+        );
+        assert_eq!(
+            Vec::from_iter(
+                map.longest_match(["a,b"].into_iter())
+                    .unwrap()
+                    .1
+                    .outputs
+                    .clone()
+            ),
+            [["c"]]
+        );
     }
 
     #[test]
     fn wordnet_rules_are_read() {
-        let lines = ["s(1,1,'abstain',v,1,0).", "s(1,2,'refrain',v,1,0).", "s(2,1,'o''clock',n,1,0)."].map(str::to_owned);
+        let lines = [
+            "s(1,1,'abstain',v,1,0).",
+            "s(1,2,'refrain',v,1,0).",
+            "s(2,1,'o''clock',n,1,0).",
+        ]
+        .map(str::to_owned);
         let mut map = SynonymMap::new();
         assert!(read_wordnet(&lines, true, false, &words, &mut map));
-        assert_eq!(Vec::from_iter(map.longest_match(["refrain"].into_iter()).unwrap().1.outputs.clone()), [["abstain"]]);
-        assert!(!read_wordnet(&["x".to_owned()], true, false, &words, &mut map));
+        assert_eq!(
+            Vec::from_iter(
+                map.longest_match(["refrain"].into_iter())
+                    .unwrap()
+                    .1
+                    .outputs
+                    .clone()
+            ),
+            [["abstain"]]
+        );
+        assert!(!read_wordnet(
+            &["x".to_owned()],
+            true,
+            false,
+            &words,
+            &mut map
+        ));
     }
 }

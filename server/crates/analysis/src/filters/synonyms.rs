@@ -20,7 +20,8 @@ pub(crate) struct SynonymSettings {
     graph: bool,
     /// Whether `_refresh_search_analyzers` builds its analyzers anew.
     pub(crate) is_updateable: bool,
-    /// `synonym_analyzer`: the built-in analyzer for the rules, instead of what precedes the filter.
+    /// `synonym_analyzer`: the built-in analyzer for the rules, instead of what precedes the
+    /// filter.
     pub(crate) analyzer: Option<String>,
 }
 
@@ -31,7 +32,9 @@ impl SynonymSettings {
     /// There are no rules.
     pub(super) fn read(section: &Section<'_>, graph: bool) -> Result<SynonymSettings> {
         let Some(rules) = section.words("synonyms")? else {
-            return Err(Error::illegal_argument("synonym requires either `synonyms` or `synonyms_path` to be configured"));
+            return Err(Error::illegal_argument(
+                "synonym requires either `synonyms` or `synonyms_path` to be configured",
+            ));
         };
         Ok(SynonymSettings {
             rules,
@@ -45,8 +48,8 @@ impl SynonymSettings {
         })
     }
 
-    /// Parses the rules. `read` analyzes a text with the tokenizer and the preceding filters, and returns its tokens with their position
-    /// increments.
+    /// Parses the rules. `read` analyzes a text with the tokenizer and the preceding filters, and
+    /// returns its tokens with their position increments.
     ///
     /// # Errors
     /// `Failed to build synonyms`.
@@ -60,13 +63,19 @@ impl SynonymSettings {
         let good = if self.wordnet {
             read_wordnet(&self.rules, self.expand, self.lenient, &words, &mut map)
         } else {
-            self.rules.iter().all(|line| read_solr(line, self.expand, &words, &mut map) || self.lenient)
+            self.rules
+                .iter()
+                .all(|line| read_solr(line, self.expand, &words, &mut map) || self.lenient)
         };
         if !good {
             return Err(Error::illegal_argument("Failed to build synonyms"));
         }
         let map = Arc::new(map);
-        Ok(if self.graph { Filter::expand(SynonymGraph(map)) } else { Filter::expand(FlatSynonyms(map)) })
+        Ok(if self.graph {
+            Filter::expand(SynonymGraph(map))
+        } else {
+            Filter::expand(FlatSynonyms(map))
+        })
     }
 }
 
@@ -80,11 +89,19 @@ impl ExpanderFactory for FlatSynonyms {
     }
 
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(FlatExpander { map: &self.0, ahead: VecDeque::new(), skip: 0, keeps: false, future: VecDeque::new(), last: (0, 0) })
+        Box::new(FlatExpander {
+            map: &self.0,
+            ahead: VecDeque::new(),
+            skip: 0,
+            keeps: false,
+            future: VecDeque::new(),
+            last: (0, 0),
+        })
     }
 }
 
-/// A synonym token that is still to be emitted, with its end offset if it is a whole synonym, and its position length.
+/// A synonym token that is still to be emitted, with its end offset if it is a whole synonym, and
+/// its position length.
 struct PendingSynonym {
     text: String,
     end: Option<usize>,
@@ -105,7 +122,9 @@ struct FlatExpander<'a> {
 impl FlatExpander<'_> {
     fn step(&mut self, out: &mut Queue) {
         if self.skip == 0
-            && let Some((length, synonyms)) = self.map.longest_match(self.ahead.iter().map(|word| word.text.as_str()))
+            && let Some((length, synonyms)) = self
+                .map
+                .longest_match(self.ahead.iter().map(|word| word.text.as_str()))
         {
             let end = self.ahead.get(length - 1).map_or(0, |word| word.end);
             for output in &synonyms.outputs {
@@ -114,15 +133,25 @@ impl FlatExpander<'_> {
                     while self.future.len() <= position {
                         self.future.push_back(Vec::new());
                     }
-                    let spans = if is_single && synonyms.keeps_original { length } else { 1 };
+                    let spans = if is_single && synonyms.keeps_original {
+                        length
+                    } else {
+                        1
+                    };
                     if let Some(there) = self.future.get_mut(position) {
-                        there.push(PendingSynonym { text: buffers::copy(text), end: is_single.then_some(end), length: spans });
+                        there.push(PendingSynonym {
+                            text: buffers::copy(text),
+                            end: is_single.then_some(end),
+                            length: spans,
+                        });
                     }
                 }
             }
             (self.skip, self.keeps) = (length, synonyms.keeps_original);
         }
-        let Some(word) = self.ahead.pop_front() else { return };
+        let Some(word) = self.ahead.pop_front() else {
+            return;
+        };
         let stays = self.skip == 0 || self.keeps;
         self.skip = self.skip.saturating_sub(1);
         self.last = (word.start, word.end);
@@ -135,14 +164,28 @@ impl FlatExpander<'_> {
         }
         for future in self.future.pop_front().unwrap_or_default() {
             let end = future.end.unwrap_or(self.last.1);
-            out.push_back(synonym(future.text, increment, future.length, self.last.0, end));
+            out.push_back(synonym(
+                future.text,
+                increment,
+                future.length,
+                self.last.0,
+                end,
+            ));
             increment = 0;
         }
     }
 }
 
 fn synonym(text: String, increment: usize, length: usize, start: usize, end: usize) -> Word {
-    Word { text, increment, length, start, end, kind: TokenKind::SYNONYM, ..Word::default() }
+    Word {
+        text,
+        increment,
+        length,
+        start,
+        end,
+        kind: TokenKind::SYNONYM,
+        ..Word::default()
+    }
 }
 
 impl Expander for FlatExpander<'_> {
@@ -161,7 +204,13 @@ impl Expander for FlatExpander<'_> {
             let mut increment = 1;
             for future in position {
                 let end = future.end.unwrap_or(self.last.1);
-                out.push_back(synonym(future.text, increment, future.length, self.last.0, end));
+                out.push_back(synonym(
+                    future.text,
+                    increment,
+                    future.length,
+                    self.last.0,
+                    end,
+                ));
                 increment = 0;
             }
         }
@@ -178,7 +227,12 @@ impl ExpanderFactory for SynonymGraph {
     }
 
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(GraphExpander { map: &self.0, ahead: VecDeque::new(), last_node: None, next_node: 0 })
+        Box::new(GraphExpander {
+            map: &self.0,
+            ahead: VecDeque::new(),
+            last_node: None,
+            next_node: 0,
+        })
     }
 }
 
@@ -194,16 +248,25 @@ struct GraphExpander<'a> {
 impl GraphExpander<'_> {
     fn emit(&mut self, mut word: Word, from: usize, to: usize, out: &mut Queue) {
         // The first token is at position 0, which is an increment of 1.
-        word.increment = self.last_node.map_or(from + 1, |last| from - last.min(from));
+        word.increment = self
+            .last_node
+            .map_or(from + 1, |last| from - last.min(from));
         word.length = to - from.min(to);
         self.last_node = Some(from);
         out.push_back(word);
     }
 
     fn step(&mut self, out: &mut Queue) {
-        let Some((length, synonyms)) = self.map.longest_match(self.ahead.iter().map(|word| word.text.as_str())) else {
+        let Some((length, synonyms)) = self
+            .map
+            .longest_match(self.ahead.iter().map(|word| word.text.as_str()))
+        else {
             if let Some(word) = self.ahead.pop_front() {
-                let from = self.last_node.map_or(word.increment.saturating_sub(1), |last| last + word.increment);
+                let from = self
+                    .last_node
+                    .map_or(word.increment.saturating_sub(1), |last| {
+                        last + word.increment
+                    });
                 self.last_node = Some(from);
                 self.next_node = from + word.length;
                 out.push_back(word);
@@ -216,7 +279,12 @@ impl GraphExpander<'_> {
         let mut paths: Vec<Vec<Word>> = synonyms
             .outputs
             .iter()
-            .map(|output| output.iter().map(|text| synonym(buffers::copy(text), 1, 1, start, end)).collect())
+            .map(|output| {
+                output
+                    .iter()
+                    .map(|text| synonym(buffers::copy(text), 1, 1, start, end))
+                    .collect()
+            })
             .collect();
         if synonyms.keeps_original {
             // The original tokens come last, or offsets would go backwards.
@@ -264,13 +332,20 @@ impl Expander for GraphExpander<'_> {
     }
 }
 
-/// Flattens a token graph for indexing. The position of a node is the length of the longest path to it.
+/// Flattens a token graph for indexing. The position of a node is the length of the longest path to
+/// it.
 #[derive(Debug)]
 pub(super) struct FlattenGraph;
 
 impl ExpanderFactory for FlattenGraph {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(FlattenExpander { node: None, reaches: 0, held: Vec::new(), last: 0, base: 0 })
+        Box::new(FlattenExpander {
+            node: None,
+            reaches: 0,
+            held: Vec::new(),
+            last: 0,
+            base: 0,
+        })
     }
 }
 
@@ -294,14 +369,22 @@ impl FlattenExpander {
             && let Some((_, _, word)) = self.held.pop()
         {
             self.base += 1;
-            out.push_back(Word { increment: self.base.saturating_sub(self.last), length: 1, end: word.end.max(word.start), ..word });
+            out.push_back(Word {
+                increment: self.base.saturating_sub(self.last),
+                length: 1,
+                end: word.end.max(word.start),
+                ..word
+            });
             self.last = self.base;
             return;
         }
         let held = std::mem::take(&mut self.held);
-        let Some(first) = held.iter().map(|(from, ..)| *from).min() else { return };
+        let Some(first) = held.iter().map(|(from, ..)| *from).min() else {
+            return;
+        };
         let mut flat: BTreeMap<usize, usize> = BTreeMap::from([(first, self.base)]);
-        let mut order: Vec<(usize, usize)> = held.iter().map(|(from, to, _)| (*from, *to)).collect();
+        let mut order: Vec<(usize, usize)> =
+            held.iter().map(|(from, to, _)| (*from, *to)).collect();
         order.sort_unstable();
         for (from, to) in order {
             let position = flat.get(&from).copied().unwrap_or(self.base) + 1;
@@ -317,8 +400,10 @@ impl FlattenExpander {
             let end = ends.entry(position(to)).or_insert(word.end);
             *end = word.end.min(*end);
         }
-        let mut words: Vec<(usize, usize, usize, Word)> =
-            held.into_iter().map(|(from, to, word)| (position(&from), from, position(&to), word)).collect();
+        let mut words: Vec<(usize, usize, usize, Word)> = held
+            .into_iter()
+            .map(|(from, to, word)| (position(&from), from, position(&to), word))
+            .collect();
         words.sort_by_key(|(position, from, ..)| (*position, *from));
         for (from, _, to, mut word) in words {
             word.increment = from + 1 - self.last.min(from + 1);
@@ -334,7 +419,9 @@ impl FlattenExpander {
 
 impl Expander for FlattenExpander {
     fn push(&mut self, word: Word, out: &mut Queue) {
-        let from = self.node.map_or(word.increment.saturating_sub(1), |node| node + word.increment);
+        let from = self.node.map_or(word.increment.saturating_sub(1), |node| {
+            node + word.increment
+        });
         if self.held.is_empty() && self.node.is_none() {
             self.base = from;
         } else if from >= self.reaches && !self.held.is_empty() {

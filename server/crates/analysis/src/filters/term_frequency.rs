@@ -14,7 +14,11 @@ impl WordFilter for DelimitedTermFrequency {
 
     fn apply(&self, word: &mut Word) -> FilterOutcome {
         if let Some((term, number)) = word.text.split_once(self.0) {
-            let frequency = if number.starts_with('+') { None } else { number.parse().ok() };
+            let frequency = if number.starts_with('+') {
+                None
+            } else {
+                number.parse().ok()
+            };
             word.frequency = frequency.unwrap_or(Token::UNREADABLE_FREQUENCY);
             word.text.truncate(term.len());
         }

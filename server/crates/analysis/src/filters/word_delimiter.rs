@@ -1,4 +1,5 @@
-//! `word_delimiter` and `word_delimiter_graph`: split tokens at delimiters, at case changes and between letters and digits.
+//! `word_delimiter` and `word_delimiter_graph`: split tokens at delimiters, at case changes and
+//! between letters and digits.
 
 use super::subwords::{Subwords, Types};
 use super::words::WordSet;
@@ -71,9 +72,19 @@ struct Part {
 impl ExpanderFactory for WordDelimiter {
     fn start(&self) -> Box<dyn Expander + '_> {
         if self.graph {
-            Box::new(GraphExpander { settings: self, increment: 0, last_start: 0 })
+            Box::new(GraphExpander {
+                settings: self,
+                increment: 0,
+                last_start: 0,
+            })
         } else {
-            Box::new(FlatExpander { settings: self, increment: 0, first: true, has_output: false, after_original: true })
+            Box::new(FlatExpander {
+                settings: self,
+                increment: 0,
+                first: true,
+                has_output: false,
+                after_original: true,
+            })
         }
     }
 }
@@ -92,7 +103,10 @@ impl GraphExpander<'_> {
         let mut last_count = 0;
         let mut joined = Joined::default();
         let mut all = Joined::default();
-        let flush = |joined: &mut Joined, position: &mut usize, last_count: &mut usize, parts: &mut Vec<Part>| {
+        let flush = |joined: &mut Joined,
+                     position: &mut usize,
+                     last_count: &mut usize,
+                     parts: &mut Vec<Part>| {
             if joined.count == 0 {
                 return;
             }
@@ -101,9 +115,22 @@ impl GraphExpander<'_> {
                 *position += 1;
             }
             *last_count = joined.count;
-            let Joined { text, kind, count, start, end, position: from } = std::mem::take(joined);
+            let Joined {
+                text,
+                kind,
+                count,
+                start,
+                end,
+                position: from,
+            } = std::mem::take(joined);
             if count != 1 || !settings.gives_parts(kind) {
-                parts.push(Part { text, from, to: *position, start, end });
+                parts.push(Part {
+                    text,
+                    from,
+                    to: *position,
+                    start,
+                    end,
+                });
             }
         };
         let is_single = subwords.is_single_word();
@@ -111,7 +138,13 @@ impl GraphExpander<'_> {
             let text = subwords.text(start, end);
             let kind = subwords.kind();
             if is_single {
-                parts.push(Part { text, from: position, to: position + 1, start: subwords.unit(start), end: subwords.unit(end) });
+                parts.push(Part {
+                    text,
+                    from: position,
+                    to: position + 1,
+                    start: subwords.unit(start),
+                    end: subwords.unit(end),
+                });
                 position += 1;
                 break;
             }
@@ -127,7 +160,13 @@ impl GraphExpander<'_> {
                 all.append(&text, kind, unit_start, unit_end, position);
             }
             if settings.gives_parts(kind) {
-                parts.push(Part { text, from: position, to: position + 1, start: unit_start, end: unit_end });
+                parts.push(Part {
+                    text,
+                    from: position,
+                    to: position + 1,
+                    start: unit_start,
+                    end: unit_end,
+                });
                 position += 1;
             }
             subwords.advance();
@@ -137,16 +176,36 @@ impl GraphExpander<'_> {
             if position == all.position {
                 position += 1;
             }
-            parts.push(Part { text: all.text, from: all.position, to: position, start: all.start, end: all.end });
+            parts.push(Part {
+                text: all.text,
+                from: all.position,
+                to: position,
+                start: all.start,
+                end: all.end,
+            });
         }
         if settings.preserve_original {
             position = position.max(1);
             let length = crate::chain::utf16_length(&word.text);
             // The original comes before other tokens of the same position and length.
-            parts.insert(0, Part { text: word.text.clone(), from: 0, to: position, start: 0, end: length });
+            parts.insert(
+                0,
+                Part {
+                    text: word.text.clone(),
+                    from: 0,
+                    to: position,
+                    start: 0,
+                    end: length,
+                },
+            );
         }
         // Longer tokens come first, and ties keep their order.
-        parts.sort_by(|a, b| a.from.cmp(&b.from).then(b.to.cmp(&a.to)).then(a.start.cmp(&b.start)));
+        parts.sort_by(|a, b| {
+            a.from
+                .cmp(&b.from)
+                .then(b.to.cmp(&a.to))
+                .then(a.start.cmp(&b.start))
+        });
         parts
     }
 }
@@ -161,21 +220,31 @@ impl Expander for GraphExpander<'_> {
         self.increment += word.increment;
         let mut subwords = Subwords::new(&word.text, &settings.types);
         if subwords.is_whole() || settings.protected.contains(&word.text) {
-            out.push_back(Word { increment: std::mem::take(&mut self.increment), ..word });
+            out.push_back(Word {
+                increment: std::mem::take(&mut self.increment),
+                ..word
+            });
             return;
         }
         if subwords.current().is_none() {
             if settings.preserve_original {
-                out.push_back(Word { increment: std::mem::take(&mut self.increment), ..word });
+                out.push_back(Word {
+                    increment: std::mem::take(&mut self.increment),
+                    ..word
+                });
             }
             return;
         }
         let parts = self.parts(&mut subwords, &word);
-        let is_plain = word.end - word.start.min(word.end) == crate::chain::utf16_length(&word.text);
+        let is_plain =
+            word.end - word.start.min(word.end) == crate::chain::utf16_length(&word.text);
         let mut position = 0;
         for part in parts {
-            let (start, end) =
-                if is_plain && settings.adjust_offsets { (word.start + part.start, word.start + part.end) } else { (word.start, word.end) };
+            let (start, end) = if is_plain && settings.adjust_offsets {
+                (word.start + part.start, word.start + part.end)
+            } else {
+                (word.start, word.end)
+            };
             let start = start.max(self.last_start);
             self.last_start = start;
             out.push_back(Word {
@@ -216,18 +285,42 @@ impl FlatExpander<'_> {
     }
 
     fn part(&mut self, word: &Word, text: String, joined: bool, start: usize, end: usize) -> Word {
-        let is_plain = word.end - word.start.min(word.end) == crate::chain::utf16_length(&word.text);
+        let is_plain =
+            word.end - word.start.min(word.end) == crate::chain::utf16_length(&word.text);
         let increment = self.position(joined);
         if joined {
             self.increment = 0;
         }
-        let (start, end) = if is_plain { (word.start + start, word.start + end) } else { (word.start, word.end) };
-        Word { increment, length: 1, start, end, ..word.with_text(text) }
+        let (start, end) = if is_plain {
+            (word.start + start, word.start + end)
+        } else {
+            (word.start, word.end)
+        };
+        Word {
+            increment,
+            length: 1,
+            start,
+            end,
+            ..word.with_text(text)
+        }
     }
 
-    fn flush(&mut self, joined: &mut Joined, last_count: &mut usize, word: &Word, ready: &mut Vec<Word>) {
+    fn flush(
+        &mut self,
+        joined: &mut Joined,
+        last_count: &mut usize,
+        word: &Word,
+        ready: &mut Vec<Word>,
+    ) {
         *last_count = joined.count;
-        let Joined { text, kind, count, start, end, .. } = std::mem::take(joined);
+        let Joined {
+            text,
+            kind,
+            count,
+            start,
+            end,
+            ..
+        } = std::mem::take(joined);
         if count > 0 && (count != 1 || !self.settings.gives_parts(kind)) {
             ready.push(self.part(word, text, true, start, end));
         }
@@ -245,7 +338,10 @@ impl Expander for FlatExpander<'_> {
         let mut subwords = Subwords::new(&word.text, &settings.types);
         if subwords.is_whole() || settings.protected.contains(&word.text) {
             self.first = false;
-            out.push_back(Word { increment: std::mem::take(&mut self.increment), ..word });
+            out.push_back(Word {
+                increment: std::mem::take(&mut self.increment),
+                ..word
+            });
             return;
         }
         if subwords.current().is_none() && !settings.preserve_original {
@@ -258,7 +354,10 @@ impl Expander for FlatExpander<'_> {
         self.after_original = !settings.preserve_original;
         if settings.preserve_original {
             self.first = false;
-            out.push_back(Word { increment: std::mem::take(&mut self.increment), ..word.clone() });
+            out.push_back(Word {
+                increment: std::mem::take(&mut self.increment),
+                ..word.clone()
+            });
         }
         let mut ready = Vec::new();
         let mut joined = Joined::default();
@@ -266,10 +365,17 @@ impl Expander for FlatExpander<'_> {
         let mut last_count = 0;
         if subwords.is_single_word() {
             if let Some((start, end)) = subwords.current() {
-                let is_plain = word.end - word.start.min(word.end) == crate::chain::utf16_length(&word.text);
+                let is_plain =
+                    word.end - word.start.min(word.end) == crate::chain::utf16_length(&word.text);
                 let unit_start = subwords.unit(start);
                 let unit_end = subwords.unit(end);
-                let mut part = self.part(&word, subwords.text(start, end), false, unit_start, unit_end);
+                let mut part = self.part(
+                    &word,
+                    subwords.text(start, end),
+                    false,
+                    unit_start,
+                    unit_end,
+                );
                 if !is_plain && word.start + unit_start <= word.end {
                     part.start = word.start + unit_start;
                 }

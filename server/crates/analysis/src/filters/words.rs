@@ -1,4 +1,5 @@
-//! Token filters that use a list of words or token types: `stop`, `keep`, `keep_types`, `keyword_marker`, `stemmer_override`.
+//! Token filters that use a list of words or token types: `stop`, `keep`, `keep_types`,
+//! `keyword_marker`, `stemmer_override`.
 
 use crate::chain::{Caching, End, Expander, ExpanderFactory, FilterOutcome, Queue, WordFilter};
 use crate::charset::lowercase;
@@ -17,16 +18,32 @@ pub(crate) struct WordSet {
 }
 
 impl WordSet {
-    pub(crate) fn new(words: impl IntoIterator<Item = impl Into<String>>, ignore_case: bool) -> WordSet {
-        let small = |word: String| if ignore_case { word.chars().map(lowercase).collect() } else { word };
-        let words: foldhash::HashSet<String> = words.into_iter().map(|word| small(word.into())).collect();
+    pub(crate) fn new(
+        words: impl IntoIterator<Item = impl Into<String>>,
+        ignore_case: bool,
+    ) -> WordSet {
+        let small = |word: String| {
+            if ignore_case {
+                word.chars().map(lowercase).collect()
+            } else {
+                word
+            }
+        };
+        let words: foldhash::HashSet<String> =
+            words.into_iter().map(|word| small(word.into())).collect();
         let longest = words.iter().map(String::len).max().unwrap_or(0);
-        WordSet { words: Arc::new(words), ignore_case, longest }
+        WordSet {
+            words: Arc::new(words),
+            ignore_case,
+            longest,
+        }
     }
 
     pub(crate) fn contains(&self, word: &str) -> bool {
         if self.ignore_case {
-            return self.words.contains(&word.chars().map(lowercase).collect::<String>());
+            return self
+                .words
+                .contains(&word.chars().map(lowercase).collect::<String>());
         }
         // Most tokens are longer than any stop word, so they need not be hashed.
         word.len() <= self.longest && self.words.contains(word)
@@ -39,7 +56,11 @@ pub(crate) struct Stop(pub(crate) WordSet);
 
 impl WordFilter for Stop {
     fn caching(&self) -> Caching {
-        if self.0.ignore_case { Caching::Wanted } else { Caching::Allowed }
+        if self.0.ignore_case {
+            Caching::Wanted
+        } else {
+            Caching::Allowed
+        }
     }
 
     fn keeps_initial(&self) -> bool {
@@ -47,11 +68,16 @@ impl WordFilter for Stop {
     }
 
     fn apply(&self, word: &mut Word) -> FilterOutcome {
-        if self.0.contains(&word.text) { FilterOutcome::Dropped } else { FilterOutcome::Kept }
+        if self.0.contains(&word.text) {
+            FilterOutcome::Dropped
+        } else {
+            FilterOutcome::Kept
+        }
     }
 }
 
-/// Removes stop words, except one at the very end of the text: a user who is still typing may mean a longer word.
+/// Removes stop words, except one at the very end of the text: a user who is still typing may mean
+/// a longer word.
 #[derive(Clone, Debug)]
 pub(crate) struct StopBefore(pub(crate) WordSet);
 
@@ -62,7 +88,10 @@ struct StopBeforeExpander<'a> {
 
 impl ExpanderFactory for StopBefore {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(StopBeforeExpander { words: &self.0, last: None })
+        Box::new(StopBeforeExpander {
+            words: &self.0,
+            last: None,
+        })
     }
 }
 
@@ -78,7 +107,10 @@ impl Expander for StopBeforeExpander<'_> {
 
     fn finish(&mut self, out: &mut Queue, end: &mut End) {
         match self.last.take() {
-            Some(last) if last.end == end.offset => out.push_back(Word { keyword: true, ..last }),
+            Some(last) if last.end == end.offset => out.push_back(Word {
+                keyword: true,
+                ..last
+            }),
             Some(last) => end.trailing += last.increment,
             None => {}
         }
@@ -91,7 +123,11 @@ pub(crate) struct Keep(pub(crate) WordSet);
 
 impl WordFilter for Keep {
     fn apply(&self, word: &mut Word) -> FilterOutcome {
-        if self.0.contains(&word.text) { FilterOutcome::Kept } else { FilterOutcome::Dropped }
+        if self.0.contains(&word.text) {
+            FilterOutcome::Kept
+        } else {
+            FilterOutcome::Dropped
+        }
     }
 }
 
@@ -108,7 +144,11 @@ impl WordFilter for KeepTypes {
     }
 
     fn apply(&self, word: &mut Word) -> FilterOutcome {
-        if self.types.contains(word.kind.name()) == self.include { FilterOutcome::Kept } else { FilterOutcome::Dropped }
+        if self.types.contains(word.kind.name()) == self.include {
+            FilterOutcome::Kept
+        } else {
+            FilterOutcome::Dropped
+        }
     }
 }
 
@@ -151,14 +191,20 @@ impl StemmerOverride {
             let bad = || Error::illegal_argument(format!("Invalid Keyword override Rule:{line}"));
             let (left, right) = line.split_once("=>").ok_or_else(bad)?;
             let stem = right.trim();
-            if stem.is_empty() || left.trim().is_empty() || right.contains("=>") || stem.contains(',') {
+            if stem.is_empty()
+                || left.trim().is_empty()
+                || right.contains("=>")
+                || stem.contains(',')
+            {
                 return Err(bad());
             }
             for word in left.split(',').map(str::trim) {
                 if word.is_empty() {
                     return Err(bad());
                 }
-                rules.entry(word.to_owned()).or_insert_with(|| stem.to_owned());
+                rules
+                    .entry(word.to_owned())
+                    .or_insert_with(|| stem.to_owned());
             }
         }
         Ok(StemmerOverride { rules })

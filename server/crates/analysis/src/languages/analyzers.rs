@@ -1,7 +1,9 @@
 //! The language analyzers.
 
 use super::stemmers::{Stemmer, named, stemming};
-use super::{CATALAN_ARTICLES, FRENCH_ARTICLES, IRISH_ARTICLES, ITALIAN_ARTICLES, elision, miscellaneous};
+use super::{
+    CATALAN_ARTICLES, FRENCH_ARTICLES, IRISH_ARTICLES, ITALIAN_ARTICLES, elision, miscellaneous,
+};
 use crate::analyzer::Analyzer;
 use crate::chain::Filter;
 use crate::filters::letters::{self, CjkWidth, DecimalDigit, Lowercase};
@@ -22,15 +24,25 @@ pub(crate) fn analyzer(language: &str, section: &Section<'_>) -> Result<Option<A
     if !ANALYSIS_LANGUAGES.contains(&language) {
         return Ok(None);
     }
-    let list = if language == "cjk" { "english" } else { language };
+    let list = if language == "cjk" {
+        "english"
+    } else {
+        language
+    };
     let words = if language == "cjk" && !section.has("stopwords") {
-        miscellaneous::CJK_STOP_WORDS.iter().map(|word| (*word).to_owned()).collect()
+        miscellaneous::CJK_STOP_WORDS
+            .iter()
+            .map(|word| (*word).to_owned())
+            .collect()
     } else {
         stop_words(section, list)?
     };
     let stop = analyzer_stop(section, words);
-    let excluded = section.words("stem_exclusion")?.filter(|words| !words.is_empty());
-    let marker = excluded.map(|words| Filter::word(KeywordMarker::Words(WordSet::new(words, false))));
+    let excluded = section
+        .words("stem_exclusion")?
+        .filter(|words| !words.is_empty());
+    let marker =
+        excluded.map(|words| Filter::word(KeywordMarker::Words(WordSet::new(words, false))));
     let lower = || Filter::word(Lowercase::Plain);
     let normal = |normalization: Normalization| Filter::word(normalization);
     let stemmer = |name: &str| named(name).map(stemming);
@@ -54,28 +66,69 @@ pub(crate) fn analyzer(language: &str, section: &Section<'_>) -> Result<Option<A
             stemmer("bengali"),
         ]),
         "catalan" => {
-            filters.extend([Some(Filter::word(elision(CATALAN_ARTICLES))), Some(lower()), Some(stop), marker, stemmer("catalan")]);
+            filters.extend([
+                Some(Filter::word(elision(CATALAN_ARTICLES))),
+                Some(lower()),
+                Some(stop),
+                marker,
+                stemmer("catalan"),
+            ]);
         }
-        "cjk" => filters.extend([Some(Filter::word(CjkWidth)), Some(lower()), Some(miscellaneous::cjk_bigram()), Some(stop)]),
+        "cjk" => filters.extend([
+            Some(Filter::word(CjkWidth)),
+            Some(lower()),
+            Some(miscellaneous::cjk_bigram()),
+            Some(stop),
+        ]),
         "dutch" => {
-            let irregular = ["fiets => fiets", "bromfiets => bromfiets", "ei => eier", "kind => kinder"].map(str::to_owned);
+            let irregular = [
+                "fiets => fiets",
+                "bromfiets => bromfiets",
+                "ei => eier",
+                "kind => kinder",
+            ]
+            .map(str::to_owned);
             let irregular = StemmerOverride::new(&irregular)?;
-            filters.extend([Some(lower()), Some(stop), marker, Some(Filter::word(irregular)), stemmer("dutch")]);
+            filters.extend([
+                Some(lower()),
+                Some(stop),
+                marker,
+                Some(Filter::word(irregular)),
+                stemmer("dutch"),
+            ]);
         }
         "english" => filters.extend([
-            Some(stemming(Stemmer::Suffix(super::stemmers::possessive_english))),
+            Some(stemming(Stemmer::Suffix(
+                super::stemmers::possessive_english,
+            ))),
             Some(lower()),
             Some(stop),
             marker,
             stemmer("english"),
         ]),
         "french" => {
-            filters.extend([Some(Filter::word(elision(FRENCH_ARTICLES))), Some(lower()), Some(stop), marker, stemmer("light_french")]);
+            filters.extend([
+                Some(Filter::word(elision(FRENCH_ARTICLES))),
+                Some(lower()),
+                Some(stop),
+                marker,
+                stemmer("light_french"),
+            ]);
         }
         "german" => {
-            filters.extend([Some(lower()), Some(stop), marker, Some(normal(Normalization::German)), stemmer("light_german")]);
+            filters.extend([
+                Some(lower()),
+                Some(stop),
+                marker,
+                Some(normal(Normalization::German)),
+                stemmer("light_german"),
+            ]);
         }
-        "greek" => filters.extend([Some(Filter::word(Lowercase::Greek)), Some(stop), stemmer("greek")]),
+        "greek" => filters.extend([
+            Some(Filter::word(Lowercase::Greek)),
+            Some(stop),
+            stemmer("greek"),
+        ]),
         "hindi" => filters.extend([
             Some(lower()),
             Some(Filter::word(DecimalDigit)),
@@ -97,7 +150,13 @@ pub(crate) fn analyzer(language: &str, section: &Section<'_>) -> Result<Option<A
             ]);
         }
         "italian" => {
-            filters.extend([Some(Filter::word(elision(ITALIAN_ARTICLES))), Some(lower()), Some(stop), marker, stemmer("light_italian")]);
+            filters.extend([
+                Some(Filter::word(elision(ITALIAN_ARTICLES))),
+                Some(lower()),
+                Some(stop),
+                marker,
+                stemmer("light_italian"),
+            ]);
         }
         "persian" => filters.extend([
             Some(lower()),
@@ -126,16 +185,30 @@ pub(crate) fn analyzer(language: &str, section: &Section<'_>) -> Result<Option<A
         ]),
         "brazilian" | "portuguese" | "spanish" => {
             let light = format!("light_{language}");
-            let name = if language == "brazilian" { language } else { light.as_str() };
+            let name = if language == "brazilian" {
+                language
+            } else {
+                light.as_str()
+            };
             filters.extend([Some(lower()), Some(stop), marker, stemmer(name)]);
         }
         plain => filters.extend([Some(lower()), Some(stop), marker, stemmer(plain)]),
     }
     let filters = filters.into_iter().flatten().collect();
-    let standard = || Arc::new(Standard { token_length_max: TOKEN_LENGTH_MAX });
-    let mut analyzer = if language == "thai" { Analyzer::new(Arc::new(Thai), filters) } else { Analyzer::new(standard(), filters) };
+    let standard = || {
+        Arc::new(Standard {
+            token_length_max: TOKEN_LENGTH_MAX,
+        })
+    };
+    let mut analyzer = if language == "thai" {
+        Analyzer::new(Arc::new(Thai), filters)
+    } else {
+        Analyzer::new(standard(), filters)
+    };
     if language == "persian" {
-        analyzer.char_filters.push(Arc::new(miscellaneous::ZeroWidthNonJoinerFilter));
+        analyzer
+            .char_filters
+            .push(Arc::new(miscellaneous::ZeroWidthNonJoinerFilter));
     }
     Ok(Some(analyzer))
 }
@@ -145,7 +218,10 @@ pub(crate) fn analyzer(language: &str, section: &Section<'_>) -> Result<Option<A
 /// # Errors
 /// There is no stemmer for its `language`.
 pub(crate) fn snowball_filters(section: &Section<'_>) -> Result<Vec<Filter>> {
-    let language = section.text("language").or_else(|| section.text("name")).unwrap_or("English");
+    let language = section
+        .text("language")
+        .or_else(|| section.text("name"))
+        .unwrap_or("English");
     let list = match language {
         "English" => "english",
         "Dutch" => "dutch",
@@ -153,8 +229,20 @@ pub(crate) fn snowball_filters(section: &Section<'_>) -> Result<Vec<Filter>> {
         "French" => "french",
         _ => "none",
     };
-    let possessive = if matches!(language, "English" | "Porter" | "Lovins") { named("possessive_english").map(stemming) } else { None };
-    let lowercase = Filter::word(if language == "Turkish" { Lowercase::Turkish } else { Lowercase::Plain });
+    let possessive = if matches!(language, "English" | "Porter" | "Lovins") {
+        named("possessive_english").map(stemming)
+    } else {
+        None
+    };
+    let lowercase = Filter::word(if language == "Turkish" {
+        Lowercase::Turkish
+    } else {
+        Lowercase::Plain
+    });
     let stop = analyzer_stop(section, stop_words(section, list)?);
-    Ok(possessive.into_iter().chain([lowercase, stop]).chain(super::filter("snowball", section)?).collect())
+    Ok(possessive
+        .into_iter()
+        .chain([lowercase, stop])
+        .chain(super::filter("snowball", section)?)
+        .collect())
 }

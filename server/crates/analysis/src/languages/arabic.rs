@@ -30,8 +30,8 @@ pub(super) fn persian(word: &mut Vec<char>) {
     }
 }
 
-/// The Sorani suffixes before and after the possessives, each with the minimum word length and the number of letters to remove. The first
-/// match wins.
+/// The Sorani suffixes before and after the possessives, each with the minimum word length and the
+/// number of letters to remove. The first match wins.
 const SORANI_FIRST: &[(usize, &str, usize)] = &[(6, "دا", 2), (5, "نا", 1), (7, "ەوە", 3)];
 const SORANI_POSSESSIVE: &[(usize, &str, usize)] = &[(7, "مان", 3), (7, "یان", 3), (7, "تان", 3)];
 const SORANI_EZAFE: &[(usize, &str, usize)] = &[(7, "ێکی", 3), (8, "یەکی", 4)];
@@ -57,7 +57,9 @@ const SORANI_LAST: &[(usize, &str, usize)] = &[
 /// Light stemming of Sorani.
 pub(super) fn sorani(word: &mut Vec<char>) {
     for endings in [SORANI_FIRST, SORANI_POSSESSIVE, SORANI_EZAFE, SORANI_LAST] {
-        let found = endings.iter().find(|(length_min, ending, _)| word.len() >= *length_min && ends(word, ending));
+        let found = endings
+            .iter()
+            .find(|(length_min, ending, _)| word.len() >= *length_min && ends(word, ending));
         if let Some((_, _, letters)) = found {
             cut(word, *letters);
         }

@@ -48,22 +48,37 @@ const DERIVATIONS: &[(&str, &str)] = &[
 
 /// Verb suffixes, longest first.
 const VERBS: &[&str] = &[
-    "ariamos", "assemos", "eriamos", "essemos", "iriamos", "issemos", "aramos", "aremos", "arieis", "asseis", "avamos", "eramos", "eremos",
-    "erieis", "esseis", "iramos", "iremos", "irieis", "isseis", "ardes", "areis", "ariam", "arias", "armos", "assem", "asses", "astes",
-    "aveis", "erdes", "ereis", "eriam", "erias", "ermos", "essem", "esses", "estes", "iamos", "irdes", "ireis", "iriam", "irias", "irmos",
-    "issem", "isses", "istes", "adas", "ados", "amos", "ando", "aram", "arao", "aras", "arei", "arem", "ares", "aria", "asse", "aste",
-    "avam", "avas", "emos", "endo", "eram", "erao", "eras", "erei", "erem", "eres", "eria", "esse", "este", "idas", "idos", "ieis", "imos",
-    "indo", "iram", "irao", "iras", "irei", "irem", "ires", "iria", "isse", "iste", "ada", "ado", "ais", "ara", "ear", "eis", "era", "iam",
-    "ias", "ida", "ido", "am", "ar", "as", "ei", "em", "er", "es", "eu", "ia", "ir", "is", "iu", "ou",
+    "ariamos", "assemos", "eriamos", "essemos", "iriamos", "issemos", "aramos", "aremos", "arieis",
+    "asseis", "avamos", "eramos", "eremos", "erieis", "esseis", "iramos", "iremos", "irieis",
+    "isseis", "ardes", "areis", "ariam", "arias", "armos", "assem", "asses", "astes", "aveis",
+    "erdes", "ereis", "eriam", "erias", "ermos", "essem", "esses", "estes", "iamos", "irdes",
+    "ireis", "iriam", "irias", "irmos", "issem", "isses", "istes", "adas", "ados", "amos", "ando",
+    "aram", "arao", "aras", "arei", "arem", "ares", "aria", "asse", "aste", "avam", "avas", "emos",
+    "endo", "eram", "erao", "eras", "erei", "erem", "eres", "eria", "esse", "este", "idas", "idos",
+    "ieis", "imos", "indo", "iram", "irao", "iras", "irei", "irem", "ires", "iria", "isse", "iste",
+    "ada", "ado", "ais", "ara", "ear", "eis", "era", "iam", "ias", "ida", "ido", "am", "ar", "as",
+    "ei", "em", "er", "es", "eu", "ia", "ir", "is", "iu", "ou",
 ];
 
-/// Stems Brazilian Portuguese with an early form of the Snowball algorithm, for words without accents.
+/// Stems Brazilian Portuguese with an early form of the Snowball algorithm, for words without
+/// accents.
 pub(super) fn brazilian(word: &mut Vec<char>) {
     let is_mark = |letter: &char| matches!(letter, '!' | '"' | '\'' | ',' | '-' | '.' | ';' | '?');
     let from = usize::from(word.first().is_some_and(is_mark));
     let to = word.len() - usize::from(word.last().is_some_and(is_mark));
-    let Some(inner) = word.get(from..to).filter(|inner| LENGTHS.contains(&inner.len())) else { return };
-    *word = inner.iter().collect::<String>().to_lowercase().chars().map(without_mark).collect();
+    let Some(inner) = word
+        .get(from..to)
+        .filter(|inner| LENGTHS.contains(&inner.len()))
+    else {
+        return;
+    };
+    *word = inner
+        .iter()
+        .collect::<String>()
+        .to_lowercase()
+        .chars()
+        .map(without_mark)
+        .collect();
     if word.iter().all(|letter| letter.is_alphabetic()) {
         cut_endings(word);
     }
@@ -89,7 +104,9 @@ fn cut_endings(word: &mut Vec<char>) {
     let verbs = verb_region(word);
     let region: Vec<char> = word.get(verbs..).unwrap_or_default().to_vec();
 
-    let derivation = DERIVATIONS.iter().find(|(ending, _)| word.len() >= second + ending.len() && ends(word, ending));
+    let derivation = DERIVATIONS
+        .iter()
+        .find(|(ending, _)| word.len() >= second + ending.len() && ends(word, ending));
     let changed = if cut_one(word, &["amente"], first) {
         true
     } else if let Some((ending, instead)) = derivation {
@@ -110,7 +127,8 @@ fn cut_endings(word: &mut Vec<char>) {
         cut_one(word, &["os", "a", "i", "o"], verbs);
     }
     if ends(&region, "e") && ends(word, "e") {
-        let silent = ends(&region, "gue") && ends(word, "gue") || ends(&region, "cie") && ends(word, "cie");
+        let silent =
+            ends(&region, "gue") && ends(word, "gue") || ends(&region, "cie") && ends(word, "cie");
         cut(word, 1 + usize::from(silent));
     }
 }
@@ -118,13 +136,21 @@ fn cut_endings(word: &mut Vec<char>) {
 /// Returns the index just past the next vowel-consonant pair.
 fn behind_syllable(word: &[char], from: usize) -> usize {
     let pairs = word.iter().zip(word.iter().skip(1)).enumerate().skip(from);
-    pairs.filter(|(_, (one, next))| is_vowel(**one) && !is_vowel(**next)).map(|(at, _)| at + 2).next().unwrap_or(word.len())
+    pairs
+        .filter(|(_, (one, next))| is_vowel(**one) && !is_vowel(**next))
+        .map(|(at, _)| at + 2)
+        .next()
+        .unwrap_or(word.len())
 }
 
 /// Returns the start of the region in which a verb suffix may lie.
 fn verb_region(word: &[char]) -> usize {
     let vowel_at = |at: usize| word.get(at).copied().is_some_and(is_vowel);
-    let next = |vowel: bool| (2..word.len()).find(|at| vowel_at(*at) == vowel).map(|at| at + 1);
+    let next = |vowel: bool| {
+        (2..word.len())
+            .find(|at| vowel_at(*at) == vowel)
+            .map(|at| at + 1)
+    };
     let region = match (vowel_at(0), vowel_at(1)) {
         (_, false) => next(true),
         (true, true) => next(false),
@@ -156,6 +182,9 @@ mod tests {
 
     #[test]
     fn other_tokens_only_lose_accents() {
-        assert_stems(brazilian, "é é, já já, ação1 acao1, guarda-chuva guarda-chuva, -casa? cas, casa. cas, ?é? ?é?");
+        assert_stems(
+            brazilian,
+            "é é, já já, ação1 acao1, guarda-chuva guarda-chuva, -casa? cas, casa. cas, ?é? ?é?",
+        );
     }
 }

@@ -1,9 +1,18 @@
-//! The stemmer of `german_stem`, after Jörg Caumanns, *A Fast and Simple Stemming Algorithm for German Words* (1999).
+//! The stemmer of `german_stem`, after Jörg Caumanns, *A Fast and Simple Stemming Algorithm for
+//! German Words* (1999).
 //!
-//! Doubled letters and some groups of letters are masked first, so that removing endings does not split them.
+//! Doubled letters and some groups of letters are masked first, so that removing endings does not
+//! split them.
 
 /// The groups that count as one letter, each with its mask.
-const GROUPS: [(&str, char); 6] = [("sch", '$'), ("ch", '§'), ("ei", '%'), ("ie", '&'), ("ig", '#'), ("st", '!')];
+const GROUPS: [(&str, char); 6] = [
+    ("sch", '$'),
+    ("ch", '§'),
+    ("ei", '%'),
+    ("ie", '&'),
+    ("ig", '#'),
+    ("st", '!'),
+];
 /// The mask of a letter that repeats the one before.
 const DOUBLED: char = '*';
 
@@ -57,7 +66,13 @@ fn masked(word: &str) -> (Vec<char>, usize) {
             }
             letter => letter,
         };
-        if let Some((group, mask)) = GROUPS.iter().find(|(group, _)| letters[at..].iter().copied().take(group.len()).eq(group.chars())) {
+        if let Some((group, mask)) = GROUPS.iter().find(|(group, _)| {
+            letters[at..]
+                .iter()
+                .copied()
+                .take(group.len())
+                .eq(group.chars())
+        }) {
             letters.splice(at..at + group.len(), [*mask]);
             saved += group.len() - 1;
         }

@@ -20,17 +20,31 @@ pub(super) fn greek(word: &mut Vec<char>) {
         }
     }
     // Mask accented letters, capitals and the final sigma, so that they match no suffix.
-    let mut shown: Vec<char> =
-        word.iter().map(|letter| if matches!(letter, 'α'..='ρ' | 'σ'..='ω') { *letter } else { masked(*letter) }).collect();
+    let mut shown: Vec<char> = word
+        .iter()
+        .map(|letter| {
+            if matches!(letter, 'α'..='ρ' | 'σ'..='ω') {
+                *letter
+            } else {
+                masked(*letter)
+            }
+        })
+        .collect();
     let mut left = stem_length(&shown);
-    // Finds the last letter of a derivational suffix, whose first letter may have stayed in the stem.
+    // Finds the last letter of a derivational suffix, whose first letter may have stayed in the
+    // stem.
     let derived = [left, left.saturating_sub(1)].into_iter().find_map(|from| {
         let gone = word.get(from..)?;
-        let ending = GREEK_DERIVATIONS.iter().find(|ending| begins(gone, ending) && gone.len() > ending.chars().count())?;
+        let ending = GREEK_DERIVATIONS
+            .iter()
+            .find(|ending| begins(gone, ending) && gone.len() > ending.chars().count())?;
         Some(from + ending.chars().count() - 1)
     });
     // Some words consist only of suffixes.
-    if let Some(letter) = derived.or((left == 0).then_some(1)).and_then(|at| shown.get_mut(at)) {
+    if let Some(letter) = derived
+        .or((left == 0).then_some(1))
+        .and_then(|at| shown.get_mut(at))
+    {
         *letter = masked(*letter);
         left = stem_length(&shown);
     }
@@ -42,12 +56,18 @@ pub(super) fn greek(word: &mut Vec<char>) {
 /// Returns the length of the word's Snowball stem, in characters.
 fn stem_length(word: &[char]) -> usize {
     let text: String = word.iter().collect();
-    waken_snowball::stem(waken_snowball::Algorithm::Greek, &text).chars().count()
+    waken_snowball::stem(waken_snowball::Algorithm::Greek, &text)
+        .chars()
+        .count()
 }
 
 /// Replaces a Greek letter with a character that occurs in no suffix.
 fn masked(letter: char) -> char {
-    if matches!(letter, '\u{370}'..='\u{3FF}') { '\u{E000}' } else { letter }
+    if matches!(letter, '\u{370}'..='\u{3FF}') {
+        '\u{E000}'
+    } else {
+        letter
+    }
 }
 
 #[cfg(test)]
@@ -67,6 +87,9 @@ mod tests {
 
     #[test]
     fn suffixes_with_accents_capitals_or_a_final_sigma_are_kept() {
-        assert_stems(greek, "παιδιά παιδιά, πίσω πίσ, σκυλος σκυλος, ΠΑΙΔΙΑ ΠΑΙΔΙΑ");
+        assert_stems(
+            greek,
+            "παιδιά παιδιά, πίσω πίσ, σκυλος σκυλος, ΠΑΙΔΙΑ ΠΑΙΔΙΑ",
+        );
     }
 }

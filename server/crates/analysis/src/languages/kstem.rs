@@ -1,11 +1,13 @@
-//! The `kstem` filter of indices with the original rule for tokens. Its stems must not change; new indices have [`super::krovetz`].
+//! The `kstem` filter of indices with the original rule for tokens. Its stems must not change; new
+//! indices have [`super::krovetz`].
 //!
-//! A headword of the dictionary is left unchanged. From any other word, suffixes are removed in a fixed order, inflections first, until the
-//! result is a headword: "tokenizers" becomes "tokenizer", "tokenize" and then "token". So the stems are real words, unlike those of the
+//! A headword of the dictionary is left unchanged. From any other word, suffixes are removed in a
+//! fixed order, inflections first, until the result is a headword: "tokenizers" becomes
+//! "tokenizer", "tokenize" and then "token". So the stems are real words, unlike those of the
 //! Porter family.
 //!
-//! OpenSearch uses a different dictionary, so the stems of some words differ. The suffixes, their order and the treatment of words that are
-//! in neither dictionary are the same.
+//! OpenSearch uses a different dictionary, so the stems of some words differ. The suffixes, their
+//! order and the treatment of words that are in neither dictionary are the same.
 
 use std::collections::HashSet;
 use std::sync::LazyLock;
@@ -14,8 +16,12 @@ use std::sync::LazyLock;
 const STEMMED_LENGTHS: std::ops::RangeInclusive<usize> = 3..=49;
 
 /// The dictionary of words that are not stemmed. The build script generates it, one word per line.
-static HEADWORDS: LazyLock<HashSet<&'static str>> =
-    LazyLock::new(|| include_str!(concat!(env!("OUT_DIR"), "/headwords.txt")).lines().chain(FUNCTION_WORDS.iter().copied()).collect());
+static HEADWORDS: LazyLock<HashSet<&'static str>> = LazyLock::new(|| {
+    include_str!(concat!(env!("OUT_DIR"), "/headwords.txt"))
+        .lines()
+        .chain(FUNCTION_WORDS.iter().copied())
+        .collect()
+});
 
 /// Function words, which a thesaurus does not list, that look as if they had a suffix.
 const FUNCTION_WORDS: &[&str] = &[
@@ -71,7 +77,8 @@ const IRREGULAR: &[(&str, &str)] = &[
     ("turkish", "turkey"),
 ];
 
-/// Verbs that end in "e" although the form without it is a headword too: "pasted" comes from "paste", not "past".
+/// Verbs that end in "e" although the form without it is a headword too: "pasted" comes from
+/// "paste", not "past".
 const VERBS_IN_E: &[&str] = &["breath", "cloth", "past", "rout"];
 
 /// A suffix and its possible replacements.
@@ -95,7 +102,11 @@ const STEPS: &[Step] = &[
     Step::Plural,
     Step::Participle("ed"),
     Step::Participle("ing"),
-    Step::Derived(&[always("bility", &["ble"]), always("ivity", &["ive"]), always("ity", &["e", ""])]),
+    Step::Derived(&[
+        always("bility", &["ble"]),
+        always("ivity", &["ive"]),
+        always("ity", &["e", ""]),
+    ]),
     Step::Derived(&[always("iness", &["y"]), always("ness", &[""])]),
     Step::Derived(&[
         always("ization", &["ize"]),
@@ -104,32 +115,56 @@ const STEPS: &[Step] = &[
         known("ition", &["ite", "e", "it"]),
         known("ion", &["e", ""]),
     ]),
-    Step::Derived(&[always("izer", &["ize"]), known("ier", &["y"]), known("er", &["e", ""]), known("or", &["e", ""])]),
-    Step::Derived(&[always("ably", &["able"]), known("ily", &["y"]), always("ly", &["le", ""])]),
+    Step::Derived(&[
+        always("izer", &["ize"]),
+        known("ier", &["y"]),
+        known("er", &["e", ""]),
+        known("or", &["e", ""]),
+    ]),
+    Step::Derived(&[
+        always("ably", &["able"]),
+        known("ily", &["y"]),
+        always("ly", &["le", ""]),
+    ]),
     Step::Derived(&[always("ical", &["y", "ic"]), known("al", &["", "e", "um"])]),
-    Step::Derived(&[known("ative", &["ate", "e", ""]), known("ive", &["e", "", "ion"])]),
+    Step::Derived(&[
+        known("ative", &["ate", "e", ""]),
+        known("ive", &["e", "", "ion"]),
+    ]),
     Step::Derived(&[known("ize", &["", "e"])]),
     Step::Derived(&[known("ment", &[""])]),
     Step::Derived(&[known("able", &["", "e", "ate"]), known("ible", &["", "e"])]),
     Step::Derived(&[always("ism", &[""])]),
     Step::Derived(&[known("ic", &["ical", "y", "", "e", "a"])]),
-    Step::Derived(&[always("ancy", &["ant", "ance"]), always("ency", &["ent", "ence"])]),
+    Step::Derived(&[
+        always("ancy", &["ant", "ance"]),
+        always("ency", &["ent", "ence"]),
+    ]),
     Step::Derived(&[known("ance", &["", "e"]), known("ence", &["", "e"])]),
 ];
 
 /// A suffix that is removed only if that leaves a headword.
 const fn known(ending: &'static str, replacements: &'static [&'static str]) -> Ending {
-    Ending { ending, replacements, otherwise: None }
+    Ending {
+        ending,
+        replacements,
+        otherwise: None,
+    }
 }
 
 /// A suffix that is always removed. The last replacement also applies to unknown words.
 const fn always(ending: &'static str, replacements: &'static [&'static str]) -> Ending {
-    Ending { ending, replacements, otherwise: replacements.last().copied() }
+    Ending {
+        ending,
+        replacements,
+        otherwise: replacements.last().copied(),
+    }
 }
 
 /// Stems a lowercase word in place.
 pub(super) fn stem(word: &mut String) {
-    if !STEMMED_LENGTHS.contains(&word.len()) || !word.bytes().all(|byte| byte.is_ascii_lowercase()) {
+    if !STEMMED_LENGTHS.contains(&word.len()) || !word.bytes().all(|byte| byte.is_ascii_lowercase())
+    {
         return;
     }
     if let Some((_, base)) = IRREGULAR.iter().find(|(form, _)| form == word) {
@@ -159,7 +194,9 @@ impl Step {
 
 impl Ending {
     fn replace(&self, word: &str) -> Option<String> {
-        let stem = word.strip_suffix(self.ending).filter(|stem| stem.len() > 1)?;
+        let stem = word
+            .strip_suffix(self.ending)
+            .filter(|stem| stem.len() > 1)?;
         headword(stem, self.replacements).or_else(|| Some(format!("{stem}{}", self.otherwise?)))
     }
 }
@@ -170,7 +207,11 @@ fn singular(word: &str) -> Option<String> {
     }
     if let Some(stem) = word.strip_suffix("es") {
         // "passes" is the plural of "pass", not of "passe".
-        let replacements = if stem.ends_with("ss") { ["", "e"] } else { ["e", ""] };
+        let replacements = if stem.ends_with("ss") {
+            ["", "e"]
+        } else {
+            ["e", ""]
+        };
         return Some(headword(stem, &replacements).unwrap_or_else(|| format!("{stem}e")));
     }
     let stem = word.strip_suffix('s')?;
@@ -182,7 +223,8 @@ fn infinitive(word: &str, ending: &str) -> Option<String> {
     if ending == "ed"
         && let Some(stem) = stem.strip_suffix('i')
     {
-        return headword(stem, &["ie", "y"]).or_else(|| (stem.len() > 1).then(|| format!("{stem}y")));
+        return headword(stem, &["ie", "y"])
+            .or_else(|| (stem.len() > 1).then(|| format!("{stem}y")));
     }
     let letters = stem.as_bytes();
     let vowels: Vec<bool> = (0..letters.len()).map(|at| is_vowel(letters, at)).collect();
@@ -190,26 +232,41 @@ fn infinitive(word: &str, ending: &str) -> Option<String> {
         return None;
     }
     // "hoping" comes from "hope", since "hop" would have doubled its last letter.
-    let e_first = VERBS_IN_E.contains(&stem) || matches!(vowels[..], [true, false] | [.., false, true, false]);
+    let e_first = VERBS_IN_E.contains(&stem)
+        || matches!(vowels[..], [true, false] | [.., false, true, false]);
     let known = headword(stem, if e_first { &["e", ""] } else { &["", "e"] });
     let doubled = letters.ends_with(&[letters[letters.len() - 2]]);
     let two_consonants = vowels.ends_with(&[false, false]);
-    // An unknown verb gets an "e" unless it ends in two consonants that are doubled or come before "ing".
+    // An unknown verb gets an "e" unless it ends in two consonants that are doubled or come before
+    // "ing".
     let bare = two_consonants && (doubled || ending == "ing");
-    Some(known.unwrap_or_else(|| if bare { stem.to_owned() } else { format!("{stem}e") }))
+    Some(known.unwrap_or_else(|| {
+        if bare {
+            stem.to_owned()
+        } else {
+            format!("{stem}e")
+        }
+    }))
 }
 
-/// Appends each of `endings` to the stem, and returns the first result that is a headword. For the empty ending, it also tries the stem
-/// with a doubled last letter reduced to one.
+/// Appends each of `endings` to the stem, and returns the first result that is a headword. For the
+/// empty ending, it also tries the stem with a doubled last letter reduced to one.
 fn headword(stem: &str, endings: &[&str]) -> Option<String> {
-    let single = stem.char_indices().next_back().map(|(at, last)| (&stem[..at], last));
-    let single = single.filter(|(single, last)| single.ends_with(*last)).map(|(single, _)| single);
+    let single = stem
+        .char_indices()
+        .next_back()
+        .map(|(at, last)| (&stem[..at], last));
+    let single = single
+        .filter(|(single, last)| single.ends_with(*last))
+        .map(|(single, _)| single);
     endings.iter().find_map(|ending| {
         let word = format!("{stem}{ending}");
         if HEADWORDS.contains(word.as_str()) {
             return Some(word);
         }
-        single.filter(|single| ending.is_empty() && HEADWORDS.contains(single)).map(str::to_owned)
+        single
+            .filter(|single| ending.is_empty() && HEADWORDS.contains(single))
+            .map(str::to_owned)
     })
 }
 
@@ -285,7 +342,18 @@ mod tests {
 
     #[test]
     fn headwords_are_never_stemmed() {
-        for word in ["news", "this", "during", "running", "building", "easily", "university", "happiness", "government", "electric"] {
+        for word in [
+            "news",
+            "this",
+            "during",
+            "running",
+            "building",
+            "easily",
+            "university",
+            "happiness",
+            "government",
+            "electric",
+        ] {
             assert_eq!(stemmed(word), word);
         }
     }
@@ -312,13 +380,26 @@ mod tests {
 
     #[test]
     fn nationalities_stem_to_their_countries() {
-        assert_stems(&[("german", "germany"), ("french", "france"), ("chinese", "china")]);
+        assert_stems(&[
+            ("german", "germany"),
+            ("french", "france"),
+            ("chinese", "china"),
+        ]);
     }
 
     #[test]
     fn only_lowercase_words_of_a_usual_length_are_stemmed() {
         let long = format!("{}s", "a".repeat(49));
-        for word in ["", "s", "is", "Cats", "caf\u{e9}s", "x86s", "cat-dogs", &long] {
+        for word in [
+            "",
+            "s",
+            "is",
+            "Cats",
+            "caf\u{e9}s",
+            "x86s",
+            "cat-dogs",
+            &long,
+        ] {
             assert_eq!(stemmed(word), word);
         }
     }

@@ -1,4 +1,5 @@
-//! Light stemmers: case, number and article endings of Bulgarian, Czech, German, Hungarian, Latvian, Russian and Swedish.
+//! Light stemmers: case, number and article endings of Bulgarian, Czech, German, Hungarian,
+//! Latvian, Russian and Swedish.
 
 use super::endings::{back, cut, cut_one, ends, set};
 
@@ -13,7 +14,11 @@ pub(super) fn bulgarian(word: &mut Vec<char>) {
     // The article.
     if word.len() > 6 && ends(word, "ият") {
         cut(word, 3);
-    } else if word.len() > 5 && ["ът", "то", "те", "та", "ия"].iter().any(|ending| ends(word, ending)) || word.len() > 4 && ends(word, "ят")
+    } else if word.len() > 5
+        && ["ът", "то", "те", "та", "ия"]
+            .iter()
+            .any(|ending| ends(word, ending))
+        || word.len() > 4 && ends(word, "ят")
     {
         cut(word, 2);
     }
@@ -78,15 +83,21 @@ fn bulgarian_plural(word: &mut Vec<char>) {
 /// Czech.
 pub(super) fn czech(word: &mut Vec<char>) {
     const THREE: &[&str] = &[
-        "ech", "ich", "ích", "ého", "ěmi", "emi", "ému", "ěte", "ete", "ěti", "eti", "ího", "iho", "ími", "ímu", "imu", "ách", "ata",
-        "aty", "ých", "ama", "ami", "ové", "ovi", "ými",
+        "ech", "ich", "ích", "ého", "ěmi", "emi", "ému", "ěte", "ete", "ěti", "eti", "ího", "iho",
+        "ími", "ímu", "imu", "ách", "ata", "aty", "ých", "ama", "ami", "ové", "ovi", "ými",
     ];
-    const TWO: &[&str] = &["em", "es", "ém", "ím", "ům", "at", "ám", "os", "us", "ým", "mi", "ou"];
+    const TWO: &[&str] = &[
+        "em", "es", "ém", "ím", "ům", "at", "ám", "os", "us", "ým", "mi", "ou",
+    ];
     let _ = cut_one(word, &["atech"], 3)
         || cut_one(word, &["ětem", "etem", "atům"], 3)
         || cut_one(word, THREE, 3)
         || cut_one(word, TWO, 3)
-        || cut_one(word, &["a", "e", "i", "o", "u", "ů", "y", "á", "é", "í", "ý", "ě"], 3);
+        || cut_one(
+            word,
+            &["a", "e", "i", "o", "u", "ů", "y", "á", "é", "í", "ý", "ě"],
+            3,
+        );
     if word.len() > 5 && (ends(word, "ov") || ends(word, "in") || ends(word, "ův")) {
         cut(word, 2);
     }
@@ -120,17 +131,29 @@ pub(super) fn german(word: &mut Vec<char>) {
             other => other,
         };
     }
-    let hard = |letter: char| matches!(letter, 'b' | 'd' | 'f' | 'g' | 'h' | 'k' | 'l' | 'm' | 'n' | 't');
+    let hard = |letter: char| {
+        matches!(
+            letter,
+            'b' | 'd' | 'f' | 'g' | 'h' | 'k' | 'l' | 'm' | 'n' | 't'
+        )
+    };
     if word.len() > 5 && ends(word, "ern") {
         cut(word, 3);
-    } else if word.len() > 4 && back(word, 2) == 'e' && matches!(back(word, 1), 'm' | 'n' | 'r' | 's') {
+    } else if word.len() > 4
+        && back(word, 2) == 'e'
+        && matches!(back(word, 1), 'm' | 'n' | 'r' | 's')
+    {
         cut(word, 2);
-    } else if word.len() > 3 && (back(word, 1) == 'e' || back(word, 1) == 's' && hard(back(word, 2))) {
+    } else if word.len() > 3
+        && (back(word, 1) == 'e' || back(word, 1) == 's' && hard(back(word, 2)))
+    {
         cut(word, 1);
     }
     if word.len() > 5 && ends(word, "est") {
         cut(word, 3);
-    } else if word.len() > 4 && (ends(word, "er") || ends(word, "en") || ends(word, "st") && hard(back(word, 3))) {
+    } else if word.len() > 4
+        && (ends(word, "er") || ends(word, "en") || ends(word, "st") && hard(back(word, 3)))
+    {
         cut(word, 2);
     }
 }
@@ -174,15 +197,31 @@ fn hungarian_case(word: &mut Vec<char>) {
         return;
     }
     if word.len() > 5 {
-        if cut_one(word, &["nak", "nek", "val", "vel", "ert", "rol", "ban", "ben", "bol", "nal", "nel", "hoz", "hez", "tol"], 0) {
+        if cut_one(
+            word,
+            &[
+                "nak", "nek", "val", "vel", "ert", "rol", "ban", "ben", "bol", "nal", "nel", "hoz",
+                "hez", "tol",
+            ],
+            0,
+        ) {
             return;
         }
-        if (ends(word, "al") || ends(word, "el")) && !is_vowel(back(word, 3)) && back(word, 3) == back(word, 4) {
+        if (ends(word, "al") || ends(word, "el"))
+            && !is_vowel(back(word, 3))
+            && back(word, 3) == back(word, 4)
+        {
             return cut(word, 3);
         }
     }
     if word.len() > 4 {
-        if cut_one(word, &["at", "et", "ot", "va", "ve", "ra", "re", "ba", "be", "ul", "ig"], 0) {
+        if cut_one(
+            word,
+            &[
+                "at", "et", "ot", "va", "ve", "ra", "re", "ba", "be", "ul", "ig",
+            ],
+            0,
+        ) {
             return;
         }
         if (ends(word, "on") || ends(word, "en")) && !is_vowel(back(word, 3)) {
@@ -198,7 +237,10 @@ fn hungarian_case(word: &mut Vec<char>) {
 
 fn hungarian_possessive(word: &mut Vec<char>) {
     let one_of = |word: &[char], endings: &[&str]| endings.iter().any(|ending| ends(word, ending));
-    if word.len() > 6 && (!is_vowel(back(word, 5)) && one_of(word, &["atok", "otok", "etek"]) || one_of(word, &["itek", "itok"])) {
+    if word.len() > 6
+        && (!is_vowel(back(word, 5)) && one_of(word, &["atok", "otok", "etek"])
+            || one_of(word, &["itek", "itok"]))
+    {
         return cut(word, 4);
     }
     if word.len() > 5
@@ -225,7 +267,8 @@ fn hungarian_possessive(word: &mut Vec<char>) {
     }
 }
 
-/// The Latvian suffixes, each with the vowel count that the word must exceed, and whether it palatalizes the stem.
+/// The Latvian suffixes, each with the vowel count that the word must exceed, and whether it
+/// palatalizes the stem.
 const LATVIAN: &[(&str, usize, bool)] = &[
     ("ajiem", 3, false),
     ("ajai", 3, false),
@@ -269,7 +312,10 @@ const LATVIAN: &[(&str, usize, bool)] = &[
 
 /// Latvian.
 pub(super) fn latvian(word: &mut Vec<char>) {
-    let vowels = word.iter().filter(|letter| matches!(letter, 'a' | 'e' | 'i' | 'o' | 'u' | 'ā' | 'ī' | 'ē' | 'ū')).count();
+    let vowels = word
+        .iter()
+        .filter(|letter| matches!(letter, 'a' | 'e' | 'i' | 'o' | 'u' | 'ā' | 'ī' | 'ē' | 'ū'))
+        .count();
     for (ending, more_than, softens) in LATVIAN {
         let length = ending.chars().count();
         if vowels > *more_than && word.len() >= length + 3 && ends(word, ending) {
@@ -289,11 +335,21 @@ fn latvian_hard(word: &mut Vec<char>, before_u: bool) {
         set(word, 2, 's');
         return;
     }
-    let pairs = [("šņ", "sn"), ("žņ", "zn"), ("šļ", "sl"), ("žļ", "zl"), ("ļņ", "ln"), ("ļļ", "ll")];
+    let pairs = [
+        ("šņ", "sn"),
+        ("žņ", "zn"),
+        ("šļ", "sl"),
+        ("žļ", "zl"),
+        ("ļņ", "ln"),
+        ("ļļ", "ll"),
+    ];
     if before_u && ends(word, "ņņ") {
         set(word, 2, 'n');
         set(word, 1, 'n');
-    } else if ["pj", "bj", "mj", "vj"].iter().any(|ending| ends(word, ending)) {
+    } else if ["pj", "bj", "mj", "vj"]
+        .iter()
+        .any(|ending| ends(word, ending))
+    {
         cut(word, 1);
     } else if let Some((_, hard)) = pairs.iter().find(|(soft, _)| ends(word, soft)) {
         cut(word, 2);
@@ -310,10 +366,13 @@ fn latvian_hard(word: &mut Vec<char>, before_u: bool) {
 
 /// Russian.
 pub(super) fn russian(word: &mut Vec<char>) {
-    const THREE: &[&str] = &["иям", "иях", "оях", "ями", "оям", "оьв", "ами", "его", "ему", "ери", "ими", "ого", "ому", "ыми", "оев"];
+    const THREE: &[&str] = &[
+        "иям", "иях", "оях", "ями", "оям", "оьв", "ами", "его", "ему", "ери", "ими", "ого", "ому",
+        "ыми", "оев",
+    ];
     const TWO: &[&str] = &[
-        "ая", "яя", "ях", "юю", "ах", "ею", "их", "ия", "ию", "ьв", "ою", "ую", "ям", "ых", "ея", "ам", "ем", "ей", "ём", "ев", "ий", "им",
-        "ое", "ой", "ом", "ов", "ые", "ый", "ым", "ми",
+        "ая", "яя", "ях", "юю", "ах", "ею", "их", "ия", "ию", "ьв", "ою", "ую", "ям", "ых", "ея",
+        "ам", "ем", "ей", "ём", "ев", "ий", "им", "ое", "ой", "ом", "ов", "ые", "ый", "ым", "ми",
     ];
     let _ = cut_one(word, &["иями", "оями"], 3)
         || cut_one(word, THREE, 3)
@@ -330,7 +389,11 @@ pub(super) fn swedish(word: &mut Vec<char>) {
         cut(word, 1);
     }
     let _ = cut_one(word, &["elser", "heten"], 3)
-        || cut_one(word, &["arne", "erna", "ande", "else", "aste", "orna", "aren"], 3)
+        || cut_one(
+            word,
+            &["arne", "erna", "ande", "else", "aste", "orna", "aren"],
+            3,
+        )
         || cut_one(word, &["are", "ast", "het"], 3)
         || cut_one(word, &["ar", "er", "or", "en", "at", "te", "et"], 3)
         || cut_one(word, &["t", "a", "e", "n"], 3);

@@ -1,4 +1,5 @@
-//! Light stemmers of French, Italian, Portuguese and Spanish, which remove gender, number and derivational suffixes.
+//! Light stemmers of French, Italian, Portuguese and Spanish, which remove gender, number and
+//! derivational suffixes.
 
 use super::endings::{back, cut, ends, set};
 
@@ -150,7 +151,10 @@ fn portuguese_gender(word: &mut Vec<char>) {
         return;
     }
     if word.len() > 6 {
-        if ["osa", "ica", "ida", "ada", "iva", "ama"].iter().any(|ending| ends(word, ending)) {
+        if ["osa", "ica", "ida", "ada", "iva", "ama"]
+            .iter()
+            .any(|ending| ends(word, ending))
+        {
             set(word, 1, 'o');
             return;
         }

@@ -10,7 +10,11 @@ pub(super) fn english(word: &mut Vec<char>) {
     match back(word, 2) {
         'u' | 's' => {}
         'e' => {
-            if word.len() > 3 && back(word, 3) == 'i' && back(word, 4) != 'a' && back(word, 4) != 'e' {
+            if word.len() > 3
+                && back(word, 3) == 'i'
+                && back(word, 4) != 'a'
+                && back(word, 4) != 'e'
+            {
                 set(word, 3, 'y');
                 cut(word, 2);
             } else if !matches!(back(word, 3), 'i' | 'a' | 'o' | 'e') {
@@ -31,15 +35,28 @@ pub(super) fn plural_english(word: &mut Vec<char>) {
         set(word, 3, 'y');
         return cut(word, 2);
     }
-    let has_es =
-        (word.len() > 3 && ends(word, "oes")) || (word.len() > 4 && ["xes", "shes", "sses", "ches"].iter().any(|end| ends(word, end)));
-    // As in OpenSearch, the shorter of the two only has to be the end of the other, so `aches` keeps its `e` too.
-    let keeps_e = || KEEP_E.split(' ').any(|whole| whole.chars().rev().zip(word.iter().rev()).all(|(a, b)| a == *b));
+    let has_es = (word.len() > 3 && ends(word, "oes"))
+        || (word.len() > 4
+            && ["xes", "shes", "sses", "ches"]
+                .iter()
+                .any(|end| ends(word, end)));
+    // As in OpenSearch, the shorter of the two only has to be the end of the other, so `aches`
+    // keeps its `e` too.
+    let keeps_e = || {
+        KEEP_E.split(' ').any(|whole| {
+            whole
+                .chars()
+                .rev()
+                .zip(word.iter().rev())
+                .all(|(a, b)| a == *b)
+        })
+    };
     let letters = if has_es && !keeps_e() { 2 } else { 1 };
     cut(word, letters);
 }
 
-/// French: removes plural and feminine endings, a final `r` or `é`, and one of two equal final letters.
+/// French: removes plural and feminine endings, a final `r` or `é`, and one of two equal final
+/// letters.
 pub(super) fn french(word: &mut Vec<char>) {
     if word.len() < 6 {
         return;
@@ -76,7 +93,11 @@ pub(super) fn german(word: &mut Vec<char>) {
     }
     if word.len() > 6 && ends(word, "nen") {
         cut(word, 3);
-    } else if word.len() > 5 && ["en", "se", "es", "er"].iter().any(|ending| ends(word, ending)) {
+    } else if word.len() > 5
+        && ["en", "se", "es", "er"]
+            .iter()
+            .any(|ending| ends(word, ending))
+    {
         cut(word, 2);
     } else if matches!(back(word, 1), 'n' | 'e' | 's' | 'r') {
         cut(word, 1);
@@ -104,7 +125,11 @@ pub(super) fn nynorsk(word: &mut Vec<char>) {
     }
     if word.len() > 5 && (ends(word, "ene") || ends(word, "ane")) {
         cut(word, 3);
-    } else if word.len() > 4 && ["er", "en", "et", "ar"].iter().any(|ending| ends(word, ending)) {
+    } else if word.len() > 4
+        && ["er", "en", "et", "ar"]
+            .iter()
+            .any(|ending| ends(word, ending))
+    {
         cut(word, 2);
     } else if word.len() > 3 && matches!(back(word, 1), 'a' | 'e') {
         cut(word, 1);
@@ -116,11 +141,19 @@ pub(super) fn swedish(word: &mut Vec<char>) {
     if word.len() > 4 && back(word, 1) == 's' {
         cut(word, 1);
     }
-    if word.len() > 6 && ["arne", "erna", "arna", "orna", "aren"].iter().any(|ending| ends(word, ending)) {
+    if word.len() > 6
+        && ["arne", "erna", "arna", "orna", "aren"]
+            .iter()
+            .any(|ending| ends(word, ending))
+    {
         cut(word, 4);
     } else if word.len() > 5 && ends(word, "are") {
         cut(word, 3);
-    } else if word.len() > 4 && ["ar", "at", "er", "et", "or", "en"].iter().any(|ending| ends(word, ending)) {
+    } else if word.len() > 4
+        && ["ar", "at", "er", "et", "or", "en"]
+            .iter()
+            .any(|ending| ends(word, ending))
+    {
         cut(word, 2);
     } else if word.len() > 3 && matches!(back(word, 1), 'a' | 'e' | 'n') {
         cut(word, 1);

@@ -7,8 +7,9 @@ use crate::filters::cjk_bigrams;
 
 /// The stop words of the `cjk` analyzer.
 pub(super) const CJK_STOP_WORDS: &[&str] = &[
-    "a", "and", "are", "as", "at", "be", "but", "by", "for", "if", "in", "into", "is", "it", "no", "not", "of", "on", "or", "s", "such",
-    "t", "that", "the", "their", "then", "there", "these", "they", "this", "to", "was", "will", "with", "www",
+    "a", "and", "are", "as", "at", "be", "but", "by", "for", "if", "in", "into", "is", "it", "no",
+    "not", "of", "on", "or", "s", "such", "t", "that", "the", "their", "then", "there", "these",
+    "they", "this", "to", "was", "will", "with", "www",
 ];
 
 /// The `cjk_bigram` filter for all scripts.
@@ -16,13 +17,17 @@ pub(super) fn cjk_bigram() -> Filter {
     cjk_bigrams()
 }
 
-/// Treats the zero-width non-joiner, which Persian writes before some suffixes, as a token separator.
+/// Treats the zero-width non-joiner, which Persian writes before some suffixes, as a token
+/// separator.
 #[derive(Debug)]
 pub(super) struct ZeroWidthNonJoinerFilter;
 
 impl CharFilter for ZeroWidthNonJoinerFilter {
     fn apply(&self, text: &str) -> Filtered {
-        Filtered { text: text.replace('\u{200C}', " "), corrections: Corrections::default() }
+        Filtered {
+            text: text.replace('\u{200C}', " "),
+            corrections: Corrections::default(),
+        }
     }
 }
 
@@ -120,7 +125,9 @@ fn first_prefix(word: &mut Vec<char>, lost: &mut RemovedAffixes) -> bool {
 }
 
 fn second_prefix(word: &mut Vec<char>, lost: &mut RemovedAffixes) -> bool {
-    if cut_beginning(word, &["ber"], 0) || word.len() == 7 && begins(word, "belajar") && cut_beginning(word, &["bel"], 0) {
+    if cut_beginning(word, &["ber"], 0)
+        || word.len() == 7 && begins(word, "belajar") && cut_beginning(word, &["bel"], 0)
+    {
         lost.ber = true;
     } else if begins(word, "be")
         && word.get(2).is_some_and(|letter| !is_vowel(*letter))
@@ -129,7 +136,9 @@ fn second_prefix(word: &mut Vec<char>, lost: &mut RemovedAffixes) -> bool {
     {
         word.drain(..2);
         lost.ber = true;
-    } else if cut_beginning(word, &["per"], 0) || word.len() == 7 && begins(word, "pelajar") && cut_beginning(word, &["pel"], 0) {
+    } else if cut_beginning(word, &["per"], 0)
+        || word.len() == 7 && begins(word, "pelajar") && cut_beginning(word, &["pel"], 0)
+    {
     } else if cut_beginning(word, &["pe"], 0) {
         lost.pe = true;
     } else {
@@ -150,39 +159,79 @@ fn indonesian_suffix(word: &mut Vec<char>, lost: &RemovedAffixes) -> bool {
 
 /// The Swedish suffixes that are removed after the first syllable.
 const SWEDISH: &[&str] = &[
-    "heterna", "hetens", "anden", "andet", "andes", "arnas", "ernas", "ornas", "arens", "heten", "heter", "arna", "erna", "orna", "ande",
-    "arne", "aste", "aren", "ades", "erns", "ade", "are", "ern", "ens", "het", "ast", "ad", "en", "ar", "er", "or", "as", "es", "at", "a",
-    "e",
+    "heterna", "hetens", "anden", "andet", "andes", "arnas", "ernas", "ornas", "arens", "heten",
+    "heter", "arna", "erna", "orna", "ande", "arne", "aste", "aren", "ades", "erns", "ade", "are",
+    "ern", "ens", "het", "ast", "ad", "en", "ar", "er", "or", "as", "es", "at", "a", "e",
 ];
 
 /// Swedish, with the original version of the Snowball algorithm.
 pub(super) fn swedish(word: &mut Vec<char>) {
-    let is_vowel = |letter: &char| matches!(letter, 'a' | 'e' | 'i' | 'o' | 'u' | 'y' | 'ä' | 'å' | 'ö');
+    let is_vowel =
+        |letter: &char| matches!(letter, 'a' | 'e' | 'i' | 'o' | 'u' | 'y' | 'ä' | 'å' | 'ö');
     let vowel = word.iter().position(is_vowel);
-    let after = vowel.and_then(|from| word.iter().skip(from).position(|letter| !is_vowel(letter)).map(|at| from + at + 1));
-    // A suffix must start after the first consonant that follows a vowel, and leave at least three letters.
+    let after = vowel.and_then(|from| {
+        word.iter()
+            .skip(from)
+            .position(|letter| !is_vowel(letter))
+            .map(|at| from + at + 1)
+    });
+    // A suffix must start after the first consonant that follows a vowel, and leave at least three
+    // letters.
     let region = after.map_or(word.len(), |at| at.max(3));
     let cut_in_region = |word: &mut Vec<char>, endings: &[&str]| {
         let left = word.len().saturating_sub(region);
-        let found = endings.iter().find(|ending| ending.chars().count() <= left && ends(word, ending));
+        let found = endings
+            .iter()
+            .find(|ending| ending.chars().count() <= left && ends(word, ending));
         if let Some(ending) = found {
             word.truncate(word.len() - ending.chars().count());
         }
         found.is_some()
     };
     if !cut_in_region(word, SWEDISH) && word.len() > region && word.last() == Some(&'s') {
-        let before = word.len().checked_sub(2).and_then(|at| word.get(at)).copied().unwrap_or_default();
-        if matches!(before, 'b' | 'c' | 'd' | 'f' | 'g' | 'h' | 'j' | 'k' | 'l' | 'm' | 'n' | 'o' | 'p' | 'r' | 't' | 'v' | 'y') {
+        let before = word
+            .len()
+            .checked_sub(2)
+            .and_then(|at| word.get(at))
+            .copied()
+            .unwrap_or_default();
+        if matches!(
+            before,
+            'b' | 'c'
+                | 'd'
+                | 'f'
+                | 'g'
+                | 'h'
+                | 'j'
+                | 'k'
+                | 'l'
+                | 'm'
+                | 'n'
+                | 'o'
+                | 'p'
+                | 'r'
+                | 't'
+                | 'v'
+                | 'y'
+        ) {
             word.pop();
         }
     }
     let left = word.len().saturating_sub(region);
-    if left >= 2 && ["dd", "gd", "nn", "dt", "gt", "kt", "tt"].iter().any(|ending| ends(word, ending)) {
+    if left >= 2
+        && ["dd", "gd", "nn", "dt", "gt", "kt", "tt"]
+            .iter()
+            .any(|ending| ends(word, ending))
+    {
         word.pop();
     }
     let left = word.len().saturating_sub(region);
-    let comparative =
-        left >= 3 && ends(word, "öst") && matches!(super::endings::back(word, 4), 'i' | 'k' | 'l' | 'n' | 'p' | 'r' | 't' | 'u' | 'v');
+    let comparative = left >= 3
+        && ends(word, "öst")
+        && matches!(
+            super::endings::back(word, 4),
+            'i' | 'k' | 'l' | 'n' | 'p' | 'r' | 't' | 'u' | 'v'
+        );
     if left >= 5 && ends(word, "fullt") || comparative {
         word.pop();
     } else {

@@ -19,7 +19,11 @@ pub(super) fn light_nynorsk(word: &mut Vec<char>) {
     cut_one(word, &["s"], 4);
     let _ = cut_one(word, &["heiter", "leiken", "leikar"], 3)
         || cut_one(word, &["heita", "elsen"], 3)
-        || cut_one(word, &["semd", "leik", "heit", "else", "aste", "aren", "ande"], 3)
+        || cut_one(
+            word,
+            &["semd", "leik", "heit", "else", "aste", "aren", "ande"],
+            3,
+        )
         || cut_one(word, &["ast", "are", "ane", "ene", "dom"], 3)
         || cut_one(word, &["er", "ar", "en", "et", "te"], 3)
         || cut_one(word, &["n", "a", "e"], 3);
@@ -30,8 +34,14 @@ static FINNISH_CASES: LazyLock<Step> = LazyLock::new(|| {
     Step::new(
         &[
             (2, "eta>e ita>i"),
-            (3, "ja lla sta tta nei an en neen seen teen inen ksen>s in niin on un yn"),
-            (4, "a na ntena>s ssa lta lle ne ksi n han den>s eiden hen hin hon hun hyn"),
+            (
+                3,
+                "ja lla sta tta nei an en neen seen teen inen ksen>s in niin on un yn",
+            ),
+            (
+                4,
+                "a na ntena>s ssa lta lle ne ksi n han den>s eiden hen hin hon hun hyn",
+            ),
             (5, "nnen>s tten"),
         ],
         &[],
@@ -53,7 +63,11 @@ pub(super) fn light_finnish(word: &mut Vec<char>) {
     // The emphatic and interrogative clitics can follow each other.
     while cut_one(word, &["kin"], 6) || cut_one(word, &["ko"], 7) {}
     let _ = cut_one(word, &["dellinen"], 4) || cut_one(word, &["dellisuus"], 3);
-    if !cut_one(word, &["lla", "tse", "sti"], 3) && !cut_one(word, &["ni"], 4) && word.len() > 5 && ends(word, "aa") {
+    if !cut_one(word, &["lla", "tse", "sti"], 3)
+        && !cut_one(word, &["ni"], 4)
+        && word.len() > 5
+        && ends(word, "aa")
+    {
         cut(word, 1);
     }
     FINNISH_CASES.apply(word);

@@ -1,14 +1,31 @@
-//! Porter's stemmer for English, in its first published form, which is what the `english` analyzer uses.
+//! Porter's stemmer for English, in its first published form, which is what the `english` analyzer
+//! uses.
 
 use smallvec::SmallVec;
 
 type Letters = SmallVec<[char; 32]>;
 
-/// Stems a lowercase word in place. Words shorter than three letters stay as they are; every character that is not a vowel counts as a
-/// consonant.
+/// Stems a lowercase word in place. Words shorter than three letters stay as they are; every
+/// character that is not a vowel counts as a consonant.
 pub(super) fn stem(word: &mut String) {
     // Every suffix of the rules ends in one of these.
-    if !matches!(word.as_bytes().last(), Some(b'c' | b'd' | b'e' | b'g' | b'i' | b'l' | b'm' | b'n' | b'r' | b's' | b't' | b'u' | b'y')) {
+    if !matches!(
+        word.as_bytes().last(),
+        Some(
+            b'c' | b'd'
+                | b'e'
+                | b'g'
+                | b'i'
+                | b'l'
+                | b'm'
+                | b'n'
+                | b'r'
+                | b's'
+                | b't'
+                | b'u'
+                | b'y'
+        )
+    ) {
         return;
     }
     let letters: Letters = word.chars().collect();
@@ -51,11 +68,19 @@ const STEP_2: &[(&str, &str)] = &[
     ("logi", "log"),
 ];
 
-const STEP_3: &[(&str, &str)] =
-    &[("icate", "ic"), ("ative", ""), ("alize", "al"), ("iciti", "ic"), ("ical", "ic"), ("ful", ""), ("ness", "")];
+const STEP_3: &[(&str, &str)] = &[
+    ("icate", "ic"),
+    ("ative", ""),
+    ("alize", "al"),
+    ("iciti", "ic"),
+    ("ical", "ic"),
+    ("ful", ""),
+    ("ness", ""),
+];
 
 const STEP_4: &[&str] = &[
-    "al", "ance", "ence", "er", "ic", "able", "ible", "ant", "ement", "ment", "ent", "ion", "ou", "ism", "ate", "iti", "ous", "ive", "ize",
+    "al", "ance", "ence", "er", "ic", "able", "ible", "ant", "ement", "ment", "ent", "ion", "ou",
+    "ism", "ate", "iti", "ous", "ive", "ize",
 ];
 
 struct Stemmer {
@@ -73,7 +98,9 @@ impl Stemmer {
 
     /// Porter's measure: the number of vowel-consonant sequences in the first `length` letters.
     fn measure(&self, length: usize) -> usize {
-        (1..length).filter(|&at| self.is_consonant(at) && !self.is_consonant(at - 1)).count()
+        (1..length)
+            .filter(|&at| self.is_consonant(at) && !self.is_consonant(at - 1))
+            .count()
     }
 
     fn has_vowel(&self, length: usize) -> bool {
@@ -84,7 +111,11 @@ impl Stemmer {
     fn without(&self, suffix: &str) -> Option<usize> {
         let length = self.word.len().checked_sub(suffix.len())?;
         let end = self.word.get(length..)?;
-        end.iter().rev().zip(suffix.bytes().rev()).all(|(letter, byte)| *letter == char::from(byte)).then_some(length)
+        end.iter()
+            .rev()
+            .zip(suffix.bytes().rev())
+            .all(|(letter, byte)| *letter == char::from(byte))
+            .then_some(length)
     }
 
     fn set_end(&mut self, length: usize, ending: &str) {
@@ -93,7 +124,9 @@ impl Stemmer {
     }
 
     fn ends_double_consonant(&self, length: usize) -> bool {
-        length >= 2 && self.word.get(length - 1) == self.word.get(length - 2) && self.is_consonant(length - 1)
+        length >= 2
+            && self.word.get(length - 1) == self.word.get(length - 2)
+            && self.is_consonant(length - 1)
     }
 
     /// Consonant, vowel, consonant, the last not w, x or y: `hop`, not `snow`.
@@ -107,7 +140,8 @@ impl Stemmer {
 
     fn step_1a(&mut self) {
         if let Some(length) = self.without("sses").or_else(|| self.without("ies")) {
-            self.word.truncate(length + if self.without("sses").is_some() { 2 } else { 1 });
+            self.word
+                .truncate(length + if self.without("sses").is_some() { 2 } else { 1 });
         } else if self.without("ss").is_none()
             && let Some(length) = self.without("s")
         {
@@ -122,9 +156,18 @@ impl Stemmer {
             }
             return;
         }
-        let Some(length) = self.without("ed").or_else(|| self.without("ing")).filter(|length| self.has_vowel(*length)) else { return };
+        let Some(length) = self
+            .without("ed")
+            .or_else(|| self.without("ing"))
+            .filter(|length| self.has_vowel(*length))
+        else {
+            return;
+        };
         self.word.truncate(length);
-        if ["at", "bl", "iz"].iter().any(|ending| self.without(ending).is_some()) {
+        if ["at", "bl", "iz"]
+            .iter()
+            .any(|ending| self.without(ending).is_some())
+        {
             self.word.push('e');
         } else if self.ends_double_consonant(length) {
             if !matches!(self.word.last(), Some('l' | 's' | 'z')) {
@@ -141,20 +184,33 @@ impl Stemmer {
         }
     }
 
-    /// Applies only the rule with the longest matching suffix. If its measure condition fails, no shorter suffix is tried.
+    /// Applies only the rule with the longest matching suffix. If its measure condition fails, no
+    /// shorter suffix is tried.
     fn replace_by_table(&mut self, table: &[(&str, &str)], measure_min: usize) {
-        let longest = table.iter().filter(|(suffix, _)| self.without(suffix).is_some()).max_by_key(|(suffix, _)| suffix.len());
+        let longest = table
+            .iter()
+            .filter(|(suffix, _)| self.without(suffix).is_some())
+            .max_by_key(|(suffix, _)| suffix.len());
         if let Some((suffix, ending)) = longest
-            && let Some(length) = self.without(suffix).filter(|length| self.measure(*length) >= measure_min)
+            && let Some(length) = self
+                .without(suffix)
+                .filter(|length| self.measure(*length) >= measure_min)
         {
             self.set_end(length, ending);
         }
     }
 
     fn step_4(&mut self) {
-        let Some(suffix) = STEP_4.iter().filter(|suffix| self.without(suffix).is_some()).max_by_key(|suffix| suffix.len()) else { return };
+        let Some(suffix) = STEP_4
+            .iter()
+            .filter(|suffix| self.without(suffix).is_some())
+            .max_by_key(|suffix| suffix.len())
+        else {
+            return;
+        };
         let length = self.word.len() - suffix.len();
-        let fits = *suffix != "ion" || matches!(self.word.get(length.wrapping_sub(1)), Some('s' | 't'));
+        let fits =
+            *suffix != "ion" || matches!(self.word.get(length.wrapping_sub(1)), Some('s' | 't'));
         if fits && self.measure(length) > 1 {
             self.word.truncate(length);
         }
@@ -168,7 +224,10 @@ impl Stemmer {
             }
         }
         let length = self.word.len();
-        if self.word.last() == Some(&'l') && self.ends_double_consonant(length) && self.measure(length - 1) > 1 {
+        if self.word.last() == Some(&'l')
+            && self.ends_double_consonant(length)
+            && self.measure(length - 1) > 1
+        {
             self.word.pop();
         }
     }

@@ -1,4 +1,5 @@
-//! Stemmers of Galician and Portuguese that work in steps, as V. Orengo and C. Huyck described it for Portuguese ("RSLP").
+//! Stemmers of Galician and Portuguese that work in steps, as V. Orengo and C. Huyck described it
+//! for Portuguese ("RSLP").
 
 use super::endings::{back, cut_one};
 use super::steps::Step;
@@ -61,11 +62,17 @@ static GALICIAN_PLURAL: LazyLock<Step> = LazyLock::new(|| {
     Step::new(
         &[
             (1, "ães>ão ns>n ás>al"),
-            (2, "s ces>z les>l ses>s zes>z is>il ais>al eis>el ois>ol áis>al éis>el óis>ol ís>il"),
+            (
+                2,
+                "s ces>z les>l ses>s zes>z is>il ais>al eis>el ois>ol áis>al éis>el óis>ol ís>il",
+            ),
             (3, "res>r ises>z ões>ón ós>ón"),
         ],
         &[
-            ("s", "mais menos luns martes xoves óculos férias aliás lápis país escocés barcelonés francés"),
+            (
+                "s",
+                "mais menos luns martes xoves óculos férias aliás lápis país escocés barcelonés francés",
+            ),
             ("les", "ingles"),
             ("res", "mércores venres londres"),
             ("ães", "mães"),
@@ -82,8 +89,14 @@ static GALICIAN_PLURAL: LazyLock<Step> = LazyLock::new(|| {
 static GALICIAN_SPELLING: LazyLock<Step> = LazyLock::new(|| {
     Step::new(
         &[
-            (1, "nha>ña agem>axe om>ón çom>ción ao>án lho>llo nho>ño au>án"),
-            (2, "ância>ancia ência>encia ável>ábel ível>íbel m>n lhar>llar nhar>ñar lher>ller lhor>llor nhor>ñor"),
+            (
+                1,
+                "nha>ña agem>axe om>ón çom>ción ao>án lho>llo nho>ño au>án",
+            ),
+            (
+                2,
+                "ância>ancia ência>encia ável>ábel ível>íbel m>n lhar>llar nhar>ñar lher>ller lhor>llor nhor>ñor",
+            ),
             (3, "ária>aria ário>ario"),
             (4, "aça>aza uça>uza aço>azo"),
             (5, "íssima>ísima íssimo>ísimo"),
@@ -97,7 +110,10 @@ static GALICIAN_SIZE: LazyLock<Step> = LazyLock::new(|| {
     Step::new(
         &[
             (2, "ana"),
-            (3, "ica cha ella ola ísima arra eta ita ota exa uxa aza iña>a oide ete ote án ico cho ello olo ísimo ito exo uxo iño>o"),
+            (
+                3,
+                "ica cha ella ola ísima arra eta ita ota exa uxa aza iña>a oide ete ote án ico cho ello olo ísimo ito exo uxo iño>o",
+            ),
             (4, "alla uco elo allo azo"),
         ],
         &[
@@ -117,7 +133,10 @@ static GALICIAN_SIZE: LazyLock<Step> = LazyLock::new(|| {
 static GALICIAN_ENDINGS: LazyLock<Step> = LazyLock::new(|| {
     Step::new(
         &[
-            (1, "ia acia eria era iava ía ería ede ide erde iche ere ese este i erei êrei íei eron endo êramo íamo eremo ermo er eu erá"),
+            (
+                1,
+                "ia acia eria era iava ía ería ede ide erde iche ere ese este i erei êrei íei eron endo êramo íamo eremo ermo er eu erá",
+            ),
             (
                 2,
                 "aba aria ara ava aría ade abade ásede arde irde ache able ible are ase asse aste ai arei árei ávei ábel íbel an aban en \
@@ -166,16 +185,29 @@ static GALICIAN_ENDINGS: LazyLock<Step> = LazyLock::new(|| {
 static GALICIAN_VOWEL: LazyLock<Step> = LazyLock::new(|| {
     Step::new(
         &[(2, "gue>g que>c"), (3, "a e i o á ã é ê ó ô")],
-        &[("que", "-loque -toque -raque -roque -duque -sique -dique -cique -nique ranque"), ("o", "libro barro cabo")],
+        &[
+            (
+                "que",
+                "-loque -toque -raque -roque -duque -sique -dique -cique -nique ranque",
+            ),
+            ("o", "libro barro cabo"),
+        ],
     )
 });
 
 /// Portuguese plurals.
 static PORTUGUESE_PLURAL: LazyLock<Step> = LazyLock::new(|| {
     Step::new(
-        &[(1, "ães>ão ais>al ns>m"), (2, "s is>il eis>el éis>el óis>ol"), (3, "les>l res>r ões>ão")],
         &[
-            ("s", "mais mas menos após país através atrás ambos ambas férias gás aliás pires lápis cais depois"),
+            (1, "ães>ão ais>al ns>m"),
+            (2, "s is>il eis>el éis>el óis>ol"),
+            (3, "les>l res>r ões>ão"),
+        ],
+        &[
+            (
+                "s",
+                "mais mas menos após país através atrás ambos ambas férias gás aliás pires lápis cais depois",
+            ),
             ("res", "árvores pires"),
             ("ães", "mães"),
             ("is", "pois dois depois lápis leis cais mais"),
@@ -190,7 +222,10 @@ static PORTUGUESE_FEMININE: LazyLock<Step> = LazyLock::new(|| {
     Step::new(
         &[
             (2, "ada>ado ã>ão"),
-            (3, "íaca>íaco ica>ico ida>ido ída>ído inha>inho ima>imo ona>ão eira>eiro ora>or osa>oso iva>ivo"),
+            (
+                3,
+                "íaca>íaco ica>ico ida>ido ída>ído inha>inho ima>imo ona>ão eira>eiro ora>or osa>oso iva>ivo",
+            ),
             (4, "na>no"),
         ],
         &[
@@ -213,7 +248,13 @@ static PORTUGUESE_SIZE: LazyLock<Step> = LazyLock::new(|| {
             (4, "aça uinho quinho>c érrimo adíssimo idão aço"),
             (5, "díssimo abilíssimo"),
         ],
-        &[("inho", "caminho"), ("ão", "coração milhão bilhão nação canção capitão campeão cristão portão limão patrão fogão estação")],
+        &[
+            ("inho", "caminho"),
+            (
+                "ão",
+                "coração milhão bilhão nação canção capitão campeão cristão portão limão patrão fogão estação",
+            ),
+        ],
     )
 });
 
@@ -237,7 +278,10 @@ static PORTUGUESE_ENDINGS: LazyLock<Step> = LazyLock::new(|| {
                 "ância oria ura esa ista iava ice idade ente iste al ional ural ico ástico esco alizado tizado alismo ano adeiro iamento \
                 ivo tivo ativo ear idor sor ez",
             ),
-            (5, "alista ionista cionista abilidade ividade ense encial vel izado rio ionar itar izar tizar eou izaç alizaç tizaç"),
+            (
+                5,
+                "alista ionista cionista abilidade ividade ense encial vel izado rio ionar itar izar tizar eou izaç alizaç tizaç",
+            ),
         ],
         &[
             ("ia", "polícia praia cheia ásia categoria -acia -mania"),
@@ -246,19 +290,28 @@ static PORTUGUESE_ENDINGS: LazyLock<Step> = LazyLock::new(|| {
             ("idade", "autoridade comunidade"),
             ("ante", "gigante elefante restaurante adiante instante"),
             ("ente", "permanente aparente"),
-            ("al", "animal pessoal afinal fiscal liberal formal postal estatal virtual visual"),
+            (
+                "al",
+                "animal pessoal afinal fiscal liberal formal postal estatal virtual visual",
+            ),
             ("ual", "virtual visual"),
             ("vel", "possível impossível"),
             ("ível", "possível impossível"),
             ("em", "alem virgem"),
             ("agem", "coragem vantagem"),
-            ("ico", "público político crítico prático artístico doméstico"),
+            (
+                "ico",
+                "público político crítico prático artístico doméstico",
+            ),
             ("tico", "político crítico prático artístico doméstico"),
             ("ado", "-grado"),
             ("izado", "organizado"),
             ("ido", "marido rápido duvido tímido"),
             ("rio", "voluntário aniversário ministério mistério"),
-            ("ário", "salário voluntário aniversário armário milionário intermediário"),
+            (
+                "ário",
+                "salário voluntário aniversário armário milionário intermediário",
+            ),
             ("imo", "próximo máximo mínimo íntimo -nimo"),
             ("eiro", "pioneiro mosteiro"),
             ("oso", "precioso"),
@@ -266,7 +319,10 @@ static PORTUGUESE_ENDINGS: LazyLock<Step> = LazyLock::new(|| {
             ("ativo", "relativo"),
             ("ar", "azar nuclear patamar"),
             ("izar", "organizar"),
-            ("or", "melhor favor redor rigor tumor autor motor pastor -terior"),
+            (
+                "or",
+                "melhor favor redor rigor tumor autor motor pastor -terior",
+            ),
             ("tor", "motor autor pastor leitor eleitor produtor editor"),
             ("aç", "relaç equaç"),
             ("izaç", "organizaç"),
@@ -276,7 +332,12 @@ static PORTUGUESE_ENDINGS: LazyLock<Step> = LazyLock::new(|| {
 });
 
 /// The final vowel of Portuguese words that had no other suffix.
-static PORTUGUESE_VOWEL: LazyLock<Step> = LazyLock::new(|| Step::new(&[(2, "gue>g"), (3, "a e i o á ê")], &[("o", "-ão"), ("ê", "bebê")]));
+static PORTUGUESE_VOWEL: LazyLock<Step> = LazyLock::new(|| {
+    Step::new(
+        &[(2, "gue>g"), (3, "a e i o á ê")],
+        &[("o", "-ão"), ("ê", "bebê")],
+    )
+});
 
 #[cfg(test)]
 mod tests {

@@ -1,7 +1,7 @@
 //! The Snowball stemmers, by their Java class names.
 //!
-//! OpenSearch has the algorithms from before Snowball 3. Where that release changed them, the older ones in `rust_stemmers` are closer, and
-//! the remaining differences are patched here.
+//! OpenSearch has the algorithms from before Snowball 3. Where that release changed them, the older
+//! ones in `rust_stemmers` are closer, and the remaining differences are patched here.
 
 use super::miscellaneous;
 use super::stemmers::Stemmer;
@@ -48,14 +48,22 @@ pub(super) fn class(name: &str) -> Option<Stemmer> {
 }
 
 fn older(algorithm: Older, word: &mut String) {
-    *word = rust_stemmers::Stemmer::create(algorithm).stem(word).into_owned();
+    *word = rust_stemmers::Stemmer::create(algorithm)
+        .stem(word)
+        .into_owned();
 }
 
 /// English. A short word like `adding` keeps its doubled letter.
 fn english(word: &mut String) {
-    let doubled = ["add", "egg", "off"].into_iter().find(|start| word.len() > start.len() && word.starts_with(start));
+    let doubled = ["add", "egg", "off"]
+        .into_iter()
+        .find(|start| word.len() > start.len() && word.starts_with(start));
     older(Older::English, word);
-    if let Some(whole) = doubled.filter(|whole| whole.strip_prefix(word.as_str()).is_some_and(|last| last.len() == 1)) {
+    if let Some(whole) = doubled.filter(|whole| {
+        whole
+            .strip_prefix(word.as_str())
+            .is_some_and(|last| last.len() == 1)
+    }) {
         whole.clone_into(word);
     }
 }
@@ -71,7 +79,8 @@ pub(super) fn french(word: &mut String) {
 
 /// German. A two-letter spelling of an umlaut counts as the umlaut, and "system" keeps its ending.
 fn german(word: &mut String) {
-    let is_vowel = |letter: char| matches!(letter, 'a' | 'e' | 'i' | 'o' | 'u' | 'y' | 'ä' | 'ö' | 'ü');
+    let is_vowel =
+        |letter: char| matches!(letter, 'a' | 'e' | 'i' | 'o' | 'u' | 'y' | 'ä' | 'ö' | 'ü');
     let mut umlauts = String::with_capacity(word.len());
     let mut letters = word.chars().peekable();
     let mut before = ' ';
@@ -89,7 +98,11 @@ fn german(word: &mut String) {
     }
     *word = umlauts;
     if word.ends_with("system") {
-        *word = word.replace('ä', "a").replace('ö', "o").replace('ü', "u").replace('ß', "ss");
+        *word = word
+            .replace('ä', "a")
+            .replace('ö', "o")
+            .replace('ü', "u")
+            .replace('ß', "ss");
     } else {
         older(Older::German, word);
     }
@@ -108,7 +121,10 @@ mod tests {
                 "English",
                 "adding add, added add, offings off, ad ad, organization organ, technologists technologist, evening even, universal univers",
             ),
-            ("French", "française français, genoux genoux, mauvais mauv, laïcité laïqu, prosaïque prosa, canoë cano"),
+            (
+                "French",
+                "française français, genoux genoux, mauvais mauv, laïcité laïqu, prosaïque prosa, canoë cano",
+            ),
             (
                 "German",
                 "zuerst zurst, individuen individun, bauer bau, quelle quell, aerosols arosol, zeitsystem zeitsystem, größen gross, findet findet",
@@ -123,11 +139,18 @@ mod tests {
         for (name, words) in table {
             let stemmer = class(name).unwrap();
             for (text, stem) in words.split(", ").filter_map(|pair| pair.split_once(' ')) {
-                let mut word = Word { text: text.to_owned(), ..Word::default() };
+                let mut word = Word {
+                    text: text.to_owned(),
+                    ..Word::default()
+                };
                 stemmer.apply(&mut word);
                 assert_eq!(word.text, stem, "{name}: {text}");
             }
         }
-        assert!(["Kp", "Lovins", "GERMAN", ""].iter().all(|name| class(name).is_none()));
+        assert!(
+            ["Kp", "Lovins", "GERMAN", ""]
+                .iter()
+                .all(|name| class(name).is_none())
+        );
     }
 }

@@ -1,7 +1,8 @@
 //! Stemmers by their names, and the filters that use them.
 
 use super::{
-    arabic, brazilian, greek, indic, krovetz, kstem, light, light_romance, minimal, miscellaneous, nordic, porter, rslp, snowball,
+    arabic, brazilian, greek, indic, krovetz, kstem, light, light_romance, minimal, miscellaneous,
+    nordic, porter, rslp, snowball,
 };
 use crate::chain::{Caching, Filter, FilterOutcome, WordFilter};
 use crate::section::Section;
@@ -61,7 +62,14 @@ impl WordFilter for Stemmer {
 
 /// Removes the English possessive suffix.
 pub(super) fn possessive_english(text: &mut String) {
-    for ending in ["'s", "'S", "\u{2019}s", "\u{2019}S", "\u{FF07}s", "\u{FF07}S"] {
+    for ending in [
+        "'s",
+        "'S",
+        "\u{2019}s",
+        "\u{2019}S",
+        "\u{FF07}s",
+        "\u{FF07}S",
+    ] {
         if text.ends_with(ending) {
             text.truncate(text.len() - ending.len());
             return;
@@ -83,7 +91,9 @@ pub(super) fn named(name: &str) -> Option<Stemmer> {
         "minimal_english" | "minimalenglish" => Letters(minimal::english),
         "plural_english" | "pluralenglish" => Letters(minimal::plural_english),
         "possessive_english" | "possessiveenglish" => Suffix(possessive_english),
-        "light_finnish" | "lightfinnish" | "light_finish" | "lightfinish" => Letters(nordic::light_finnish),
+        "light_finnish" | "lightfinnish" | "light_finish" | "lightfinish" => {
+            Letters(nordic::light_finnish)
+        }
         "light_french" | "lightfrench" => Letters(light_romance::french),
         "minimal_french" | "minimalfrench" => Letters(minimal::french),
         "galician" => Letters(rslp::galician),
@@ -111,8 +121,10 @@ pub(super) fn named(name: &str) -> Option<Stemmer> {
         "sorani" => Letters(arabic::sorani),
         "light_swedish" | "lightswedish" => Letters(light::swedish),
         "minimal_swedish" | "minimalswedish" => Letters(minimal::swedish),
-        "armenian" | "basque" | "catalan" | "danish" | "dutch" | "estonian" | "finnish" | "french" | "german" | "german2" | "hungarian"
-        | "irish" | "italian" | "lithuanian" | "norwegian" | "portuguese" | "romanian" | "russian" | "spanish" | "swedish" | "turkish" => {
+        "armenian" | "basque" | "catalan" | "danish" | "dutch" | "estonian" | "finnish"
+        | "french" | "german" | "german2" | "hungarian" | "irish" | "italian" | "lithuanian"
+        | "norwegian" | "portuguese" | "romanian" | "russian" | "spanish" | "swedish"
+        | "turkish" => {
             return snowball::class(name);
         }
         _ => return None,
@@ -120,15 +132,24 @@ pub(super) fn named(name: &str) -> Option<Stemmer> {
 }
 
 fn light_english(section: &Section<'_>) -> Stemmer {
-    if section.limits.token_rule == Some(TokenRule::Original) { Stemmer::Text(kstem::stem) } else { Stemmer::Text(krovetz::stem) }
+    if section.limits.token_rule == Some(TokenRule::Original) {
+        Stemmer::Text(kstem::stem)
+    } else {
+        Stemmer::Text(krovetz::stem)
+    }
 }
 
 fn unknown(name: &str) -> Error {
     let mut class = name.to_owned();
-    class.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
+    class
+        .get_mut(..1)
+        .into_iter()
+        .for_each(str::make_ascii_uppercase);
     Error::IllegalArgument {
         reason: format!("Invalid stemmer class specified: {class}"),
-        cause: Some(Box::new(Error::illegal_argument(format!("org.tartarus.snowball.ext.{class}Stemmer")))),
+        cause: Some(Box::new(Error::illegal_argument(format!(
+            "org.tartarus.snowball.ext.{class}Stemmer"
+        )))),
     }
 }
 
@@ -139,14 +160,22 @@ fn unknown(name: &str) -> Error {
 pub(crate) fn filter(type_name: &str, section: &Section<'_>) -> Result<Option<Filter>> {
     let stemmer = match type_name {
         "stemmer" => {
-            let name = section.text("language").or_else(|| section.text("name")).unwrap_or("porter");
+            let name = section
+                .text("language")
+                .or_else(|| section.text("name"))
+                .unwrap_or("porter");
             match name.to_lowercase().as_str() {
                 "light_english" | "lightenglish" | "kstem" => light_english(section),
-                other => named(other).or_else(|| snowball::class(name)).ok_or_else(|| unknown(name))?,
+                other => named(other)
+                    .or_else(|| snowball::class(name))
+                    .ok_or_else(|| unknown(name))?,
             }
         }
         "snowball" => {
-            let name = section.text("language").or_else(|| section.text("name")).unwrap_or("English");
+            let name = section
+                .text("language")
+                .or_else(|| section.text("name"))
+                .unwrap_or("English");
             snowball::class(name).ok_or_else(|| unknown(name))?
         }
         "porter_stem" => Stemmer::Suffix(porter::stem),

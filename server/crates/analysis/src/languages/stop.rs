@@ -58,7 +58,12 @@ pub(crate) fn has_stop_words(language: &str) -> bool {
 
 /// The stop words of a language; empty for an unknown language.
 pub(crate) fn stop_words(language: &str) -> impl Iterator<Item = &'static str> {
-    LISTS.iter().chain(PLUGIN_LISTS).find(|(name, _)| *name == language).into_iter().flat_map(|(_, words)| words.split_whitespace())
+    LISTS
+        .iter()
+        .chain(PLUGIN_LISTS)
+        .find(|(name, _)| *name == language)
+        .into_iter()
+        .flat_map(|(_, words)| words.split_whitespace())
 }
 
 #[cfg(test)]
@@ -69,6 +74,10 @@ mod tests {
     #[test]
     fn every_language_but_cjk_has_its_list() {
         let listed = LISTS.iter().map(|(name, _)| *name);
-        assert!(listed.eq(ANALYSIS_LANGUAGES.into_iter().filter(|language| *language != "cjk")));
+        assert!(
+            listed.eq(ANALYSIS_LANGUAGES
+                .into_iter()
+                .filter(|language| *language != "cjk"))
+        );
     }
 }

@@ -25,29 +25,45 @@ pub struct Morpheme {
     is_korean: bool,
     /// MeCab's features: columns with commas between them, `*` for none.
     features: Cow<'static, str>,
-    /// Whether the text is its own base form, or in Korean its own reading. Filters then keep what earlier ones made of it.
+    /// Whether the text is its own base form, or in Korean its own reading. Filters then keep what
+    /// earlier ones made of it.
     is_plain: bool,
 }
 
 fn column(features: &str, number: usize) -> Option<&str> {
-    features.split(',').nth(number).filter(|value| !matches!(*value, "*" | ""))
+    features
+        .split(',')
+        .nth(number)
+        .filter(|value| !matches!(*value, "*" | ""))
 }
 
 /// The tag of the first part of a Korean entry.
 pub(super) fn first_korean_tag(features: &str) -> &str {
-    let of_part = if column(features, KOREAN_TYPE) != Some("Compound") { column(features, KOREAN_FIRST_TAG) } else { None };
+    let of_part = if column(features, KOREAN_TYPE) != Some("Compound") {
+        column(features, KOREAN_FIRST_TAG)
+    } else {
+        None
+    };
     of_part.or_else(|| column(features, 0)).unwrap_or("UNKNOWN")
 }
 
 impl Morpheme {
     pub(super) fn japanese(text: &str, features: impl Into<Cow<'static, str>>) -> Arc<Self> {
         let features = features.into();
-        Arc::new(Morpheme { is_korean: false, is_plain: column(&features, BASE_FORM) == Some(text), features })
+        Arc::new(Morpheme {
+            is_korean: false,
+            is_plain: column(&features, BASE_FORM) == Some(text),
+            features,
+        })
     }
 
     pub(super) fn korean(text: &str, features: impl Into<Cow<'static, str>>) -> Arc<Self> {
         let features = features.into();
-        Arc::new(Morpheme { is_korean: true, is_plain: column(&features, KOREAN_READING) == Some(text), features })
+        Arc::new(Morpheme {
+            is_korean: true,
+            is_plain: column(&features, KOREAN_READING) == Some(text),
+            features,
+        })
     }
 
     fn column(&self, number: usize) -> Option<&str> {
@@ -56,7 +72,12 @@ impl Morpheme {
 
     /// The levels of a Japanese part of speech, with hyphens between them.
     pub(super) fn part_of_speech(&self) -> String {
-        self.features.split(',').take(INFLECTION_TYPE).filter(|level| *level != "*").collect::<Vec<_>>().join("-")
+        self.features
+            .split(',')
+            .take(INFLECTION_TYPE)
+            .filter(|level| *level != "*")
+            .collect::<Vec<_>>()
+            .join("-")
     }
 
     pub(super) fn base_form(&self) -> Option<&str> {
@@ -87,10 +108,16 @@ impl Morpheme {
 
     /// The texts and tags of the parts of a Korean entry.
     pub(super) fn parts(&self) -> impl Iterator<Item = (&str, &str)> {
-        let parts = self.column(KOREAN_PARTS).into_iter().flat_map(|parts| parts.split('+'));
+        let parts = self
+            .column(KOREAN_PARTS)
+            .into_iter()
+            .flat_map(|parts| parts.split('+'));
         parts.filter_map(|part| {
             let mut fields = part.split('/');
-            Some((fields.next().filter(|text| !text.trim().is_empty())?, fields.next()?))
+            Some((
+                fields.next().filter(|text| !text.trim().is_empty())?,
+                fields.next()?,
+            ))
         })
     }
 
@@ -98,12 +125,20 @@ impl Morpheme {
     pub fn attributes(&self) -> Vec<(&'static str, Option<String>)> {
         let owned = |value: Option<&str>| value.map(str::to_owned);
         if self.is_korean {
-            let parts: Vec<String> = self.parts().map(|(text, tag)| format!("{text}/{}", described(tag))).collect();
-            let last = self.column(KOREAN_LAST_TAG).unwrap_or_else(|| self.first_tag());
+            let parts: Vec<String> = self
+                .parts()
+                .map(|(text, tag)| format!("{text}/{}", described(tag)))
+                .collect();
+            let last = self
+                .column(KOREAN_LAST_TAG)
+                .unwrap_or_else(|| self.first_tag());
             return vec![
                 ("leftPOS", Some(described(self.first_tag()))),
                 ("morphemes", (!parts.is_empty()).then(|| parts.join("+"))),
-                ("posType", Some(self.korean_type().unwrap_or("morpheme").to_uppercase())),
+                (
+                    "posType",
+                    Some(self.korean_type().unwrap_or("morpheme").to_uppercase()),
+                ),
                 ("reading", owned(self.reading())),
                 ("rightPOS", Some(described(last))),
             ];
@@ -114,7 +149,10 @@ impl Morpheme {
             ("inflectionType", owned(self.column(INFLECTION_TYPE))),
             ("partOfSpeech", Some(self.part_of_speech())),
             ("pronunciation", owned(self.column(PRONUNCIATION))),
-            ("pronunciation (en)", self.column(PRONUNCIATION).map(hepburn)),
+            (
+                "pronunciation (en)",
+                self.column(PRONUNCIATION).map(hepburn),
+            ),
             ("reading", owned(self.reading())),
             ("reading (en)", self.reading().map(hepburn)),
         ]

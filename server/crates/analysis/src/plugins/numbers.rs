@@ -1,4 +1,5 @@
-//! `kuromoji_number` and `nori_number`: joins neighbouring numerals into one decimal number, such as `三千2百` into `3200`.
+//! `kuromoji_number` and `nori_number`: joins neighbouring numerals into one decimal number, such
+//! as `三千2百` into `3200`.
 
 use crate::chain::{End, Expander, ExpanderFactory, Queue};
 use crate::token::Word;
@@ -19,8 +20,14 @@ pub(super) struct Numerals {
     powers: &'static str,
 }
 
-pub(super) const JAPANESE: Numerals = Numerals { digits: "〇一二三四五六七八九", powers: "十百千万億兆京垓" };
-pub(super) const KOREAN: Numerals = Numerals { digits: "영일이삼사오육칠팔구", powers: "십백천만억조경해" };
+pub(super) const JAPANESE: Numerals = Numerals {
+    digits: "〇一二三四五六七八九",
+    powers: "十百千万億兆京垓",
+};
+pub(super) const KOREAN: Numerals = Numerals {
+    digits: "영일이삼사오육칠팔구",
+    powers: "십백천만억조경해",
+};
 
 type Letters<'t> = Peekable<Chars<'t>>;
 
@@ -30,23 +37,37 @@ struct Malformed;
 impl Numerals {
     fn digit(self, letter: char) -> Option<char> {
         let rows = ["0123456789", "０１２３４５６７８９", self.digits];
-        rows.iter().find_map(|row| row.chars().zip('0'..='9').find(|(known, _)| *known == letter)).map(|(_, digit)| digit)
+        rows.iter()
+            .find_map(|row| {
+                row.chars()
+                    .zip('0'..='9')
+                    .find(|(known, _)| *known == letter)
+            })
+            .map(|(_, digit)| digit)
     }
 
     fn exponent(self, letter: char) -> Option<i64> {
-        self.powers.chars().zip(EXPONENTS).find(|(known, _)| *known == letter).map(|(_, exponent)| exponent)
+        self.powers
+            .chars()
+            .zip(EXPONENTS)
+            .find(|(known, _)| *known == letter)
+            .map(|(_, exponent)| exponent)
     }
 
     fn is_numeral(self, text: &str) -> bool {
-        text.chars().all(|letter| self.digit(letter).is_some() || self.exponent(letter).is_some())
+        text.chars()
+            .all(|letter| self.digit(letter).is_some() || self.exponent(letter).is_some())
     }
 
     fn normalized(self, text: &str) -> Option<String> {
         if text.len() > NUMBER_BYTES_MAX {
             return None;
         }
-        let below_ten_thousand = |letters: &mut Letters<'_>| self.sum(letters, 1..=3, |letters| self.decimal(letters));
-        let number = self.sum(&mut text.chars().peekable(), 4..=20, below_ten_thousand).ok()??;
+        let below_ten_thousand =
+            |letters: &mut Letters<'_>| self.sum(letters, 1..=3, |letters| self.decimal(letters));
+        let number = self
+            .sum(&mut text.chars().peekable(), 4..=20, below_ten_thousand)
+            .ok()??;
         Some(number.normalized().to_plain_string())
     }
 
@@ -60,22 +81,41 @@ impl Numerals {
         let mut sum: Option<BigDecimal> = None;
         loop {
             let factor = factor(letters)?;
-            let exponent = letters.peek().and_then(|letter| self.exponent(*letter)).filter(|exponent| exponents.contains(exponent));
+            let exponent = letters
+                .peek()
+                .and_then(|letter| self.exponent(*letter))
+                .filter(|exponent| exponents.contains(exponent));
             let power = exponent.map(|exponent| {
                 letters.next();
                 BigDecimal::new(1.into(), -exponent)
             });
-            let Some(pair) = factor.into_iter().chain(power).reduce(|factor, power| factor * power) else { return Ok(sum) };
+            let Some(pair) = factor
+                .into_iter()
+                .chain(power)
+                .reduce(|factor, power| factor * power)
+            else {
+                return Ok(sum);
+            };
             sum = Some(sum.unwrap_or_default() + pair);
         }
     }
 
     fn decimal(self, letters: &mut Letters<'_>) -> Result<Option<BigDecimal>, Malformed> {
         let mut digits = String::new();
-        while let Some(letter) = letters.next_if(|letter| is_separator(*letter) || self.digit(*letter).is_some()) {
-            digits.extend(if matches!(letter, '.' | '．') { Some('.') } else { self.digit(letter) });
+        while let Some(letter) =
+            letters.next_if(|letter| is_separator(*letter) || self.digit(*letter).is_some())
+        {
+            digits.extend(if matches!(letter, '.' | '．') {
+                Some('.')
+            } else {
+                self.digit(letter)
+            });
         }
-        if digits.is_empty() { Ok(None) } else { digits.parse().map(Some).map_err(|_| Malformed) }
+        if digits.is_empty() {
+            Ok(None)
+        } else {
+            digits.parse().map(Some).map_err(|_| Malformed)
+        }
     }
 }
 
@@ -92,7 +132,11 @@ struct Joining {
 
 impl ExpanderFactory for Numerals {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(Joining { numerals: *self, row: Vec::new(), under_compound: 0 })
+        Box::new(Joining {
+            numerals: *self,
+            row: Vec::new(),
+            under_compound: 0,
+        })
     }
 }
 
@@ -100,7 +144,10 @@ impl Joining {
     fn join(&mut self, out: &mut Queue) {
         if let (Some(first), Some(last)) = (self.row.first(), self.row.last()) {
             let text: String = self.row.iter().map(|word| word.text.as_str()).collect();
-            out.push_back(Word { end: last.end, ..first.with_text(self.numerals.normalized(&text).unwrap_or(text)) });
+            out.push_back(Word {
+                end: last.end,
+                ..first.with_text(self.numerals.normalized(&text).unwrap_or(text))
+            });
             self.row.clear();
         }
     }

@@ -43,7 +43,13 @@ impl Tokenizer for Grams {
     }
 
     fn start(&self) -> Box<dyn Cut + '_> {
-        Box::new(GramsCut { grams: self, start: 0, end: 0, length: 0, inside: false })
+        Box::new(GramsCut {
+            grams: self,
+            start: 0,
+            end: 0,
+            length: 0,
+            inside: false,
+        })
     }
 }
 
@@ -53,17 +59,29 @@ impl Cut for GramsCut<'_> {
             // Extend the n-gram by one character, if there is one and `max` allows it.
             let next = text.get(self.end..).and_then(|rest| rest.chars().next());
             match next {
-                Some(letter) if self.length < self.grams.max && self.grams.belongs(letter) && !(self.grams.only_edges && self.inside) => {
+                Some(letter)
+                    if self.length < self.grams.max
+                        && self.grams.belongs(letter)
+                        && !(self.grams.only_edges && self.inside) =>
+                {
                     self.end += letter.len_utf8();
                     self.length += 1;
                     if self.length >= self.grams.min {
-                        word.set(text.get(self.start..self.end).unwrap_or_default(), self.start, self.end, TokenKind::WORD);
+                        word.set(
+                            text.get(self.start..self.end).unwrap_or_default(),
+                            self.start,
+                            self.end,
+                            TokenKind::WORD,
+                        );
                         return true;
                     }
                 }
                 _ => {
                     // Move on to the next start.
-                    let Some(first) = text.get(self.start..).and_then(|rest| rest.chars().next()) else { return false };
+                    let Some(first) = text.get(self.start..).and_then(|rest| rest.chars().next())
+                    else {
+                        return false;
+                    };
                     self.inside = self.grams.belongs(first);
                     self.start += first.len_utf8();
                     (self.end, self.length) = (self.start, 0);

@@ -1,5 +1,5 @@
-//! Tokenizers that are defined by regular expressions and take the longest match: `classic`, `uax_url_email`, `simple_pattern`,
-//! `simple_pattern_split`.
+//! Tokenizers that are defined by regular expressions and take the longest match: `classic`,
+//! `uax_url_email`, `simple_pattern`, `simple_pattern_split`.
 
 use super::standard::next_word;
 use crate::chain::{Cut, Tokenizer, utf16_length};
@@ -19,12 +19,22 @@ struct Machine(DFA);
 
 impl Machine {
     fn new(patterns: &[&str]) -> std::result::Result<Machine, String> {
-        let config = DFA::config().match_kind(MatchKind::All).cache_capacity(MACHINE_BYTES_MAX).skip_cache_capacity_check(true);
-        let thompson = regex_automata::nfa::thompson::Config::new().nfa_size_limit(Some(MACHINE_BYTES_MAX));
-        DFA::builder().configure(config).thompson(thompson).build_many(patterns).map(Machine).map_err(|error| error.to_string())
+        let config = DFA::config()
+            .match_kind(MatchKind::All)
+            .cache_capacity(MACHINE_BYTES_MAX)
+            .skip_cache_capacity_check(true);
+        let thompson =
+            regex_automata::nfa::thompson::Config::new().nfa_size_limit(Some(MACHINE_BYTES_MAX));
+        DFA::builder()
+            .configure(config)
+            .thompson(thompson)
+            .build_many(patterns)
+            .map(Machine)
+            .map_err(|error| error.to_string())
     }
 
-    /// Returns the end of the longest match that starts here, and the first expression with a match of that length.
+    /// Returns the end of the longest match that starts here, and the first expression with a match
+    /// of that length.
     fn longest(&self, cache: &mut Cache, text: &str, at: usize) -> Option<(usize, usize)> {
         let input = Input::new(text).range(at..).anchored(Anchored::Yes);
         let found = self.0.try_search_fwd(cache, &input).ok().flatten()?;
@@ -63,7 +73,8 @@ static CLASSIC: LazyLock<Machine> = LazyLock::new(|| {
              {word}{point}{digits}(?:{point}{word}{point}{digits})+|{digits}{point}{word}(?:{point}{digits}{point}{word})+"
         ),
         CHINESE_OR_JAPANESE.to_owned(),
-        // The grammar's deprecated acronym rule, which really matches a host name with a trailing dot.
+        // The grammar's deprecated acronym rule, which really matches a host name with a trailing
+        // dot.
         format!("{word}\\.(?:{word}\\.)+"),
     ];
     let patterns: Vec<&str> = patterns.iter().map(String::as_str).collect();
@@ -90,7 +101,11 @@ struct ClassicCut {
 
 impl Tokenizer for Classic {
     fn start(&self) -> Box<dyn Cut + '_> {
-        Box::new(ClassicCut { length_max: self.token_length_max, cache: CLASSIC.0.create_cache(), at: 0 })
+        Box::new(ClassicCut {
+            length_max: self.token_length_max,
+            cache: CLASSIC.0.create_cache(),
+            at: 0,
+        })
     }
 }
 
@@ -108,7 +123,10 @@ impl Cut for ClassicCut {
                 skipped += 1;
                 continue;
             }
-            let kind = CLASSIC_KINDS.get(pattern).copied().unwrap_or(TokenKind::ALPHANUM);
+            let kind = CLASSIC_KINDS
+                .get(pattern)
+                .copied()
+                .unwrap_or(TokenKind::ALPHANUM);
             word.set(piece, start, end, kind);
             if pattern == CLASSIC_KINDS.len() - 1 {
                 // The trailing dot is not part of the host name.
@@ -133,7 +151,10 @@ static ADDRESSES: LazyLock<Machine> = LazyLock::new(|| {
     let label = "[a-zA-Z0-9](?:[-a-zA-Z0-9]*[a-zA-Z0-9])?";
     let octet = "(?:25[0-5]|2[0-4][0-9]|[01]?[0-9]?[0-9])";
     let ipv4 = format!("{octet}(?:\\.{octet}){{3}}");
-    let top = include_str!("top_level_domains.txt").split_whitespace().collect::<Vec<_>>().join("|");
+    let top = include_str!("top_level_domains.txt")
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join("|");
     let strict = format!("(?:{label}\\.)+(?i:{top})\\.?");
     let loose = format!("{label}(?:\\.{label})*");
     let escaped = "%[0-9a-fA-F]{2}";
@@ -169,7 +190,13 @@ struct UrlEmailCut {
 impl Tokenizer for UrlEmail {
     fn start(&self) -> Box<dyn Cut + '_> {
         let cache = ADDRESSES.0.create_cache();
-        Box::new(UrlEmailCut { length_max: self.token_length_max, cache, at: 0, ahead: None, finished: false })
+        Box::new(UrlEmailCut {
+            length_max: self.token_length_max,
+            cache,
+            at: 0,
+            ahead: None,
+            finished: false,
+        })
     }
 }
 
@@ -180,7 +207,8 @@ fn begins_address(byte: u8) -> bool {
 }
 
 impl UrlEmailCut {
-    /// Truncates the text at the maximum token length from the current offset, rounded down to a character boundary.
+    /// Truncates the text at the maximum token length from the current offset, rounded down to a
+    /// character boundary.
     fn window<'t>(&self, text: &'t str) -> &'t str {
         let mut end = self.at.saturating_add(self.length_max);
         while end < text.len() && !text.is_char_boundary(end) {
@@ -203,15 +231,29 @@ impl UrlEmailCut {
             while self.at < limit && address.is_none() {
                 if bytes.get(self.at).is_some_and(|byte| begins_address(*byte)) {
                     let seen = self.window(text);
-                    address = ADDRESSES.longest(&mut self.cache, seen, self.at).map(|(end, pattern)| (self.at, end, pattern));
+                    address = ADDRESSES
+                        .longest(&mut self.cache, seen, self.at)
+                        .map(|(end, pattern)| (self.at, end, pattern));
                 }
                 if address.is_none() {
                     self.at += 1;
                 }
             }
-            let address = address.map(|(start, end, pattern)| (start, end, if pattern == 0 { TokenKind::URL } else { TokenKind::EMAIL }));
+            let address = address.map(|(start, end, pattern)| {
+                (
+                    start,
+                    end,
+                    if pattern == 0 {
+                        TokenKind::URL
+                    } else {
+                        TokenKind::EMAIL
+                    },
+                )
+            });
             return match (address, word) {
-                (Some(address), Some(word)) if word.0 == address.0 && word.1 > address.1 => Some(word),
+                (Some(address), Some(word)) if word.0 == address.0 && word.1 > address.1 => {
+                    Some(word)
+                }
                 (Some(address), _) => Some(address),
                 (None, Some(word)) => Some(word),
                 (None, None) if self.finished => None,
@@ -223,14 +265,17 @@ impl UrlEmailCut {
 
 impl Cut for UrlEmailCut {
     fn next(&mut self, text: &str, word: &mut Word) -> bool {
-        let Some((start, end, kind)) = self.found(text) else { return false };
+        let Some((start, end, kind)) = self.found(text) else {
+            return false;
+        };
         self.at = end;
         word.set(text.get(start..end).unwrap_or_default(), start, end, kind);
         true
     }
 }
 
-/// `simple_pattern` and `simple_pattern_split`: emit the longest matches of an expression, or the text between them.
+/// `simple_pattern` and `simple_pattern_split`: emit the longest matches of an expression, or the
+/// text between them.
 #[derive(Debug)]
 pub(crate) struct SimplePattern {
     machine: Option<Machine>,
@@ -248,7 +293,10 @@ impl SimplePattern {
         } else {
             check_regex_size(pattern)?;
             let dotted = format!("(?s:{pattern})");
-            Some(Machine::new(&[&dotted]).map_err(|reason| Error::illegal_argument(format!("{reason}: [{pattern}]")))?)
+            Some(
+                Machine::new(&[&dotted])
+                    .map_err(|reason| Error::illegal_argument(format!("{reason}: [{pattern}]")))?,
+            )
         };
         Ok(SimplePattern { machine, split })
     }
@@ -263,15 +311,25 @@ struct SimpleCut<'a> {
 
 impl Tokenizer for SimplePattern {
     fn start(&self) -> Box<dyn Cut + '_> {
-        let cache = self.machine.as_ref().map(|machine| machine.0.create_cache());
-        Box::new(SimpleCut { pattern: self, cache, at: 0, finished: false })
+        let cache = self
+            .machine
+            .as_ref()
+            .map(|machine| machine.0.create_cache());
+        Box::new(SimpleCut {
+            pattern: self,
+            cache,
+            at: 0,
+            finished: false,
+        })
     }
 }
 
 impl SimpleCut<'_> {
     /// The next match at or after a byte offset.
     fn find(&mut self, text: &str, mut at: usize) -> Option<(usize, usize)> {
-        let (Some(machine), Some(cache)) = (&self.pattern.machine, &mut self.cache) else { return None };
+        let (Some(machine), Some(cache)) = (&self.pattern.machine, &mut self.cache) else {
+            return None;
+        };
         while let Some(letter) = text.get(at..).and_then(|rest| rest.chars().next()) {
             if let Some((end, _)) = machine.longest(cache, text, at) {
                 return Some((at, end));
@@ -302,7 +360,12 @@ impl Cut for SimpleCut<'_> {
                 }
             };
             if piece.1 > piece.0 {
-                word.set(text.get(piece.0..piece.1).unwrap_or_default(), piece.0, piece.1, TokenKind::WORD);
+                word.set(
+                    text.get(piece.0..piece.1).unwrap_or_default(),
+                    piece.0,
+                    piece.1,
+                    TokenKind::WORD,
+                );
                 return true;
             }
         }

@@ -1,9 +1,10 @@
 //! Tokenizers, which split a text into tokens.
 //!
-//! *What it is*: a catalogue, one file per family. · *Types to know*: [`super::chain::Tokenizer`], [`super::chain::Cut`]. · **Invariants**:
-//! a tokenizer keeps only an offset into the text; it takes time linear in the text and in its output; tokens come in the order of their
-//! start offsets. · *How it fails*: bad settings when the index is created. · *How it is tested*: tables beside the code, compared with
-//! what OpenSearch answers.
+//! *What it is*: a catalogue, one file per family. · *Types to know*: [`super::chain::Tokenizer`],
+//! [`super::chain::Cut`]. · **Invariants**: a tokenizer keeps only an offset into the text; it
+//! takes time linear in the text and in its output; tokens come in the order of their start
+//! offsets. · *How it fails*: bad settings when the index is created. · *How it is tested*: tables
+//! beside the code, compared with what OpenSearch answers.
 
 mod grams;
 pub(crate) mod longest_match;
@@ -36,14 +37,29 @@ pub(crate) type Made = (Arc<dyn Tokenizer>, Option<Filter>);
 /// A setting is missing or invalid.
 pub(crate) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Made>> {
     let tokenizer: Arc<dyn Tokenizer> = match type_name {
-        "standard" => Arc::new(standard::Standard { token_length_max: standard_length(section)? }),
-        "classic" => Arc::new(longest_match::Classic { token_length_max: standard_length(section)? }),
-        "uax_url_email" => Arc::new(longest_match::UrlEmail { token_length_max: standard_length(section)? }),
-        "whitespace" => Arc::new(Runs { sort: Sort::NoBlanks, length_max: run_length(section)? }),
+        "standard" => Arc::new(standard::Standard {
+            token_length_max: standard_length(section)?,
+        }),
+        "classic" => Arc::new(longest_match::Classic {
+            token_length_max: standard_length(section)?,
+        }),
+        "uax_url_email" => Arc::new(longest_match::UrlEmail {
+            token_length_max: standard_length(section)?,
+        }),
+        "whitespace" => Arc::new(Runs {
+            sort: Sort::NoBlanks,
+            length_max: run_length(section)?,
+        }),
         "thai" => Arc::new(thai::Thai),
-        "letter" => Arc::new(Runs { sort: Sort::Letters, length_max: TOKEN_LENGTH_MAX }),
+        "letter" => Arc::new(Runs {
+            sort: Sort::Letters,
+            length_max: TOKEN_LENGTH_MAX,
+        }),
         "lowercase" => {
-            let letters = Arc::new(Runs { sort: Sort::Letters, length_max: TOKEN_LENGTH_MAX });
+            let letters = Arc::new(Runs {
+                sort: Sort::Letters,
+                length_max: TOKEN_LENGTH_MAX,
+            });
             return Ok(Some((letters, Some(Filter::word(Lowercase::Plain)))));
         }
         "keyword" => Arc::new(runs::Keyword),
@@ -51,14 +67,27 @@ pub(crate) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Mad
         "path_hierarchy" | "PathHierarchy" => Arc::new(path(section)?),
         "char_group" => Arc::new(char_group(section)?),
         "pattern" => {
-            let regex = JavaRegex::new(section.text("pattern").unwrap_or("\\W+"), section.text("flags").unwrap_or_default())?;
+            let regex = JavaRegex::new(
+                section.text("pattern").unwrap_or("\\W+"),
+                section.text("flags").unwrap_or_default(),
+            )?;
             let group = usize::try_from(section.integer("group", -1)?).ok();
             Arc::new(pattern::Pattern { regex, group })
         }
-        "simple_pattern" => Arc::new(longest_match::SimplePattern::new(section.text("pattern").unwrap_or_default(), false)?),
-        "simple_pattern_split" => Arc::new(longest_match::SimplePattern::new(section.text("pattern").unwrap_or_default(), true)?),
+        "simple_pattern" => Arc::new(longest_match::SimplePattern::new(
+            section.text("pattern").unwrap_or_default(),
+            false,
+        )?),
+        "simple_pattern_split" => Arc::new(longest_match::SimplePattern::new(
+            section.text("pattern").unwrap_or_default(),
+            true,
+        )?),
         "edgeNGram" | "nGram" => return Err(old_name(type_name, "tokenizer")),
-        other => return Ok(super::plugins::tokenizer(other, section)?.map(|tokenizer| (tokenizer, None))),
+        other => {
+            return Ok(
+                super::plugins::tokenizer(other, section)?.map(|tokenizer| (tokenizer, None))
+            );
+        }
     };
     Ok(Some((tokenizer, None)))
 }
@@ -66,10 +95,12 @@ pub(crate) fn build(type_name: &str, section: &Section<'_>) -> Result<Option<Mad
 fn standard_length(section: &Section<'_>) -> Result<usize> {
     let default = i32::try_from(TOKEN_LENGTH_MAX).unwrap_or(255);
     match section.integer("max_token_length", default)? {
-        ..1 => Err(Error::illegal_argument("maxTokenLength must be greater than zero")),
-        length if length > TOKEN_LENGTH_LIMIT => {
-            Err(Error::illegal_argument(format!("maxTokenLength may not exceed {TOKEN_LENGTH_LIMIT}")))
-        }
+        ..1 => Err(Error::illegal_argument(
+            "maxTokenLength must be greater than zero",
+        )),
+        length if length > TOKEN_LENGTH_LIMIT => Err(Error::illegal_argument(format!(
+            "maxTokenLength may not exceed {TOKEN_LENGTH_LIMIT}"
+        ))),
         length => Ok(usize::try_from(length).unwrap_or(TOKEN_LENGTH_MAX)),
     }
 }
@@ -78,13 +109,16 @@ fn run_length(section: &Section<'_>) -> Result<usize> {
     let default = i32::try_from(TOKEN_LENGTH_MAX).unwrap_or(255);
     match section.integer("max_token_length", default)? {
         length if !(1..=TOKEN_LENGTH_LIMIT).contains(&length) => {
-            Err(Error::illegal_argument(format!("maxTokenLen must be greater than 0 and less than {TOKEN_LENGTH_LIMIT} passed: {length}")))
+            Err(Error::illegal_argument(format!(
+                "maxTokenLen must be greater than 0 and less than {TOKEN_LENGTH_LIMIT} passed: {length}"
+            )))
         }
         length => Ok(usize::try_from(length).unwrap_or(TOKEN_LENGTH_MAX)),
     }
 }
 
-/// The character classes that `token_chars` accepts, in the order in which the error message lists them.
+/// The character classes that `token_chars` accepts, in the order in which the error message lists
+/// them.
 const TOKEN_CHARS: &str = "symbol, private_use, paragraph_separator, start_punctuation, unassigned, enclosing_mark, connector_punctuation, \
      letter_number, other_number, math_symbol, lowercase_letter, space_separator, surrogate, initial_quote_punctuation, \
      decimal_digit_number, digit, other_punctuation, dash_punctuation, currency_symbol, non_spacing_mark, custom, format, modifier_letter, \
@@ -114,19 +148,29 @@ fn grams(section: &Section<'_>, only_edges: bool) -> Result<grams::Grams> {
             "symbol" => Group::Symbol,
             "custom" => {
                 let Some(custom) = section.text("custom_token_chars") else {
-                    return Err(Error::illegal_argument("Token type: 'custom' requires setting `custom_token_chars`"));
+                    return Err(Error::illegal_argument(
+                        "Token type: 'custom' requires setting `custom_token_chars`",
+                    ));
                 };
                 characters.extend(custom.chars());
                 continue;
             }
             other => {
-                return Err(Error::illegal_argument(format!("Unknown token type: '{other}', must be one of [{TOKEN_CHARS}]")));
+                return Err(Error::illegal_argument(format!(
+                    "Unknown token type: '{other}', must be one of [{TOKEN_CHARS}]"
+                )));
             }
         });
     }
     let min = usize::try_from(min).unwrap_or(1);
     let max = usize::try_from(max).unwrap_or(1);
-    Ok(grams::Grams { min, max, only_edges, groups, characters })
+    Ok(grams::Grams {
+        min,
+        max,
+        only_edges,
+        groups,
+        characters,
+    })
 }
 
 fn path(section: &Section<'_>) -> Result<path::PathHierarchy> {
@@ -136,7 +180,9 @@ fn path(section: &Section<'_>) -> Result<path::PathHierarchy> {
             let mut letters = text.chars();
             match (letters.next(), letters.next()) {
                 (Some(letter), None) => Ok(letter),
-                _ => Err(Error::illegal_argument(format!("{key} must be a one char value"))),
+                _ => Err(Error::illegal_argument(format!(
+                    "{key} must be a one char value"
+                ))),
             }
         }
     };
@@ -155,7 +201,11 @@ fn char_group(section: &Section<'_>) -> Result<Runs> {
     for entry in section.list("tokenize_on_chars").unwrap_or_default() {
         let mut letters = entry.chars();
         match (letters.next(), letters.next(), letters.next()) {
-            (None, ..) => return Err(Error::illegal_argument("[tokenize_on_chars] cannot contain empty characters")),
+            (None, ..) => {
+                return Err(Error::illegal_argument(
+                    "[tokenize_on_chars] cannot contain empty characters",
+                ));
+            }
             (Some(letter), None, _) => characters.push(letter),
             (Some('\\'), Some(escaped), None) => characters.push(match escaped {
                 '\\' => '\\',
@@ -164,7 +214,11 @@ fn char_group(section: &Section<'_>) -> Result<Runs> {
                 'r' => '\r',
                 'b' => '\u{8}',
                 'f' => '\u{C}',
-                other => return Err(Error::illegal_argument(format!("Invalid escaped char {other} in [{entry}]"))),
+                other => {
+                    return Err(Error::illegal_argument(format!(
+                        "Invalid escaped char {other} in [{entry}]"
+                    )));
+                }
             }),
             _ => groups.push(match entry.as_str() {
                 "letter" => Group::Letter,
@@ -172,15 +226,26 @@ fn char_group(section: &Section<'_>) -> Result<Runs> {
                 "whitespace" => Group::Whitespace,
                 "punctuation" => Group::Punctuation,
                 "symbol" => Group::Symbol,
-                other => match other.strip_prefix("\\u").and_then(|code| u32::from_str_radix(code, 16).ok()).and_then(char::from_u32) {
+                other => match other
+                    .strip_prefix("\\u")
+                    .and_then(|code| u32::from_str_radix(code, 16).ok())
+                    .and_then(char::from_u32)
+                {
                     Some(letter) => {
                         characters.push(letter);
                         continue;
                     }
-                    None => return Err(Error::illegal_argument(format!("Invalid escaped char in [{other}]"))),
+                    None => {
+                        return Err(Error::illegal_argument(format!(
+                            "Invalid escaped char in [{other}]"
+                        )));
+                    }
                 },
             }),
         }
     }
-    Ok(Runs { sort: Sort::Not { groups, characters }, length_max: run_length(section)? })
+    Ok(Runs {
+        sort: Sort::Not { groups, characters },
+        length_max: run_length(section)?,
+    })
 }

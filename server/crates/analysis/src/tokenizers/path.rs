@@ -21,7 +21,11 @@ impl Tokenizer for PathHierarchy {
     }
 
     fn start(&self) -> Box<dyn Cut + '_> {
-        Box::new(PathCut { path: self, cuts: None, next: 0 })
+        Box::new(PathCut {
+            path: self,
+            cuts: None,
+            next: 0,
+        })
     }
 }
 
@@ -33,10 +37,15 @@ struct PathCut<'a> {
 }
 
 impl PathHierarchy {
-    /// Returns the token ranges in forward mode, where each component includes the delimiter before it.
+    /// Returns the token ranges in forward mode, where each component includes the delimiter before
+    /// it.
     fn forward(&self, text: &str) -> Vec<(usize, usize)> {
-        let mut ends: Vec<usize> =
-            text.match_indices(self.delimiter).inspect(|_| budget::tick()).map(|(at, _)| at).filter(|at| *at > 0).collect();
+        let mut ends: Vec<usize> = text
+            .match_indices(self.delimiter)
+            .inspect(|_| budget::tick())
+            .map(|(at, _)| at)
+            .filter(|at| *at > 0)
+            .collect();
         if !text.is_empty() {
             ends.push(text.len());
         }
@@ -47,32 +56,67 @@ impl PathHierarchy {
                 _ => return Vec::new(),
             },
         };
-        ends.into_iter().skip(self.skip).inspect(|_| budget::tick()).map(|end| (start, end)).collect()
+        ends.into_iter()
+            .skip(self.skip)
+            .inspect(|_| budget::tick())
+            .map(|end| (start, end))
+            .collect()
     }
 
-    /// Returns the token ranges in reverse mode, where each component includes the delimiter after it.
+    /// Returns the token ranges in reverse mode, where each component includes the delimiter after
+    /// it.
     fn backward(&self, text: &str) -> Vec<(usize, usize)> {
         let mut bounds = vec![0];
-        bounds.extend(text.match_indices(self.delimiter).inspect(|_| budget::tick()).map(|(at, found)| at + found.len()));
+        bounds.extend(
+            text.match_indices(self.delimiter)
+                .inspect(|_| budget::tick())
+                .map(|(at, found)| at + found.len()),
+        );
         if bounds.last().is_some_and(|last| *last < text.len()) {
             bounds.push(text.len());
         }
-        let Some(last) = (bounds.len() - 1).checked_sub(self.skip) else { return Vec::new() };
-        let Some(end) = bounds.get(last).copied() else { return Vec::new() };
-        bounds.into_iter().take(last).inspect(|_| budget::tick()).map(|start| (start, end)).collect()
+        let Some(last) = (bounds.len() - 1).checked_sub(self.skip) else {
+            return Vec::new();
+        };
+        let Some(end) = bounds.get(last).copied() else {
+            return Vec::new();
+        };
+        bounds
+            .into_iter()
+            .take(last)
+            .inspect(|_| budget::tick())
+            .map(|start| (start, end))
+            .collect()
     }
 }
 
 impl Cut for PathCut<'_> {
     fn next(&mut self, text: &str, word: &mut Word) -> bool {
         let path = self.path;
-        let cuts = self.cuts.get_or_insert_with(|| if path.reverse { path.backward(text) } else { path.forward(text) });
-        let Some((start, end)) = cuts.get(self.next).copied() else { return false };
+        let cuts = self.cuts.get_or_insert_with(|| {
+            if path.reverse {
+                path.backward(text)
+            } else {
+                path.forward(text)
+            }
+        });
+        let Some((start, end)) = cuts.get(self.next).copied() else {
+            return false;
+        };
         self.next += 1;
         let piece = text.get(start..end).unwrap_or_default();
         word.set(piece, start, end, TokenKind::WORD);
         if path.replacement != path.delimiter {
-            word.text = piece.chars().map(|letter| if letter == path.delimiter { path.replacement } else { letter }).collect();
+            word.text = piece
+                .chars()
+                .map(|letter| {
+                    if letter == path.delimiter {
+                        path.replacement
+                    } else {
+                        letter
+                    }
+                })
+                .collect();
         }
         true
     }

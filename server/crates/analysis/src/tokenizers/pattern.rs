@@ -1,4 +1,5 @@
-//! The `pattern` tokenizer: tokens are the matches of a regular expression, or the text between them.
+//! The `pattern` tokenizer: tokens are the matches of a regular expression, or the text between
+//! them.
 
 use crate::chain::{Cut, Tokenizer};
 use crate::token::{TokenKind, Word};
@@ -14,7 +15,12 @@ pub(crate) struct Pattern {
 
 impl Tokenizer for Pattern {
     fn start(&self) -> Box<dyn Cut + '_> {
-        Box::new(PatternCut { pattern: self, at: 0, look: 0, finished: false })
+        Box::new(PatternCut {
+            pattern: self,
+            at: 0,
+            look: 0,
+            finished: false,
+        })
     }
 }
 
@@ -46,7 +52,9 @@ impl PatternCut<'_> {
                 self.finished = true;
                 return None;
             };
-            self.look = groups.get(0).map_or(text.len() + 1, |whole| JavaRegex::after(text, whole));
+            self.look = groups
+                .get(0)
+                .map_or(text.len() + 1, |whole| JavaRegex::after(text, whole));
             if let Some((start, end)) = groups.get(group).filter(|(start, end)| end > start) {
                 return Some((start, end));
             }
@@ -57,8 +65,15 @@ impl PatternCut<'_> {
 
 impl Cut for PatternCut<'_> {
     fn next(&mut self, text: &str, word: &mut Word) -> bool {
-        let Some((start, end)) = self.found(text) else { return false };
-        word.set(text.get(start..end).unwrap_or_default(), start, end, TokenKind::WORD);
+        let Some((start, end)) = self.found(text) else {
+            return false;
+        };
+        word.set(
+            text.get(start..end).unwrap_or_default(),
+            start,
+            end,
+            TokenKind::WORD,
+        );
         true
     }
 }

@@ -1,5 +1,5 @@
-//! Tokenizers that emit maximal runs of certain characters: `whitespace`, `letter`, `lowercase`, `char_group`; and `keyword`, which emits
-//! the whole text.
+//! Tokenizers that emit maximal runs of certain characters: `whitespace`, `letter`, `lowercase`,
+//! `char_group`; and `keyword`, which emits the whole text.
 
 use crate::chain::{Cut, Tokenizer};
 use crate::charset::{is_blank, is_digit, is_letter, is_punctuation, is_symbol};
@@ -36,7 +36,10 @@ pub(crate) enum Sort {
     /// Letters.
     Letters,
     /// All characters except those in `groups` and `characters`.
-    Not { groups: Vec<Group>, characters: Vec<char> },
+    Not {
+        groups: Vec<Group>,
+        characters: Vec<char>,
+    },
 }
 
 /// A character class that settings can name.
@@ -66,7 +69,9 @@ impl Sort {
         match self {
             Sort::NoBlanks => !is_blank(letter),
             Sort::Letters => is_letter(letter),
-            Sort::Not { groups, characters } => !characters.contains(&letter) && !groups.iter().any(|group| group.contains(letter)),
+            Sort::Not { groups, characters } => {
+                !characters.contains(&letter) && !groups.iter().any(|group| group.contains(letter))
+            }
         }
     }
 }
@@ -93,7 +98,9 @@ impl Tokenizer for Runs {
 impl Cut for RunsCut<'_> {
     fn next(&mut self, text: &str, word: &mut Word) -> bool {
         let rest = text.get(self.at..).unwrap_or_default();
-        let Some(before) = rest.find(|letter| self.runs.sort.belongs(letter)) else { return false };
+        let Some(before) = rest.find(|letter| self.runs.sort.belongs(letter)) else {
+            return false;
+        };
         let start = self.at + before;
         let rest = text.get(start..).unwrap_or_default();
         let mut end = text.len();
@@ -106,7 +113,12 @@ impl Cut for RunsCut<'_> {
             units += letter.len_utf16();
         }
         self.at = end;
-        word.set(text.get(start..end).unwrap_or_default(), start, end, TokenKind::WORD);
+        word.set(
+            text.get(start..end).unwrap_or_default(),
+            start,
+            end,
+            TokenKind::WORD,
+        );
         true
     }
 }

@@ -1,7 +1,8 @@
-//! The `standard` tokenizer: the longest matches under the word boundary rules of Unicode (UAX #29).
+//! The `standard` tokenizer: the longest matches under the word boundary rules of Unicode (UAX
+//! #29).
 //!
-//! Every character has a class. ASCII, the common case, uses a table of 128 bytes, and other characters use a table built from Unicode's
-//! properties. A token longer than the limit is split.
+//! Every character has a class. ASCII, the common case, uses a table of 128 bytes, and other
+//! characters use a table built from Unicode's properties. A token longer than the limit is split.
 
 use super::unicode_classes::{Class, class_of, joins_nothing};
 use crate::chain::{Cut, Tokenizer};
@@ -22,11 +23,18 @@ pub(crate) struct Standard {
 
 impl Tokenizer for Standard {
     fn start(&self) -> Box<dyn Cut + '_> {
-        Box::new(StandardCut { length_max: self.token_length_max, at: 0 })
+        Box::new(StandardCut {
+            length_max: self.token_length_max,
+            at: 0,
+        })
     }
 
     fn start_sparse<'t>(&'t self, initials: &'t Initials) -> Box<dyn Cut + 't> {
-        Box::new(SparseCut { length_max: self.token_length_max, at: 0, initials })
+        Box::new(SparseCut {
+            length_max: self.token_length_max,
+            at: 0,
+            initials,
+        })
     }
 }
 
@@ -62,31 +70,38 @@ struct StandardCut {
 
 impl Cut for StandardCut {
     fn next(&mut self, text: &str, word: &mut Word) -> bool {
-        let Some((start, end, kind)) = next_word(text, self.at, self.length_max) else { return false };
+        let Some((start, end, kind)) = next_word(text, self.at, self.length_max) else {
+            return false;
+        };
         self.at = end;
         word.set(text.get(start..end).unwrap_or_default(), start, end, kind);
         true
     }
 }
 
-/// Returns the byte offset after `units_max` UTF-16 units, or one unit earlier to keep a surrogate pair whole; `None` if the text is
-/// shorter.
+/// Returns the byte offset after `units_max` UTF-16 units, or one unit earlier to keep a surrogate
+/// pair whole; `None` if the text is shorter.
 pub(super) fn unit_boundary(text: &str, units_max: usize) -> Option<usize> {
     let mut units = 0;
     for (byte, letter) in text.char_indices() {
         units += letter.len_utf16();
         if units > units_max {
             // A limit of one unit must still advance over a surrogate pair.
-            return Some(if byte == 0 { letter.len_utf8() } else { byte }).filter(|end| *end < text.len());
+            return Some(if byte == 0 { letter.len_utf8() } else { byte })
+                .filter(|end| *end < text.len());
         }
     }
     None
 }
 
-/// Returns the start, end and type of the next token from byte `at` on. Only `length_max` UTF-16 units are scanned, so the rest of a longer
-/// token is scanned as if it started there.
+/// Returns the start, end and type of the next token from byte `at` on. Only `length_max` UTF-16
+/// units are scanned, so the rest of a longer token is scanned as if it started there.
 #[inline(always)]
-pub(crate) fn next_word(text: &str, mut at: usize, length_max: usize) -> Option<(usize, usize, TokenKind)> {
+pub(crate) fn next_word(
+    text: &str,
+    mut at: usize,
+    length_max: usize,
+) -> Option<(usize, usize, TokenKind)> {
     let bytes = text.as_bytes();
     while joins_nothing(*bytes.get(at)?) {
         at += 1;
@@ -94,9 +109,14 @@ pub(crate) fn next_word(text: &str, mut at: usize, length_max: usize) -> Option<
     // Most tokens are a few ASCII letters before a space, or before punctuation and a space.
     if let Some(near) = bytes[at..].first_chunk::<18>() {
         let halves = near.as_chunks::<8>().0;
-        let length = (u128::from(non_letters(halves[0])) | (u128::from(non_letters(halves[1])) << 64)).trailing_zeros() as usize / 8;
+        let length = (u128::from(non_letters(halves[0]))
+            | (u128::from(non_letters(halves[1])) << 64))
+            .trailing_zeros() as usize
+            / 8;
         let next = ASCII[usize::from(near[length])];
-        if (1..=length_max).contains(&length) && (next == 0 || next == JOINER && ASCII[usize::from(near[length + 1])] == 0) {
+        if (1..=length_max).contains(&length)
+            && (next == 0 || next == JOINER && ASCII[usize::from(near[length + 1])] == 0)
+        {
             return Some((at, at + length, TokenKind::ALPHANUM));
         }
     }
@@ -113,17 +133,29 @@ fn non_letters(bytes: [u8; 8]) -> u64 {
     (!from_a | after_z | word) & (EACH_BYTE * 0x80)
 }
 
-fn next_word_by_rules(text: &str, mut at: usize, length_max: usize) -> Option<(usize, usize, TokenKind)> {
+fn next_word_by_rules(
+    text: &str,
+    mut at: usize,
+    length_max: usize,
+) -> Option<(usize, usize, TokenKind)> {
     let bytes = text.as_bytes();
     loop {
         // ASCII that cannot start a token is skipped byte by byte.
         while bytes.get(at).is_some_and(|byte| joins_nothing(*byte)) {
             at += 1;
         }
-        // Two bytes after a token decide whether it ends. Scanning further would read a long word once for each of its pieces.
-        let near = &bytes[..bytes.len().min(at.saturating_add(length_max).saturating_add(2))];
-        let found = ascii_word(near, at)
-            .and_then(|(end, kind)| if end - at <= length_max { Some((end, kind)) } else { ascii_word(&near[..at + length_max], at) });
+        // Two bytes after a token decide whether it ends. Scanning further would read a long word
+        // once for each of its pieces.
+        let near = &bytes[..bytes
+            .len()
+            .min(at.saturating_add(length_max).saturating_add(2))];
+        let found = ascii_word(near, at).and_then(|(end, kind)| {
+            if end - at <= length_max {
+                Some((end, kind))
+            } else {
+                ascii_word(&near[..at + length_max], at)
+            }
+        });
         if let Some((end, kind)) = found {
             return Some((at, end, kind));
         }
@@ -131,27 +163,44 @@ fn next_word_by_rules(text: &str, mut at: usize, length_max: usize) -> Option<(u
         budget::spend(4);
         let seen = window(text, at, length_max);
         let mut found = word_at(seen, at, class, after);
-        // A UTF-16 unit takes at least one byte, so the byte length shows that most tokens are short enough.
+        // A UTF-16 unit takes at least one byte, so the byte length shows that most tokens are
+        // short enough.
         if let Some((end, _)) = found
             && end - at > length_max
             && let Some(length) = unit_boundary(text.get(at..end).unwrap_or_default(), length_max)
         {
-            found = word_at(text.get(..at + length).unwrap_or_default(), at, class, after);
+            found = word_at(
+                text.get(..at + length).unwrap_or_default(),
+                at,
+                class,
+                after,
+            );
         }
         match found {
             Some((end, kind)) => return Some((at, end, kind)),
-            // Underscores begin a token only with a letter or digit within its length. Trying each of them would take as many scans.
+            // Underscores begin a token only with a letter or digit within its length. Trying each
+            // of them would take as many scans.
             None if bytes[at] == b'_' => {
-                let underscores = seen.as_bytes()[at..].iter().take_while(|byte| **byte == b'_').count();
-                let is_alone = bytes.get(at + underscores).is_none_or(|next| matches!(ASCII[usize::from(*next)], 0 | JOINER));
-                at += if is_alone { underscores } else { underscores.saturating_sub(length_max).max(1) };
+                let underscores = seen.as_bytes()[at..]
+                    .iter()
+                    .take_while(|byte| **byte == b'_')
+                    .count();
+                let is_alone = bytes
+                    .get(at + underscores)
+                    .is_none_or(|next| matches!(ASCII[usize::from(*next)], 0 | JOINER));
+                at += if is_alone {
+                    underscores
+                } else {
+                    underscores.saturating_sub(length_max).max(1)
+                };
             }
             None => at = after,
         }
     }
 }
 
-/// The roles of an ASCII byte in a token: letter, digit, underscore, or a character that may join or extend a token.
+/// The roles of an ASCII byte in a token: letter, digit, underscore, or a character that may join
+/// or extend a token.
 const LETTER: u8 = 1;
 const DIGIT: u8 = 2;
 const UNDERSCORE: u8 = 4;
@@ -177,15 +226,23 @@ static ASCII: [u8; 256] = {
     table
 };
 
-/// The fast path for a token of only ASCII letters and digits. Returns `None` if the full rules are needed.
+/// The fast path for a token of only ASCII letters and digits. Returns `None` if the full rules are
+/// needed.
 fn ascii_word(bytes: &[u8], at: usize) -> Option<(usize, TokenKind)> {
-    let sort = |at: usize| bytes.get(at).and_then(|byte| ASCII.get(usize::from(*byte))).copied().unwrap_or(0);
+    let sort = |at: usize| {
+        bytes
+            .get(at)
+            .and_then(|byte| ASCII.get(usize::from(*byte)))
+            .copied()
+            .unwrap_or(0)
+    };
     let mut seen = 0;
     let mut end = at;
     loop {
         let next = sort(end);
         if next & (LETTER | DIGIT | UNDERSCORE) == 0 {
-            // A joining character joins only if a letter or digit follows. A colon never joins a digit, as in a time of day.
+            // A joining character joins only if a letter or digit follows. A colon never joins a
+            // digit, as in a time of day.
             let is_colon_after_digit = || end > at && bytes[end] == b':' && sort(end - 1) == DIGIT;
             let is_last = || sort(end + 1) & (LETTER | DIGIT | UNDERSCORE | NOT_ASCII) == 0;
             let ends_here = next == 0 || next == JOINER && (is_last() || is_colon_after_digit());
@@ -206,9 +263,12 @@ fn ascii_word(bytes: &[u8], at: usize) -> Option<(usize, TokenKind)> {
     }
 }
 
-/// Returns the text up to the latest possible end of a token that starts at `at`. A UTF-16 unit takes at most three bytes.
+/// Returns the text up to the latest possible end of a token that starts at `at`. A UTF-16 unit
+/// takes at most three bytes.
 fn window(text: &str, at: usize, length_max: usize) -> &str {
-    let mut end = at.saturating_add(length_max.saturating_mul(3)).saturating_add(4);
+    let mut end = at
+        .saturating_add(length_max.saturating_mul(3))
+        .saturating_add(4);
     if end >= text.len() {
         return text;
     }
@@ -247,7 +307,12 @@ fn class_with_marks_at(text: &str, at: usize) -> Option<(Class, usize)> {
 /// Returns the end and the type of the longest token that starts here.
 fn word_at(text: &str, at: usize, class: Class, after: usize) -> Option<(usize, TokenKind)> {
     match class {
-        Class::ALetter | Class::Hebrew | Class::Numeric | Class::Katakana | Class::Hangul | Class::ExtendNumLet => {
+        Class::ALetter
+        | Class::Hebrew
+        | Class::Numeric
+        | Class::Katakana
+        | Class::Hangul
+        | Class::ExtendNumLet => {
             let word = run(text, at);
             if class == Class::Numeric {
                 // A digit followed by a keycap is an emoji.
@@ -260,7 +325,9 @@ fn word_at(text: &str, at: usize, class: Class, after: usize) -> Option<(usize, 
         Class::Hiragana => class_with_marks_at(text, at).map(|(_, end)| (end, TokenKind::HIRAGANA)),
         Class::Complex | Class::ComplexMark => {
             let mut end = at;
-            while let Some((Class::Complex | Class::ComplexMark, next)) = class_with_marks_at(text, end) {
+            while let Some((Class::Complex | Class::ComplexMark, next)) =
+                class_with_marks_at(text, end)
+            {
                 end = next;
             }
             Some((end, TokenKind::SOUTH_EAST_ASIAN))
@@ -288,7 +355,10 @@ fn word_at(text: &str, at: usize, class: Class, after: usize) -> Option<(usize, 
     }
 }
 
-fn longer(first: Option<(usize, TokenKind)>, second: Option<(usize, TokenKind)>) -> Option<(usize, TokenKind)> {
+fn longer(
+    first: Option<(usize, TokenKind)>,
+    second: Option<(usize, TokenKind)>,
+) -> Option<(usize, TokenKind)> {
     match (first, second) {
         (Some(first), Some(second)) if second.0 > first.0 => Some(second),
         (None, second) => second,
@@ -313,7 +383,10 @@ fn match_emoji(text: &str, at: usize) -> Option<(usize, TokenKind)> {
     let mut end = at;
     loop {
         let (class, after) = class_at(text, end)?;
-        if !matches!(class, Class::Pictographic | Class::SkinTone | Class::PictureLetter) {
+        if !matches!(
+            class,
+            Class::Pictographic | Class::SkinTone | Class::PictureLetter
+        ) {
             return (end > at).then_some((end, TokenKind::EMOJI));
         }
         end = after;
@@ -329,7 +402,9 @@ fn match_emoji(text: &str, at: usize) -> Option<(usize, TokenKind)> {
             end = after;
         }
         // Only a trailing zero-width joiner joins the next emoji.
-        let Some(next) = joined else { return Some((end, TokenKind::EMOJI)) };
+        let Some(next) = joined else {
+            return Some((end, TokenKind::EMOJI));
+        };
         match class_at(text, next) {
             Some((Class::Pictographic | Class::SkinTone | Class::PictureLetter, _)) => end = next,
             _ => return Some((end, TokenKind::EMOJI)),
@@ -368,7 +443,10 @@ fn run(text: &str, at: usize) -> Option<(usize, TokenKind)> {
                 }
             }
             Class::Katakana => {
-                if matches!(previous, Class::Katakana | Class::ExtendNumLet | Class::Other) {
+                if matches!(
+                    previous,
+                    Class::Katakana | Class::ExtendNumLet | Class::Other
+                ) {
                     katakana = true;
                     true
                 } else {
@@ -379,15 +457,30 @@ fn run(text: &str, at: usize) -> Option<(usize, TokenKind)> {
                 joiners = true;
                 true
             }
-            Class::MidLetter | Class::MidNumLet | Class::SingleQuote | Class::MidNum | Class::DoubleQuote => {
+            Class::MidLetter
+            | Class::MidNumLet
+            | Class::SingleQuote
+            | Class::MidNum
+            | Class::DoubleQuote => {
                 let next = class_with_marks_at(text, after);
                 let (next_class, next_end) = next.unwrap_or((Class::Other, after));
-                let is_letter = |class| matches!(class, Class::ALetter | Class::PictureLetter | Class::Hebrew | Class::Hangul);
-                let joins_letters = class != Class::MidNum && class != Class::DoubleQuote && is_letter(previous) && is_letter(next_class);
-                let joins_digits = matches!(class, Class::MidNum | Class::MidNumLet | Class::SingleQuote)
-                    && previous == Class::Numeric
-                    && next_class == Class::Numeric;
-                let joins_hebrew = class == Class::DoubleQuote && previous == Class::Hebrew && next_class == Class::Hebrew;
+                let is_letter = |class| {
+                    matches!(
+                        class,
+                        Class::ALetter | Class::PictureLetter | Class::Hebrew | Class::Hangul
+                    )
+                };
+                let joins_letters = class != Class::MidNum
+                    && class != Class::DoubleQuote
+                    && is_letter(previous)
+                    && is_letter(next_class);
+                let joins_digits =
+                    matches!(class, Class::MidNum | Class::MidNumLet | Class::SingleQuote)
+                        && previous == Class::Numeric
+                        && next_class == Class::Numeric;
+                let joins_hebrew = class == Class::DoubleQuote
+                    && previous == Class::Hebrew
+                    && next_class == Class::Hebrew;
                 if joins_letters || joins_digits || joins_hebrew {
                     joiners |= !joins_digits;
                     hangul |= next_class == Class::Hangul;
@@ -416,9 +509,17 @@ fn run(text: &str, at: usize) -> Option<(usize, TokenKind)> {
         }
     }
     let kind = if letters {
-        if hangul && !joiners && !digits { TokenKind::HANGUL } else { TokenKind::ALPHANUM }
+        if hangul && !joiners && !digits {
+            TokenKind::HANGUL
+        } else {
+            TokenKind::ALPHANUM
+        }
     } else if katakana {
-        if joiners || digits { TokenKind::ALPHANUM } else { TokenKind::KATAKANA }
+        if joiners || digits {
+            TokenKind::ALPHANUM
+        } else {
+            TokenKind::KATAKANA
+        }
     } else {
         TokenKind::NUM
     };
@@ -441,7 +542,10 @@ mod tests {
 
     #[test]
     fn a_dot_between_katakana_is_not_a_token() {
-        assert_eq!(words("アス・サムー"), [("アス", "<KATAKANA>"), ("サムー", "<KATAKANA>")]);
+        assert_eq!(
+            words("アス・サムー"),
+            [("アス", "<KATAKANA>"), ("サムー", "<KATAKANA>")]
+        );
     }
 
     proptest::proptest! {
@@ -468,11 +572,29 @@ mod tests {
         let letters = "a".repeat(TOKEN_LENGTH_MAX);
         let underscores = "_".repeat(TOKEN_LENGTH_MAX - 1);
         let digits = "1".repeat(TOKEN_LENGTH_MAX);
-        assert_eq!(words(&format!("{letters}{digits}a")), [(&*letters, "<ALPHANUM>"), (&*digits, "<NUM>"), ("a", "<ALPHANUM>")]);
+        assert_eq!(
+            words(&format!("{letters}{digits}a")),
+            [
+                (&*letters, "<ALPHANUM>"),
+                (&*digits, "<NUM>"),
+                ("a", "<ALPHANUM>")
+            ]
+        );
         for more in [0, 1, 2, 300, 515, 5_000] {
             let text = format!("{}{underscores}ab", "_".repeat(more));
-            assert_eq!(words(&text.replace("ab", ".b")), [("b", "<ALPHANUM>")], "{more}");
-            assert_eq!(words(&text), [(&*format!("{underscores}a"), "<ALPHANUM>"), ("b", "<ALPHANUM>")], "{more}");
+            assert_eq!(
+                words(&text.replace("ab", ".b")),
+                [("b", "<ALPHANUM>")],
+                "{more}"
+            );
+            assert_eq!(
+                words(&text),
+                [
+                    (&*format!("{underscores}a"), "<ALPHANUM>"),
+                    ("b", "<ALPHANUM>")
+                ],
+                "{more}"
+            );
         }
     }
 

@@ -1,8 +1,10 @@
-//! The `thai` tokenizer. It segments Thai with a dictionary, and other scripts as Java's `BreakIterator` does.
+//! The `thai` tokenizer. It segments Thai with a dictionary, and other scripts as Java's
+//! `BreakIterator` does.
 //!
-//! A run of Thai letters is split into dictionary words by longest match, with backtracking. If no segmentation covers the run, the one
-//! that reaches farthest wins, and letters outside any word join the next word. The dictionary is ICU's; `thai_words.txt` lists frequent
-//! words that Java has in addition (`+`) or splits into several (`-`).
+//! A run of Thai letters is split into dictionary words by longest match, with backtracking. If no
+//! segmentation covers the run, the one that reaches farthest wins, and letters outside any word
+//! join the next word. The dictionary is ICU's; `thai_words.txt` lists frequent words that Java has
+//! in addition (`+`) or splits into several (`-`).
 
 use super::standard::unit_boundary;
 use crate::chain::{Cut, Tokenizer};
@@ -13,14 +15,18 @@ use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::ops::Range;
 use std::sync::LazyLock;
 
-/// The buffer size in UTF-16 units, as in Lucene. A longer text is split there, or at the last line break before.
+/// The buffer size in UTF-16 units, as in Lucene. A longer text is split there, or at the last line
+/// break before.
 const PART_UNITS: usize = 1_024;
 
-/// Matches candidate tokens. Thai matches as a whole run. Numbers with a symbol before them match too, and are dropped later.
+/// Matches candidate tokens. Thai matches as a whole run. Numbers with a symbol before them match
+/// too, and are dropped later.
 static PIECES: LazyLock<Regex> = LazyLock::new(|| {
     let thai = r"\x{E01}-\x{E3A}\x{E40}-\x{E4E}";
-    let letter = format!(r"[[\p{{L}}\p{{Nl}}\p{{No}}]--[{thai}ー々\p{{Han}}\p{{Hiragana}}\p{{Katakana}}]]");
-    let letters = format!(r#"{letter}\p{{M}}*(?:[\p{{Cf}}\p{{M}}]*[\p{{Pd}}.'"‧]?{letter}\p{{M}}*)*"#);
+    let letter =
+        format!(r"[[\p{{L}}\p{{Nl}}\p{{No}}]--[{thai}ー々\p{{Han}}\p{{Hiragana}}\p{{Katakana}}]]");
+    let letters =
+        format!(r#"{letter}\p{{M}}*(?:[\p{{Cf}}\p{{M}}]*[\p{{Pd}}.'"‧]?{letter}\p{{M}}*)*"#);
     let digits = r"\p{Nd}+(?:[.,'٫]\p{Nd}+)*";
     let pattern = format!(
         r"[{thai}]+|[\p{{Han}}々]+|\p{{Hiragana}}+|\p{{Katakana}}+|ー|(?:{letters}|[\p{{Sc}}#.]?{digits}%?)(?:{digits}%?|{letters})*"
@@ -30,9 +36,16 @@ static PIECES: LazyLock<Regex> = LazyLock::new(|| {
 
 /// The sorted dictionary.
 static WORDS: LazyLock<Vec<Box<str>>> = LazyLock::new(|| {
-    // The build script extracts this file: zero bytes separate words, and other bytes are offsets from U+0E00.
-    let extracted = include_bytes!(concat!(env!("OUT_DIR"), "/thai_dictionary.bin")).split(|byte| *byte == 0);
-    let word = |offsets: &[u8]| offsets.iter().filter_map(|offset| char::from_u32(0xE00 + u32::from(*offset))).collect::<String>();
+    // The build script extracts this file: zero bytes separate words, and other bytes are offsets
+    // from U+0E00.
+    let extracted =
+        include_bytes!(concat!(env!("OUT_DIR"), "/thai_dictionary.bin")).split(|byte| *byte == 0);
+    let word = |offsets: &[u8]| {
+        offsets
+            .iter()
+            .filter_map(|offset| char::from_u32(0xE00 + u32::from(*offset)))
+            .collect::<String>()
+    };
     let mut words: BTreeSet<String> = extracted.map(word).collect();
     for line in include_str!("thai_words.txt").lines() {
         let (sign, listed) = line.split_at(1);
@@ -47,7 +60,8 @@ static WORDS: LazyLock<Vec<Box<str>>> = LazyLock::new(|| {
     words.into_iter().map(String::into_boxed_str).collect()
 });
 
-/// Returns the ends of the dictionary words that `text` starts with, and the length of the longest prefix that it shares with any word.
+/// Returns the ends of the dictionary words that `text` starts with, and the length of the longest
+/// prefix that it shares with any word.
 fn dictionary_matches(text: &str) -> (Vec<usize>, usize) {
     let mut words = WORDS.as_slice();
     let mut ends = Vec::new();
@@ -77,7 +91,13 @@ struct Step {
 /// The ends of the words in a run of Thai letters.
 fn ends_of_words(run: &str) -> Vec<usize> {
     let mut ways: HashMap<usize, Step> = HashMap::new();
-    let mut open = vec![(0, Step { from: 0, is_end: false })];
+    let mut open = vec![(
+        0,
+        Step {
+            from: 0,
+            is_end: false,
+        },
+    )];
     let mut farthest = 0;
     let mut best = 0;
     let mut last = loop {
@@ -92,7 +112,13 @@ fn ends_of_words(run: &str) -> Vec<usize> {
                 }
                 break ways.get(&best).map_or(0, |way| way.from);
             }
-            open.push((next, Step { from: best, is_end: false }));
+            open.push((
+                next,
+                Step {
+                    from: best,
+                    is_end: false,
+                },
+            ));
             continue;
         };
         if ways.contains_key(&at) {
@@ -106,7 +132,15 @@ fn ends_of_words(run: &str) -> Vec<usize> {
         if at + reached > farthest {
             (farthest, best) = (at + reached, at);
         }
-        open.extend(ends.into_iter().map(|end| (at + end, Step { from: at, is_end: true })));
+        open.extend(ends.into_iter().map(|end| {
+            (
+                at + end,
+                Step {
+                    from: at,
+                    is_end: true,
+                },
+            )
+        }));
     };
     let mut ends = vec![run.len()];
     while last > 0
@@ -140,10 +174,15 @@ impl Tokenizer for Thai {
 
 /// Returns the length of the first buffer-sized part of `text`.
 fn part_length(text: &str) -> usize {
-    let Some(length) = unit_boundary(text, PART_UNITS) else { return text.len() };
+    let Some(length) = unit_boundary(text, PART_UNITS) else {
+        return text.len();
+    };
     let line_end = ['\r', '\n', '\u{85}', '\u{2028}', '\u{2029}'];
     text.get(..length)
-        .and_then(|part| part.rfind(line_end).and_then(|at| Some(at + part.get(at..)?.chars().next()?.len_utf8())))
+        .and_then(|part| {
+            part.rfind(line_end)
+                .and_then(|at| Some(at + part.get(at..)?.chars().next()?.len_utf8()))
+        })
         .unwrap_or(length)
 }
 
@@ -157,10 +196,18 @@ impl Cut for ThaiCut {
             let part = rest.get(..part_length(rest)).unwrap_or(rest);
             for piece in PIECES.find_iter(part) {
                 let mut start = self.at + piece.start();
-                let is_thai = piece.as_str().starts_with(|letter| matches!(letter, '\u{E01}'..='\u{E4E}'));
-                let ends = if is_thai { ends_of_words(piece.as_str()) } else { vec![piece.len()] };
+                let is_thai = piece
+                    .as_str()
+                    .starts_with(|letter| matches!(letter, '\u{E01}'..='\u{E4E}'));
+                let ends = if is_thai {
+                    ends_of_words(piece.as_str())
+                } else {
+                    vec![piece.len()]
+                };
                 for end in ends.into_iter().map(|end| self.at + piece.start() + end) {
-                    if text.get(start..).is_some_and(|rest| rest.starts_with(|letter| is_letter(letter) || is_digit(letter))) {
+                    if text.get(start..).is_some_and(|rest| {
+                        rest.starts_with(|letter| is_letter(letter) || is_digit(letter))
+                    }) {
                         self.words.push_back(start..end);
                     }
                     start = end;
@@ -168,8 +215,15 @@ impl Cut for ThaiCut {
             }
             self.at += part.len();
         }
-        let Some(Range { start, end }) = self.words.pop_front() else { return false };
-        word.set(text.get(start..end).unwrap_or_default(), start, end, TokenKind::WORD);
+        let Some(Range { start, end }) = self.words.pop_front() else {
+            return false;
+        };
+        word.set(
+            text.get(start..end).unwrap_or_default(),
+            start,
+            end,
+            TokenKind::WORD,
+        );
         true
     }
 }
@@ -208,9 +262,18 @@ mod tests {
     fn other_scripts_are_cut_as_java_does() {
         for (text, expected) in [
             ("ไทยabc กa1 100ก ก'ก", "ไทย|abc|ก|a1|100|ก|ก|ก"),
-            ("world-wide a.b a..b a'b a:b a_b a--b", "world-wide|a.b|a|b|a'b|a|b|a|b|a|b"),
-            ("3,14 3-14 $3.50 5% a3.4 3.4a 3.a x.5 ๑,๒๓", "3,14|3|14|5%|a3.4|3.4a|3|a|x|๑,๒๓"),
-            ("漢字かなカタカナ 한국어 हिन्दी 😀a ½ a½", "漢字|かな|カタカナ|한국어|हिन्दी|a|a½"),
+            (
+                "world-wide a.b a..b a'b a:b a_b a--b",
+                "world-wide|a.b|a|b|a'b|a|b|a|b|a|b",
+            ),
+            (
+                "3,14 3-14 $3.50 5% a3.4 3.4a 3.a x.5 ๑,๒๓",
+                "3,14|3|14|5%|a3.4|3.4a|3|a|x|๑,๒๓",
+            ),
+            (
+                "漢字かなカタカナ 한국어 हिन्दी 😀a ½ a½",
+                "漢字|かな|カタカナ|한국어|हिन्दी|a|a½",
+            ),
         ] {
             assert_eq!(words(text).join("|"), expected);
         }
@@ -220,7 +283,10 @@ mod tests {
     fn a_long_line_is_split_at_lucenes_buffer_size() {
         let lengths = |text: String| words(&text).iter().map(String::len).collect::<Vec<_>>();
         assert_eq!(lengths("a".repeat(1_500)), [1_024, 476]);
-        assert_eq!(lengths(format!("ab\n{}", "a".repeat(1_500))), [2, 1_024, 476]);
+        assert_eq!(
+            lengths(format!("ab\n{}", "a".repeat(1_500))),
+            [2, 1_024, 476]
+        );
     }
 
     proptest! {

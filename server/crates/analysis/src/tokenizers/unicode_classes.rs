@@ -1,4 +1,5 @@
-//! The character classes for word boundaries: Unicode's `Word_Break`, with extra classes for scripts and emoji.
+//! The character classes for word boundaries: Unicode's `Word_Break`, with extra classes for
+//! scripts and emoji.
 
 use regex_syntax::hir::{Class as RegexClass, HirKind};
 use std::sync::LazyLock;
@@ -39,7 +40,8 @@ pub(super) enum Class {
     SkinTone,
     /// A symbol that becomes an emoji when a keycap follows.
     KeycapBase,
-    /// A mark of a script that has no spaces between words. On its own it counts as a character of that script.
+    /// A mark of a script that has no spaces between words. On its own it counts as a character of
+    /// that script.
     ComplexMark,
     /// A letter that is an emoji on its own.
     PictureLetter,
@@ -49,7 +51,13 @@ impl Class {
     pub(super) fn is_mark(self) -> bool {
         matches!(
             self,
-            Class::Mark | Class::Joiner | Class::Presentation | Class::Keycap | Class::Tag | Class::ComplexMark | Class::SkinTone
+            Class::Mark
+                | Class::Joiner
+                | Class::Presentation
+                | Class::Keycap
+                | Class::Tag
+                | Class::ComplexMark
+                | Class::SkinTone
         )
     }
 
@@ -76,7 +84,10 @@ static JOINS_NOTHING: [bool; 256] = {
     while byte < 128 {
         #[expect(clippy::cast_possible_truncation, reason = "the loop ends at 128")]
         let class = Class::of_ascii(byte as u8);
-        table[byte] = !matches!(class, Class::ALetter | Class::Numeric | Class::ExtendNumLet | Class::KeycapBase);
+        table[byte] = !matches!(
+            class,
+            Class::ALetter | Class::Numeric | Class::ExtendNumLet | Class::KeycapBase
+        );
         byte += 1;
     }
     table
@@ -84,7 +95,10 @@ static JOINS_NOTHING: [bool; 256] = {
 
 /// Whether a byte is an ASCII character that cannot start a token.
 pub(super) fn joins_nothing(byte: u8) -> bool {
-    JOINS_NOTHING.get(usize::from(byte)).copied().unwrap_or(false)
+    JOINS_NOTHING
+        .get(usize::from(byte))
+        .copied()
+        .unwrap_or(false)
 }
 
 /// How many characters share a row of the table.
@@ -98,24 +112,39 @@ struct Table {
     rows: Vec<[Class; ROW]>,
 }
 
-/// The properties, each with its class; later ones win. They are those of Unicode 12.1, as in OpenSearch, so newer characters are neither
-/// letters nor marks.
+/// The properties, each with its class; later ones win. They are those of Unicode 12.1, as in
+/// OpenSearch, so newer characters are neither letters nor marks.
 const PROPERTIES: &[(&str, Class)] = &[
     (r"[\p{script=Han}&&\p{age=12.1}]", Class::Han),
-    (r"[\p{wb=ALetter}--[\x{2E5}-\x{2EB}\x{55A}\x{58A}\x{A708}-\x{A716}]&&\p{age=12.1}]", Class::ALetter),
+    (
+        r"[\p{wb=ALetter}--[\x{2E5}-\x{2EB}\x{55A}\x{58A}\x{A708}-\x{A716}]&&\p{age=12.1}]",
+        Class::ALetter,
+    ),
     (r"[\p{wb=ALetter}&&\p{script=Hangul}]", Class::Hangul),
     (r"[\p{wb=Hebrew_Letter}&&\p{age=12.1}]", Class::Hebrew),
-    (r"[[\p{wb=Numeric}\x{FF10}-\x{FF19}]&&\p{age=12.1}]", Class::Numeric),
+    (
+        r"[[\p{wb=Numeric}\x{FF10}-\x{FF19}]&&\p{age=12.1}]",
+        Class::Numeric,
+    ),
     (r"[\p{wb=Katakana}&&\p{age=12.1}]", Class::Katakana),
     (r"\p{wb=ExtendNumLet}", Class::ExtendNumLet),
     (r"\p{wb=MidLetter}", Class::MidLetter),
     (r"\p{wb=MidNum}", Class::MidNum),
     (r"\p{wb=MidNumLet}", Class::MidNumLet),
     (r"[\p{script=Hiragana}&&\p{age=12.1}]", Class::Hiragana),
-    (r"[[\p{wb=Extend}\p{wb=Format}\x{600}-\x{605}\x{6DD}\x{8E2}]&&\p{age=12.1}]", Class::Mark),
+    (
+        r"[[\p{wb=Extend}\p{wb=Format}\x{600}-\x{605}\x{6DD}\x{8E2}]&&\p{age=12.1}]",
+        Class::Mark,
+    ),
     (r"\p{wb=Regional_Indicator}", Class::Regional),
-    (r"[[\p{Extended_Pictographic}\x{1FB00}-\x{1FBFF}]--\p{wb=ALetter}]", Class::Pictographic),
-    (r"[\p{Extended_Pictographic}&&\p{wb=ALetter}]", Class::PictureLetter),
+    (
+        r"[[\p{Extended_Pictographic}\x{1FB00}-\x{1FBFF}]--\p{wb=ALetter}]",
+        Class::Pictographic,
+    ),
+    (
+        r"[\p{Extended_Pictographic}&&\p{wb=ALetter}]",
+        Class::PictureLetter,
+    ),
     (r"\p{Emoji_Modifier}", Class::SkinTone),
     (r"\x{200D}", Class::Joiner),
     (r"\x{FE0F}", Class::Presentation),
@@ -123,7 +152,8 @@ const PROPERTIES: &[(&str, Class)] = &[
     (r"[\x{E0020}-\x{E007F}]", Class::Tag),
 ];
 
-/// Scripts without spaces between words: `Complex_Context` of the line-breaking property, which the properties above do not cover.
+/// Scripts without spaces between words: `Complex_Context` of the line-breaking property, which the
+/// properties above do not cover.
 const COMPLEX: &[(u32, u32)] = &[
     (0x0E01, 0x0E3A),
     (0x0E40, 0x0E4E),
@@ -163,7 +193,8 @@ impl Table {
             }
         };
         for (pattern, class) in PROPERTIES {
-            let hir = regex_syntax::parse(pattern).expect("the properties are written above and known to the library");
+            let hir = regex_syntax::parse(pattern)
+                .expect("the properties are written above and known to the library");
             match hir.kind() {
                 HirKind::Class(RegexClass::Unicode(ranges)) => {
                     for range in ranges.iter() {
@@ -184,11 +215,18 @@ impl Table {
         for (from, to) in COMPLEX {
             for code in *from..=*to {
                 if let Some(class) = classes.get_mut(code as usize) {
-                    *class = if *class == Class::Mark { Class::ComplexMark } else { Class::Complex };
+                    *class = if *class == Class::Mark {
+                        Class::ComplexMark
+                    } else {
+                        Class::Complex
+                    };
                 }
             }
         }
-        let mut table = Table { row_of: Vec::with_capacity(ROWS), rows: Vec::new() };
+        let mut table = Table {
+            row_of: Vec::with_capacity(ROWS),
+            rows: Vec::new(),
+        };
         for row in classes.chunks_exact(ROW) {
             let known = table.rows.iter().position(|known| known == row);
             let number = known.unwrap_or_else(|| {
@@ -206,6 +244,11 @@ impl Table {
 /// The class of a character.
 pub(super) fn class_of(letter: char) -> Class {
     let code = letter as usize;
-    let row = TABLE.row_of.get(code / ROW).and_then(|row| TABLE.rows.get(usize::from(*row)));
-    row.and_then(|row| row.get(code % ROW)).copied().unwrap_or(Class::Other)
+    let row = TABLE
+        .row_of
+        .get(code / ROW)
+        .and_then(|row| TABLE.rows.get(usize::from(*row)));
+    row.and_then(|row| row.get(code % ROW))
+        .copied()
+        .unwrap_or(Class::Other)
 }

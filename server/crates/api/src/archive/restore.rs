@@ -1,4 +1,5 @@
-//! An archive in a repository, and restores from it. Times are epoch milliseconds, some also as text.
+//! An archive in a repository, and restores from it. Times are epoch milliseconds, some also as
+//! text.
 
 use crate::state_words::state_words;
 use serde::Deserialize;
@@ -10,7 +11,8 @@ use tandem_macros::response;
 #[derive(Clone, Debug, Deserialize)]
 pub struct TimelinesJson {
     pub timelines: Vec<ArchiveTimelineJson>,
-    /// The timeline whose latest state a restore takes. Absent if there is none, or if the operator has to choose.
+    /// The timeline whose latest state a restore takes. Absent if there is none, or if the operator
+    /// has to choose.
     pub chosen: Option<String>,
     /// Why other timelines cannot be read.
     pub problems: Vec<String>,
@@ -69,7 +71,8 @@ pub struct ArchiveEventJson {
     pub before: String,
     pub before_millis: i64,
     pub documents: Option<u64>,
-    /// For an index or a by-query request: whether writes may have been acknowledged between `before` and the deletion.
+    /// For an index or a by-query request: whether writes may have been acknowledged between
+    /// `before` and the deletion.
     pub may_lack_writes: Option<bool>,
     pub reason: Option<String>,
     /// For a delete or update by query: who sent it, the names in its URL, and when it began.
@@ -157,7 +160,8 @@ pub struct ProgressJson {
     pub pending_indices: Option<Vec<String>>,
     /// While it runs: an estimate from its rate so far.
     pub time_left_millis: Option<u64>,
-    /// Whether this cluster writes an archive. If not, it alone has the writes to the restored indices.
+    /// Whether this cluster writes an archive. If not, it alone has the writes to the restored
+    /// indices.
     pub archive_on: Option<bool>,
     /// Is equal for restores with the same request, apart from `key`, `timeline` and `mark`.
     pub request_digest: Option<String>,
@@ -165,8 +169,14 @@ pub struct ProgressJson {
 
 /// Returns [`ProgressJson::request_digest`] for the body of a request.
 pub fn restore_request_digest(body: &Value) -> String {
-    let fields = body.as_object().into_iter().flatten().filter(|(name, _)| !["key", "timeline", "mark"].contains(&name.as_str()));
-    let text: String = fields.flat_map(|(name, value)| [name.clone(), value.to_string()]).collect();
+    let fields = body
+        .as_object()
+        .into_iter()
+        .flatten()
+        .filter(|(name, _)| !["key", "timeline", "mark"].contains(&name.as_str()));
+    let text: String = fields
+        .flat_map(|(name, value)| [name.clone(), value.to_string()])
+        .collect();
     format!("{:016x}", murmur3(text.as_bytes()))
 }
 

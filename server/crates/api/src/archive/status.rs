@@ -20,7 +20,8 @@ pub struct ArchiveStartedJson {
     pub retention_millis: u64,
     pub check_every: String,
     pub key_id: String,
-    /// Only in a dry run that knows no key: one to start with. Keep it outside the cluster: no user or secret can be restored without it.
+    /// Only in a dry run that knows no key: one to start with. Keep it outside the cluster: no user
+    /// or secret can be restored without it.
     pub key: Option<String>,
     /// How many timelines the repository had.
     pub timelines: usize,
@@ -52,7 +53,8 @@ pub struct ArchiveRemovedJson {
 #[derive(Clone, Debug, Deserialize)]
 pub struct ArchiveFlushedJson {
     pub acknowledged: bool,
-    /// Whether the archive has all that was acknowledged before the request. Absent if it was stopped already.
+    /// Whether the archive has all that was acknowledged before the request. Absent if it was
+    /// stopped already.
     pub complete: Option<bool>,
     /// Why not.
     pub problem: Option<String>,
@@ -74,9 +76,11 @@ pub struct ArchiveStatusJson {
     pub encrypted: Option<bool>,
     pub timeline: Option<String>,
     pub timeline_began_millis: Option<i64>,
-    /// The timeline before it, while times before `restorable_from` are within the retention. It may have been removed, or be elsewhere.
+    /// The timeline before it, while times before `restorable_from` are within the retention. It
+    /// may have been removed, or be elsewhere.
     pub earlier_timeline: Option<String>,
-    /// An earlier timeline of this cluster or its leader that the repository lacked. A start with `new_timeline` accepts that.
+    /// An earlier timeline of this cluster or its leader that the repository lacked. A start with
+    /// `new_timeline` accepts that.
     pub missing_timeline: Option<String>,
     pub mark: Option<u64>,
     pub restorable_from: Option<String>,
@@ -150,7 +154,8 @@ state_words! {
         Running = "running",
         /// Marks are written, but the newest lacks an index.
         Incomplete = "incomplete",
-        /// The last attempt to write a mark has failed, or the leader of this standby is not known to write any.
+        /// The last attempt to write a mark has failed, or the leader of this standby is not known
+        /// to write any.
         Failing = "failing",
     }
 }

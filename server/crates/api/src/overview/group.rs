@@ -4,7 +4,8 @@ use super::{API, Follower};
 use crate::client::{Client, if_permitted, read, segment};
 use crate::problem::Problem;
 use crate::replication::{
-    ClonesJson, DelayJson, GroupJson, GroupProgressJson, GroupRole, GroupStatusJson, GroupsJson, LeadJson, ReplicationState,
+    ClonesJson, DelayJson, GroupJson, GroupProgressJson, GroupRole, GroupStatusJson, GroupsJson,
+    LeadJson, ReplicationState,
 };
 use tandem_common::{Result, join_all};
 
@@ -23,8 +24,16 @@ impl Group {
     /// # Errors
     /// As [`Follower::list`].
     pub fn from_status(status: GroupStatusJson) -> Result<Self> {
-        let followers = if status.head.role == GroupRole::Follower { Follower::list(&status.indices)? } else { Vec::new() };
-        Ok(Self { name: status.head.name.clone(), followers, status })
+        let followers = if status.head.role == GroupRole::Follower {
+            Follower::list(&status.indices)?
+        } else {
+            Vec::new()
+        };
+        Ok(Self {
+            name: status.head.name.clone(),
+            followers,
+            status,
+        })
     }
 
     /// The path of a verb of a group, such as `_pause`.
@@ -45,17 +54,31 @@ impl Group {
     /// # Errors
     /// The request fails, other than for a lacking permission.
     pub async fn definitions(client: &dyn Client) -> Result<Vec<GroupJson>> {
-        let listed: Option<GroupsJson> = if_permitted(read(client, &format!("{API}/_group")).await)?;
+        let listed: Option<GroupsJson> =
+            if_permitted(read(client, &format!("{API}/_group")).await)?;
         Ok(listed.map_or_else(Vec::new, |listed| listed.groups))
     }
 
-    /// Fetches the groups with these definitions, except those that were deleted since or that the user may not see.
+    /// Fetches the groups with these definitions, except those that were deleted since or that the
+    /// user may not see.
     ///
     /// # Errors
     /// A request fails for another reason.
     pub async fn fetch_each(client: &dyn Client, definitions: &[GroupJson]) -> Result<Vec<Self>> {
-        let found = join_all(definitions.iter().map(|group| Self::named(client, &group.head.name))).await;
-        found.into_iter().filter(|group| !group.as_ref().is_err_and(|error| matches!(error.status(), 403 | 404))).collect()
+        let found = join_all(
+            definitions
+                .iter()
+                .map(|group| Self::named(client, &group.head.name)),
+        )
+        .await;
+        found
+            .into_iter()
+            .filter(|group| {
+                !group
+                    .as_ref()
+                    .is_err_and(|error| matches!(error.status(), 403 | 404))
+            })
+            .collect()
     }
 
     /// Whether this cluster is its follower. Only `role` tells the side.
@@ -80,7 +103,11 @@ impl Group {
 
     /// The problems of its assessment.
     pub fn problems(&self) -> &[Problem] {
-        self.status.tandem.protection.as_ref().map_or(&[], |protection| &protection.problems)
+        self.status
+            .tandem
+            .protection
+            .as_ref()
+            .map_or(&[], |protection| &protection.problems)
     }
 
     /// `tandem.lead`, which only a group with failover has.
@@ -90,7 +117,9 @@ impl Group {
 
     /// The clusters that have run with one identity.
     pub fn clones(&self) -> &[ClonesJson] {
-        self.leadership().and_then(|lead| lead.clones.as_deref()).unwrap_or_default()
+        self.leadership()
+            .and_then(|lead| lead.clones.as_deref())
+            .unwrap_or_default()
     }
 
     /// What it holds back, if it is delayed.
@@ -105,27 +134,46 @@ impl Group {
 
     /// The leader indices that the group should follow but does not, each with the reason.
     pub fn not_followed(&self) -> Vec<(&str, String)> {
-        let errors = self.progress().and_then(|progress| progress.not_followed.as_ref());
-        errors.into_iter().flatten().map(|(index, error)| (index.as_str(), error.reason())).collect()
+        let errors = self
+            .progress()
+            .and_then(|progress| progress.not_followed.as_ref());
+        errors
+            .into_iter()
+            .flatten()
+            .map(|(index, error)| (index.as_str(), error.reason()))
+            .collect()
     }
 
-    /// The indices that the leader has deleted but the delay still keeps. They are paused, which is expected.
+    /// The indices that the leader has deleted but the delay still keeps. They are paused, which is
+    /// expected.
     pub fn held_deletions(&self) -> &[String] {
         self.delay().map_or(&[], |delay| &delay.held_deletions)
     }
 
     /// The indices that are being copied, each with those that stay until then.
     pub fn replacing(&self) -> impl Iterator<Item = (&String, &Vec<String>)> {
-        self.progress().and_then(|progress| progress.replacing.as_ref()).into_iter().flatten()
+        self.progress()
+            .and_then(|progress| progress.replacing.as_ref())
+            .into_iter()
+            .flatten()
     }
 
-    /// The indices of the former leader that it lacks since its promotion, each with what became of it.
+    /// The indices of the former leader that it lacks since its promotion, each with what became of
+    /// it.
     pub fn missing(&self) -> impl Iterator<Item = (&String, &String)> {
-        self.status.tandem.group.iter().flat_map(|details| details.missing.iter().flatten())
+        self.status
+            .tandem
+            .group
+            .iter()
+            .flat_map(|details| details.missing.iter().flatten())
     }
 
     /// Whether it is paused, or a member is paused or has failed.
     pub fn is_halted(&self) -> bool {
-        self.is_paused() || self.followers.iter().any(|member| member.is_halted() && !self.held_deletions().contains(&member.index))
+        self.is_paused()
+            || self
+                .followers
+                .iter()
+                .any(|member| member.is_halted() && !self.held_deletions().contains(&member.index))
     }
 }

@@ -16,7 +16,9 @@ impl ProtectionStatus {
         let path = format!("{API}/_protection/_status");
         let body = client.fetch("GET", &path, None).await?;
         // Such a server takes `_protection` for the name of an index.
-        if decode::<StatusJson>(&path, &body).is_ok_and(|index| index.status == ReplicationState::NotInProgress) {
+        if decode::<StatusJson>(&path, &body)
+            .is_ok_and(|index| index.status == ReplicationState::NotInProgress)
+        {
             return Ok(None);
         }
         decode(&path, &body).map(Some)
@@ -27,19 +29,28 @@ impl ProtectionStatus {
     /// # Errors
     /// The request fails.
     pub async fn fetch_if_paired(client: &dyn Client) -> Result<Option<Self>> {
-        Ok(Self::fetch(client).await?.filter(|status| status.group.is_some()))
+        Ok(Self::fetch(client)
+            .await?
+            .filter(|status| status.group.is_some()))
     }
 
-    /// Whether the pair is in a phase of its normal recovery, in which writes are taken or only paused.
+    /// Whether the pair is in a phase of its normal recovery, in which writes are taken or only
+    /// paused.
     pub fn is_recovering(&self) -> bool {
-        matches!(self.phase, Some(Phase::SwitchingOver | Phase::Rejoining | Phase::CatchingUp | Phase::FailedOver))
-            && (self.phase == Some(Phase::SwitchingOver) || self.leader.takes_writes == Some(true))
+        matches!(
+            self.phase,
+            Some(Phase::SwitchingOver | Phase::Rejoining | Phase::CatchingUp | Phase::FailedOver)
+        ) && (self.phase == Some(Phase::SwitchingOver) || self.leader.takes_writes == Some(true))
     }
 
-    /// Whether another cluster has taken over from `former`, and each time with every acknowledged write. Writes that `former` has set
-    /// aside are then not called lost.
+    /// Whether another cluster has taken over from `former`, and each time with every acknowledged
+    /// write. Writes that `former` has set aside are then not called lost.
     pub fn was_succeeded_losslessly(&self, former: &str) -> bool {
-        let mut successions = self.events.iter().filter(|event| event.leader != former).peekable();
+        let mut successions = self
+            .events
+            .iter()
+            .filter(|event| event.leader != former)
+            .peekable();
         successions.peek().is_some() && successions.all(|event| event.lossless)
     }
 

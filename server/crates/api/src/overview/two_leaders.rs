@@ -19,17 +19,38 @@ impl<'a> TwoLeaders<'a> {
     pub fn among(splits: &'a [SplitJson]) -> Vec<Self> {
         let mut alike: BTreeMap<(&str, bool, Option<&str>), Vec<&SplitJson>> = BTreeMap::new();
         for split in splits.iter().filter(|split| split.two_leaders) {
-            let key = (split.peer.cluster_name.as_str(), split.promoted_here, split.group.as_deref());
+            let key = (
+                split.peer.cluster_name.as_str(),
+                split.promoted_here,
+                split.group.as_deref(),
+            );
             alike.entry(key).or_default().push(split);
         }
-        alike.into_iter().map(|((peer, is_promoted_here, group), splits)| Self { peer, is_promoted_here, group, splits }).collect()
+        alike
+            .into_iter()
+            .map(|((peer, is_promoted_here, group), splits)| Self {
+                peer,
+                is_promoted_here,
+                group,
+                splits,
+            })
+            .collect()
     }
 
     /// Says who takes writes to what.
     pub fn sentence(&self) -> String {
-        let what = self.group.map_or_else(|| listed(&self.names()), group_label);
-        let promoted = if self.is_promoted_here { "this cluster" } else { self.peer };
-        format!("split brain, two leaders: this cluster and {} both take writes to {what}, since {promoted} was promoted", self.peer)
+        let what = self
+            .group
+            .map_or_else(|| listed(&self.names()), group_label);
+        let promoted = if self.is_promoted_here {
+            "this cluster"
+        } else {
+            self.peer
+        };
+        format!(
+            "split brain, two leaders: this cluster and {} both take writes to {what}, since {promoted} was promoted",
+            self.peer
+        )
     }
 
     /// Returns the arguments that select them in a command to this cluster.
@@ -42,17 +63,29 @@ impl<'a> TwoLeaders<'a> {
         if !self.is_promoted_here {
             return self.selection_here();
         }
-        self.selection(self.splits.iter().filter_map(|split| split.peer_index.as_deref()).collect())
+        self.selection(
+            self.splits
+                .iter()
+                .filter_map(|split| split.peer_index.as_deref())
+                .collect(),
+        )
     }
 
     fn selection(&self, indices: Vec<&str>) -> String {
         match self.group {
             Some(name) => format!("--group {}", quoted(name)),
-            None => indices.into_iter().map(quoted).collect::<Vec<_>>().join(" "),
+            None => indices
+                .into_iter()
+                .map(quoted)
+                .collect::<Vec<_>>()
+                .join(" "),
         }
     }
 
     fn names(&self) -> Vec<&str> {
-        self.splits.iter().filter_map(|split| split.index.as_deref()).collect()
+        self.splits
+            .iter()
+            .filter_map(|split| split.index.as_deref())
+            .collect()
     }
 }

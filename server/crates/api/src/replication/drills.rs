@@ -71,7 +71,8 @@ pub struct WouldHaveLostJson {
     pub leader_reachable: bool,
     /// Whether the leader may have acknowledged writes that this cluster lacked.
     pub acknowledged_writes: bool,
-    /// False if the leader did not answer or an index did not follow. The lag is then a lower bound.
+    /// False if the leader did not answer or an index did not follow. The lag is then a lower
+    /// bound.
     pub lag_known: bool,
     pub lag_operations: i64,
     pub lag_millis: u64,

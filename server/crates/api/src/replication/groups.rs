@@ -1,8 +1,8 @@
 //! Replication groups.
 
 use super::{
-    DelayJson, FailoverJson, GroupSynchronousJson, LeadJson, MomentLabelJson, PeerJson, ReplicationState, RuleOptionsJson, SplitJson,
-    StatusJson,
+    DelayJson, FailoverJson, GroupSynchronousJson, LeadJson, MomentLabelJson, PeerJson,
+    ReplicationState, RuleOptionsJson, SplitJson, StatusJson,
 };
 use crate::error::{ErrorJson, FailureJson};
 use crate::protection::GroupProtection;
@@ -12,7 +12,8 @@ use crate::{Named, Nullable};
 use serde::Deserialize;
 use tandem_macros::response;
 
-/// The response to the definition of a group, with what became of the indices that were there before.
+/// The response to the definition of a group, with what became of the indices that were there
+/// before.
 #[response]
 #[derive(Clone, Debug, Deserialize)]
 pub struct JoinedJson {
@@ -110,7 +111,8 @@ pub struct GroupDetailsJson {
     pub progress: Option<GroupProgressJson>,
     pub retired: Option<Vec<RetiredJson>>,
     pub missing: Option<Named<String>>,
-    /// The overrides that an earlier release may have carried to both clusters, each with the indices that still have its value.
+    /// The overrides that an earlier release may have carried to both clusters, each with the
+    /// indices that still have its value.
     pub suspect_overrides: Option<Named<Vec<String>>>,
 }
 
@@ -126,7 +128,13 @@ pub struct GroupProgressJson {
 }
 
 impl Section for GroupProgressJson {
-    const KEYS: &'static [&'static str] = &["common", "waiting_for", "not_followed", "replacing", "last_failure"];
+    const KEYS: &'static [&'static str] = &[
+        "common",
+        "waiting_for",
+        "not_followed",
+        "replacing",
+        "last_failure",
+    ];
 }
 
 /// The common checkpoint of a group.

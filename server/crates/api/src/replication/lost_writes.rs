@@ -17,7 +17,8 @@ pub struct LostListJson {
     pub failures: Vec<LostNodeJson>,
 }
 
-/// An index that was retired whole. No replay covers its writes; `advice` says how to get them back.
+/// An index that was retired whole. No replay covers its writes; `advice` says how to get them
+/// back.
 #[response]
 #[derive(Clone, Debug, Deserialize)]
 pub struct LostRetiredJson {

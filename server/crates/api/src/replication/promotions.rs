@@ -5,7 +5,8 @@ use crate::Named;
 use serde::Deserialize;
 use tandem_macros::response;
 
-/// The promotions of this cluster, newest first, and what it has in common with another cluster without following.
+/// The promotions of this cluster, newest first, and what it has in common with another cluster
+/// without following.
 #[response]
 #[derive(Clone, Debug, Deserialize)]
 pub struct PromotionsJson {

@@ -13,7 +13,8 @@ pub struct ReadinessJson {
     pub ready: bool,
     pub leaders: Vec<LeaderReadinessJson>,
     pub retired: Vec<RetiredNameJson>,
-    /// With `include_standbys`: what the followers of the groups that this cluster leads say. It does not count in `ready`.
+    /// With `include_standbys`: what the followers of the groups that this cluster leads say. It
+    /// does not count in `ready`.
     pub standbys: Option<Vec<StandbyReadinessJson>>,
 }
 

@@ -34,7 +34,8 @@ pub struct RuleCountersJson {
     pub failed_indices: Vec<String>,
 }
 
-/// The details that OpenSearch lacks: the outcome for each leader index, and the reasons for failures.
+/// The details that OpenSearch lacks: the outcome for each leader index, and the reasons for
+/// failures.
 #[response]
 #[derive(Clone, Debug, Deserialize)]
 pub struct OwnRuleStatsJson {

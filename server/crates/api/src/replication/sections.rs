@@ -45,7 +45,8 @@ pub struct AwaitedJson {
     pub alone_after: String,
 }
 
-/// The weakest state among the indices of a synchronous group. Only the leader shows `connected` and `waiting_writes`.
+/// The weakest state among the indices of a synchronous group. Only the leader shows `connected`
+/// and `waiting_writes`.
 #[response]
 #[derive(Clone, Debug, Deserialize)]
 pub struct GroupSynchronousJson {

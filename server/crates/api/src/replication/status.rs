@@ -23,7 +23,8 @@ pub struct OwnStatusesJson {
     pub two_leaders: Vec<SplitJson>,
 }
 
-/// The replication status of an index. One that is no follower has only `status`, unless it has two leaders.
+/// The replication status of an index. One that is no follower has only `status`, unless it has two
+/// leaders.
 #[response]
 #[derive(Clone, Debug, Deserialize)]
 pub struct StatusJson {
@@ -46,10 +47,12 @@ pub struct DetailsJson {
 }
 
 impl Section for DetailsJson {
-    const KEYS: &'static [&'static str] = &["leader_alias", "leader_index", "follower_index", "reason"];
+    const KEYS: &'static [&'static str] =
+        &["leader_alias", "leader_index", "follower_index", "reason"];
 }
 
-/// The fields that OpenSearch lacks. They have a key of their own, so that strict clients find the format that they know.
+/// The fields that OpenSearch lacks. They have a key of their own, so that strict clients find the
+/// format that they know.
 #[response]
 #[derive(Clone, Debug, Default, Deserialize)]
 pub struct OwnStatusJson {
@@ -190,8 +193,8 @@ pub struct ShardStatusJson {
 }
 
 state_words! {
-    /// The `status` of an index or a group. Only a group is `DEGRADED`; the words from `LEADING` on are those of a group whose `role` is
-    /// `leader`, and of its indices.
+    /// The `status` of an index or a group. Only a group is `DEGRADED`; the words from `LEADING` on
+    /// are those of a group whose `role` is `leader`, and of its indices.
     ReplicationState {
         NotInProgress = "REPLICATION NOT IN PROGRESS",
         Running = "RUNNING",

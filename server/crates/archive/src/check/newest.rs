@@ -18,7 +18,8 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(500);
 pub(super) struct Marks {
     services: CcrServices,
     deadline: Instant,
-    /// An older mark says nothing of the present, even if the shards of a sample have not changed since.
+    /// An older mark says nothing of the present, even if the shards of a sample have not changed
+    /// since.
     age_max: Duration,
     seen: Option<MarkId>,
     /// Why no mark has done so far.
@@ -26,9 +27,11 @@ pub(super) struct Marks {
 }
 
 pub(super) fn config_of(state: &ClusterState) -> Result<&ArchiveConfig> {
-    state
-        .written_archive()
-        .ok_or_else(|| Error::illegal_argument("this cluster writes no archive: it is not started, or this is a standby"))
+    state.written_archive().ok_or_else(|| {
+        Error::illegal_argument(
+            "this cluster writes no archive: it is not started, or this is a standby",
+        )
+    })
 }
 
 impl Marks {
@@ -37,7 +40,13 @@ impl Marks {
         let deadline = clock::now() + patience;
         let age_max = patience + Duration::from_millis(IDLE_MILLIS.unsigned_abs());
         let objection = "the repository has no restore point of this cluster".to_owned();
-        Ok(Self { services: services.clone(), deadline, age_max, seen: None, objection })
+        Ok(Self {
+            services: services.clone(),
+            deadline,
+            age_max,
+            seen: None,
+            objection,
+        })
     }
 
     /// Notes why the last mark does not do.
@@ -68,16 +77,29 @@ impl Marks {
             }
             clock::sleep(LOOK_INTERVAL).await;
         }
-        Err(Error::Timeout { reason: self.objection.clone() })
+        Err(Error::Timeout {
+            reason: self.objection.clone(),
+        })
     }
 
     /// Returns `None` until the timeline of this cluster has begun.
     async fn store(&self) -> Result<Option<TimelineStore>> {
         let state = self.services.cluster.state();
         let config = config_of(&state)?;
-        let own = config.timeline.as_ref().filter(|timeline| timeline.ended.is_none() && timeline.cluster_uuid == state.cluster_uuid);
-        let Some(timeline) = own.map(|timeline| timeline.id.clone()) else { return Ok(None) };
-        let store = TimelineStore { repository: self.services.repositories.get(&state, &config.repository).await?, timeline };
+        let own = config.timeline.as_ref().filter(|timeline| {
+            timeline.ended.is_none() && timeline.cluster_uuid == state.cluster_uuid
+        });
+        let Some(timeline) = own.map(|timeline| timeline.id.clone()) else {
+            return Ok(None);
+        };
+        let store = TimelineStore {
+            repository: self
+                .services
+                .repositories
+                .get(&state, &config.repository)
+                .await?,
+            timeline,
+        };
         // A restore begins with this record.
         store.describe().await?;
         Ok(Some(store))

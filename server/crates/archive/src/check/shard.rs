@@ -1,7 +1,7 @@
 //! Compares one shard, on the node of its primary and while it takes writes.
 //!
-//! The digest of the primary is that of one checkpoint. The shard is then rebuilt in a scratch folder, as a restore does, up to that very
-//! operation.
+//! The digest of the primary is that of one checkpoint. The shard is then rebuilt in a scratch
+//! folder, as a restore does, up to that very operation.
 
 use super::newest::{Marks, config_of};
 use super::{STEP_LIMIT, timed_out};
@@ -62,7 +62,9 @@ tandem_action::requests! {
 
 #[tandem_common::boxed]
 async fn in_scratch(services: &CcrServices, key: ShardKey) -> Result<Compared> {
-    let turn = Arc::clone(&services.memory::<Scratch>().0).lock_owned().await;
+    let turn = Arc::clone(&services.memory::<Scratch>().0)
+        .lock_owned()
+        .await;
     let owned = services.clone();
     detached(services, "archive-check", async move {
         let _turn = turn;
@@ -70,15 +72,26 @@ async fn in_scratch(services: &CcrServices, key: ShardKey) -> Result<Compared> {
         folder.remove().await?;
         let compared = clock::timeout(STEP_LIMIT, compare(&owned, &key, &folder)).await;
         let removed = folder.remove().await;
-        compared.unwrap_or_else(|| Err(timed_out())).and_then(|compared| removed.map(|()| compared))
+        compared
+            .unwrap_or_else(|| Err(timed_out()))
+            .and_then(|compared| removed.map(|()| compared))
     })
     .await
 }
 
 #[tandem_common::boxed]
-async fn compare(services: &CcrServices, key: &ShardKey, folder: &ScratchFolder) -> Result<Compared> {
+async fn compare(
+    services: &CcrServices,
+    key: &ShardKey,
+    folder: &ScratchFolder,
+) -> Result<Compared> {
     let primary = services.primary_here(&key.0, key.1).await?;
-    folder.require_space(primary.stats().store_bytes.saturating_mul(SPACE_FACTOR), "its check").await?;
+    folder
+        .require_space(
+            primary.stats().store_bytes.saturating_mul(SPACE_FACTOR),
+            "its check",
+        )
+        .await?;
     primary.refresh().await?;
     let searcher = primary.searcher();
     let history = primary.history().history;
@@ -89,13 +102,31 @@ async fn compare(services: &CcrServices, key: &ShardKey, folder: &ScratchFolder)
     let live = digest_of(services, searcher).await?;
     let archive_key = Key::parse(&config_of(&services.cluster.state())?.key.0)?;
     let archive_key = store.describe().await?.is_encrypted.then_some(archive_key);
-    let logs = Logs::read(&store, id, &catalogue, &BTreeSet::from([key.clone()]), archive_key).await?;
-    let index = catalogue.indices.get(&key.0).ok_or_else(|| Error::internal("a restore point has a shard without its index"))?;
+    let logs = Logs::read(
+        &store,
+        id,
+        &catalogue,
+        &BTreeSet::from([key.clone()]),
+        archive_key,
+    )
+    .await?;
+    let index = catalogue
+        .indices
+        .get(&key.0)
+        .ok_or_else(|| Error::internal("a restore point has a shard without its index"))?;
     let open = folder.shard(services, index, key.1).await?;
-    let rebuilt = logs.rebuild(key, Some(checkpoint), open, &RecoveryProgress::default()).await?;
+    let rebuilt = logs
+        .rebuild(key, Some(checkpoint), open, &RecoveryProgress::default())
+        .await?;
     let restored = digest_at(services, &rebuilt, checkpoint).await;
     let closed = rebuilt.close().await;
-    restored.and_then(|restored| closed.map(|()| Compared { checkpoint, live, restored }))
+    restored.and_then(|restored| {
+        closed.map(|()| Compared {
+            checkpoint,
+            live,
+            restored,
+        })
+    })
 }
 
 /// Waits for a mark that has a shard up to `checkpoint` in `history`.
@@ -109,20 +140,37 @@ async fn covering(
     let mut marks = Marks::new(services)?;
     loop {
         let (store, id, catalogue) = marks.next().await?;
-        let (Some(position), Some(logs)) = (catalogue.positions.get(&key.0), catalogue.logs.get(&key.0)) else {
-            return Err(Error::IllegalState { reason: "the newest restore point does not have the index".into() });
+        let (Some(position), Some(logs)) =
+            (catalogue.positions.get(&key.0), catalogue.logs.get(&key.0))
+        else {
+            return Err(Error::IllegalState {
+                reason: "the newest restore point does not have the index".into(),
+            });
         };
-        let is_in_history = logs.get(key.1 as usize).is_some_and(|log| log.history == *history);
-        let reaches = position.shards.get(key.1 as usize).is_some_and(|last| last.seq_no >= checkpoint);
+        let is_in_history = logs
+            .get(key.1 as usize)
+            .is_some_and(|log| log.history == *history);
+        let reaches = position
+            .shards
+            .get(key.1 as usize)
+            .is_some_and(|last| last.seq_no >= checkpoint);
         match position.lacks.as_ref().map(|lack| lack.reason.clone()) {
             None if is_in_history && reaches => return Ok((store, id, catalogue)),
-            lack => marks.object(lack.unwrap_or_else(|| format!("the newest restore point does not have operation [{checkpoint}]"))),
+            lack => marks.object(lack.unwrap_or_else(|| {
+                format!("the newest restore point does not have operation [{checkpoint}]")
+            })),
         }
     }
 }
 
-async fn digest_at(services: &CcrServices, shard: &IndexShard, checkpoint: SeqNo) -> Result<Digest> {
-    shard.refresh_at(checkpoint, clock::now() + STEP_LIMIT).await?;
+async fn digest_at(
+    services: &CcrServices,
+    shard: &IndexShard,
+    checkpoint: SeqNo,
+) -> Result<Digest> {
+    shard
+        .refresh_at(checkpoint, clock::now() + STEP_LIMIT)
+        .await?;
     digest_of(services, shard.searcher()).await
 }
 
@@ -136,10 +184,28 @@ mod tests {
 
     #[test]
     fn as_many_documents_with_other_contents_are_a_difference() {
-        let live = Digest { documents: 2, sum: u128::MAX };
-        let same = Compared { checkpoint: SeqNo(7), live, restored: live };
+        let live = Digest {
+            documents: 2,
+            sum: u128::MAX,
+        };
+        let same = Compared {
+            checkpoint: SeqNo(7),
+            live,
+            restored: live,
+        };
         assert_eq!(same.difference(), None);
-        assert!(Compared { restored: Digest { sum: 1, ..live }, ..same }.difference().unwrap().contains("operation [7]"));
-        assert_eq!(serde_json::from_str::<Compared>(&serde_json::to_string(&same).unwrap()).unwrap(), same);
+        assert!(
+            Compared {
+                restored: Digest { sum: 1, ..live },
+                ..same
+            }
+            .difference()
+            .unwrap()
+            .contains("operation [7]")
+        );
+        assert_eq!(
+            serde_json::from_str::<Compared>(&serde_json::to_string(&same).unwrap()).unwrap(),
+            same
+        );
     }
 }

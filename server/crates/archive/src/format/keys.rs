@@ -13,7 +13,8 @@ pub const HOUR_MILLIS: i64 = 3_600_000;
 pub struct MarkId {
     /// One more than that of the mark before it, from 1.
     pub number: u64,
-    /// The time of its restore point, in epoch milliseconds. It is above that of the mark before it.
+    /// The time of its restore point, in epoch milliseconds. It is above that of the mark before
+    /// it.
     pub at_millis: i64,
     /// Random, so that no two attempts have the same key.
     pub tag: u32,
@@ -29,8 +30,15 @@ impl MarkId {
 
     /// Returns its key.
     pub fn key(self, timeline: &str) -> String {
-        let folder = if self.is_full { full_marks(timeline) } else { marks(timeline, self.hour()) };
-        format!("{folder}{:012}-{}-{:08x}", self.number, self.at_millis, self.tag)
+        let folder = if self.is_full {
+            full_marks(timeline)
+        } else {
+            marks(timeline, self.hour())
+        };
+        format!(
+            "{folder}{:012}-{}-{:08x}",
+            self.number, self.at_millis, self.tag
+        )
     }
 
     /// Parses the key of a mark; `None` for any other.
@@ -40,7 +48,13 @@ impl MarkId {
         let at_millis = parts.next()?.parse().ok()?;
         let tag = u32::from_str_radix(parts.next()?, 16).ok()?;
         let is_full = key.starts_with(&full_marks(timeline));
-        Some(Self { number, at_millis, tag, is_full }).filter(|id| id.key(timeline) == key)
+        Some(Self {
+            number,
+            at_millis,
+            tag,
+            is_full,
+        })
+        .filter(|id| id.key(timeline) == key)
     }
 }
 
@@ -54,7 +68,8 @@ pub fn timeline(timeline: &str) -> String {
     format!("{}{timeline}", timelines())
 }
 
-/// Returns the key of the tombstone of a timeline, which is written before any of its objects is removed.
+/// Returns the key of the tombstone of a timeline, which is written before any of its objects is
+/// removed.
 pub fn removed(timeline: &str) -> String {
     format!("{}{timeline}.removed", timelines())
 }
@@ -66,7 +81,12 @@ pub fn ended(timeline: &str) -> String {
 
 /// Returns the key of the pack index that ends with the mark `full`.
 pub fn pack_index(timeline: &str, full: MarkId) -> String {
-    format!("{}{:012}-{:08x}.index", packs(timeline, full.hour()), full.number, full.tag)
+    format!(
+        "{}{:012}-{:08x}.index",
+        packs(timeline, full.hour()),
+        full.number,
+        full.tag
+    )
 }
 
 /// Returns the timeline in whose folder an object is.
@@ -76,7 +96,11 @@ pub fn owner(key: &str) -> Option<&str> {
 
 /// Whether a text can be the id of a timeline.
 pub fn is_timeline_id(text: &str) -> bool {
-    !text.is_empty() && text != "timelines" && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
+    !text.is_empty()
+        && text != "timelines"
+        && text
+            .bytes()
+            .all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
 }
 
 /// Returns the folder of the full marks.
@@ -99,7 +123,8 @@ pub fn bases(timeline: &str) -> String {
     format!("{ARCHIVE}{timeline}/bases/")
 }
 
-/// Returns the folders that a timeline without objects leaves in a file system, the inner ones first. No name ends with a slash.
+/// Returns the folders that a timeline without objects leaves in a file system, the inner ones
+/// first. No name ends with a slash.
 pub fn folders(timeline: &str) -> [String; 5] {
     ["/full", "/marks", "/packs", "/bases", ""].map(|inner| format!("{ARCHIVE}{timeline}{inner}"))
 }
@@ -109,7 +134,8 @@ pub fn new_in(folder: &str, number: u64) -> String {
     format!("{folder}{number:012}-{}", random_text_id())
 }
 
-/// Returns the number that the name of an object in `folder` begins with, or that of the folder in between.
+/// Returns the number that the name of an object in `folder` begins with, or that of the folder in
+/// between.
 pub fn number_in(folder: &str, key: &str) -> Option<u64> {
     key.strip_prefix(folder)?.split_once('-')?.0.parse().ok()
 }
@@ -118,5 +144,8 @@ pub fn number_in(folder: &str, key: &str) -> Option<u64> {
 fn hour_name(hour: i64) -> String {
     let per_day = DAY_MILLIS / HOUR_MILLIS;
     let (year, month, day) = civil_from_days(hour.div_euclid(per_day));
-    format!("{year:04}-{month:02}-{day:02}T{:02}", hour.rem_euclid(per_day))
+    format!(
+        "{year:04}-{month:02}-{day:02}T{:02}",
+        hour.rem_euclid(per_day)
+    )
 }

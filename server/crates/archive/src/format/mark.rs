@@ -23,7 +23,8 @@ pub struct Timeline {
     pub key_id: String,
     /// The timeline that it comes after. That one may be in another repository, or have expired.
     pub parent: Option<Parent>,
-    /// An earlier timeline that was not in the repository when this one, or one before it, began without an operator's asking.
+    /// An earlier timeline that was not in the repository when this one, or one before it, began
+    /// without an operator's asking.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub missing_timeline: Option<String>,
     /// Whether its packs and the files of its bases are encrypted with that key.
@@ -34,19 +35,27 @@ pub struct Timeline {
 impl Timeline {
     /// Whether it may need objects of the timelines before it.
     pub fn continues_parent(&self) -> bool {
-        self.parent.as_ref().is_some_and(|parent| parent.is_continued)
+        self.parent
+            .as_ref()
+            .is_some_and(|parent| parent.is_continued)
     }
 
     /// Returns the lowest format that a release must know to read it.
     pub fn format(&self) -> u8 {
-        if self.is_encrypted || self.continues_parent() { FORMAT_2 } else { FORMAT_1 }
+        if self.is_encrypted || self.continues_parent() {
+            FORMAT_2
+        } else {
+            FORMAT_1
+        }
     }
 }
 
-/// Says that the cluster of a timeline has become the standby of a later one, so the two are no split brain.
+/// Says that the cluster of a timeline has become the standby of a later one, so the two are no
+/// split brain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TimelineEnd {
-    /// When that cluster recorded it, in epoch milliseconds. A later mark is from a copy of its disks.
+    /// When that cluster recorded it, in epoch milliseconds. A later mark is from a copy of its
+    /// disks.
     pub at_millis: i64,
 }
 
@@ -70,7 +79,8 @@ pub struct Parent {
 pub struct Mark {
     /// Its number and its time.
     pub id: MarkId,
-    /// The mark that it continues. A mark that no later one leads back to is true, but nothing builds on it.
+    /// The mark that it continues. A mark that no later one leads back to is true, but nothing
+    /// builds on it.
     pub previous: Option<MarkId>,
     /// The last full mark before it.
     pub previous_full: Option<MarkId>,
@@ -78,25 +88,30 @@ pub struct Mark {
     pub floor: Option<MarkId>,
     /// Set if the state between the previous mark and this one is not known.
     pub gap: Option<Gap>,
-    /// Whether the shards were read at one instant. Otherwise each is at a checkpoint of its own, at most an interval apart.
+    /// Whether the shards were read at one instant. Otherwise each is at a checkpoint of its own,
+    /// at most an interval apart.
     #[serde(rename = "is_moment")]
     pub is_consistent: bool,
-    /// The interval of the archive, by which a reader judges a silence after this mark; 0 if it is not known.
+    /// The interval of the archive, by which a reader judges a silence after this mark; 0 if it is
+    /// not known.
     #[serde(default)]
     pub interval_millis: u32,
     /// The feature level of the cluster. One below it cannot restore the mark.
     pub feature_level: u32,
     /// The cluster state that it was made from.
     pub state: Option<StatePosition>,
-    /// How the catalogue differs from that of the previous mark or, in a full mark, from an empty one.
+    /// How the catalogue differs from that of the previous mark or, in a full mark, from an empty
+    /// one.
     pub changes: Changes,
     /// The packs with the operations since the previous mark.
     pub packs: Vec<Pack>,
     /// What has happened since the previous mark.
     pub events: Vec<Event>,
-    /// In a full mark: the events of the marks from `previous_full` to `previous`, so that a list of events needs few reads.
+    /// In a full mark: the events of the marks from `previous_full` to `previous`, so that a list
+    /// of events needs few reads.
     pub earlier_events: Vec<Event>,
-    /// In a full mark: a copy of the timeline's record, which is its oldest object and so the first that a bucket's lifecycle rule takes.
+    /// In a full mark: a copy of the timeline's record, which is its oldest object and so the first
+    /// that a bucket's lifecycle rule takes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeline: Option<Box<Timeline>>,
 }
@@ -121,7 +136,8 @@ pub struct Event {
     pub kind: EventKind,
 }
 
-/// What one mark tells of a delete or update by query. A reader joins those of the same task and index.
+/// What one mark tells of a delete or update by query. A reader joins those of the same task and
+/// index.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ByQueryEvent {
     /// The request.
@@ -137,14 +153,21 @@ pub struct ByQueryEvent {
 }
 
 impl ByQueryEvent {
-    /// Returns when it began to change the index, given the mark before the event. The request arrives before its restore point is taken.
+    /// Returns when it began to change the index, given the mark before the event. The request
+    /// arrives before its restore point is taken.
     pub fn started_millis(&self, before: MarkId) -> i64 {
-        self.task.started_millis.max(self.before_millis(before).saturating_add(1))
+        self.task
+            .started_millis
+            .max(self.before_millis(before).saturating_add(1))
     }
 
     /// Returns the time to restore to, given the mark before the event.
     pub fn before_millis(&self, before: MarkId) -> i64 {
-        if self.has_start { before.at_millis } else { self.task.started_millis }
+        if self.has_start {
+            before.at_millis
+        } else {
+            self.task.started_millis
+        }
     }
 }
 
@@ -162,12 +185,14 @@ pub enum EventKind {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         aliases: Vec<String>,
     },
-    /// An index whose deletion the same mark tells of may have acknowledged writes that the mark before lacks.
+    /// An index whose deletion the same mark tells of may have acknowledged writes that the mark
+    /// before lacks.
     MayLackWrites {
         /// Its UUID.
         uuid: IndexUuid,
-        /// Set in a later event, when the mark before that one has all of the index as a [deleted](super::Catalogue::deleted_name) one. It
-        /// is no kind of its own, because a standby of 0.13 must be able to read the mark.
+        /// Set in a later event, when the mark before that one has all of the index as a
+        /// [deleted](super::Catalogue::deleted_name) one. It is no kind of its own, because a
+        /// standby of 0.13 must be able to read the mark.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         is_resolved: bool,
     },

@@ -11,7 +11,8 @@
 //! tandem/archive/<timeline>/bases/<number>-<id>/file-<id>  the bytes of one file
 //! ```
 //!
-//! `<number>` is that of the mark that was next when the object was begun. Within a format, a new field needs a default.
+//! `<number>` is that of the mark that was next when the object was begun. Within a format, a new
+//! field needs a default.
 
 mod catalogue;
 pub mod keys;
@@ -26,7 +27,9 @@ mod tests;
 mod timeline_store;
 
 pub(crate) use catalogue::SAME_EVENT_MILLIS;
-pub use catalogue::{Base, Catalogue, Changes, InheritedLog, Lack, Position, ShardLog, ShardPosition, StoredBase};
+pub use catalogue::{
+    Base, Catalogue, Changes, InheritedLog, Lack, Position, ShardLog, ShardPosition, StoredBase,
+};
 pub use keys::MarkId;
 pub use mark::{ByQueryEvent, Event, EventKind, Gap, Mark, Parent, Timeline, TimelineEnd};
 pub use pack::{Block, Pack, Span};
@@ -40,5 +43,7 @@ use tandem_common::Error;
 
 /// Returns the error that names an object which cannot be used.
 pub fn damaged(key: &str, detail: impl std::fmt::Display) -> Error {
-    Error::Corrupt { reason: format!("[{key}] of the archive {detail}") }
+    Error::Corrupt {
+        reason: format!("[{key}] of the archive {detail}"),
+    }
 }

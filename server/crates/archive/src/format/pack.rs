@@ -1,8 +1,8 @@
 //! Packs: the operations of a node's primaries in one interval.
 //!
-//! A pack is a header and blocks. A block is one Zstandard frame with operations in postcard, and is read on its own. Shards with few
-//! operations share a block, because a few documents compress badly. The table of a pack is in the mark that names it.
-//! In format 2 each frame is encrypted.
+//! A pack is a header and blocks. A block is one Zstandard frame with operations in postcard, and
+//! is read on its own. Shards with few operations share a block, because a few documents compress
+//! badly. The table of a pack is in the mark that names it. In format 2 each frame is encrypted.
 
 use super::record::{FORMAT_1, FORMAT_2, compress, expand};
 use super::{BlockLocation, Key, damaged};
@@ -57,12 +57,14 @@ pub struct Span {
     pub deletes: u64,
 }
 
-/// An operation in a block. Its span gives its sequence number. The order of the fields is part of the format.
+/// An operation in a block. Its span gives its sequence number. The order of the fields is part of
+/// the format.
 #[derive(Serialize, Deserialize)]
 struct Stored<'a> {
     op_term: u64,
     mapping_version: u64,
-    /// Less that of the operation before it in the span, wrapping. The ids of one request are consecutive.
+    /// Less that of the operation before it in the span, wrapping. The ids of one request are
+    /// consecutive.
     operation_id: u64,
     version: i64,
     fresh: bool,
@@ -86,12 +88,22 @@ pub struct PackWriter {
 impl PackWriter {
     /// Begins a pack, which is encrypted if there is a key.
     pub fn new(key: Option<Key>) -> Self {
-        Self { cipher: key.map(|key| key.data_cipher()), ..Self::default() }
+        Self {
+            cipher: key.map(|key| key.data_cipher()),
+            ..Self::default()
+        }
     }
 
     /// Adds consecutive operations of a shard.
-    pub fn add(&mut self, index: &IndexUuid, shard: u32, operations: &[LoggedOperation]) -> Result<()> {
-        let (Some(first), Some(last)) = (operations.first(), operations.last()) else { return Ok(()) };
+    pub fn add(
+        &mut self,
+        index: &IndexUuid,
+        shard: u32,
+        operations: &[LoggedOperation],
+    ) -> Result<()> {
+        let (Some(first), Some(last)) = (operations.first(), operations.last()) else {
+            return Ok(());
+        };
         let mut deletes = 0;
         let mut id_before = 0u64;
         for operation in operations {
@@ -109,13 +121,25 @@ impl PackWriter {
                 routing: operation.routing.as_deref(),
                 source_bytes: source.map(<[u8]>::len),
             };
-            postcard::to_io(&stored, &mut self.open).map_err(|error| Error::internal(format!("cannot pack an operation: {error}")))?;
+            postcard::to_io(&stored, &mut self.open)
+                .map_err(|error| Error::internal(format!("cannot pack an operation: {error}")))?;
             self.open.extend_from_slice(source.unwrap_or_default());
             deletes += u64::from(source.is_none());
             id_before = operation.operation_id;
         }
-        self.spans.push(Span { index: index.clone(), shard, first: first.seq_no, last: last.seq_no, op_term: last.op_term, deletes });
-        if self.open.len() >= BLOCK_BYTES { self.end_block() } else { Ok(()) }
+        self.spans.push(Span {
+            index: index.clone(),
+            shard,
+            first: first.seq_no,
+            last: last.seq_no,
+            op_term: last.op_term,
+            deletes,
+        });
+        if self.open.len() >= BLOCK_BYTES {
+            self.end_block()
+        } else {
+            Ok(())
+        }
     }
 
     /// Returns the length of the blocks that have ended.
@@ -128,7 +152,11 @@ impl PackWriter {
         if !self.spans.is_empty() {
             self.end_block()?;
         }
-        let format = if self.cipher.is_some() { FORMAT_2 } else { FORMAT_1 };
+        let format = if self.cipher.is_some() {
+            FORMAT_2
+        } else {
+            FORMAT_1
+        };
         let mut bytes = [MAGIC, &[format]].concat();
         let mut blocks = Vec::new();
         for (frame, spans) in self.frames {
@@ -137,7 +165,12 @@ impl PackWriter {
                 Some(cipher) => cipher.encrypt_block(&key, offset, &frame)?,
                 None => frame,
             };
-            blocks.push(Block { offset, length: stored.len() as u64, sha256: sha256(&stored), spans });
+            blocks.push(Block {
+                offset,
+                length: stored.len() as u64,
+                sha256: sha256(&stored),
+                spans,
+            });
             bytes.extend_from_slice(&stored);
         }
         Ok((Pack { key, blocks }, bytes.into()))
@@ -173,18 +206,32 @@ impl BlockLocation {
     /// [`Error::Corrupt`], which names the key.
     pub fn decode(&self, stored: &[u8], cipher: Option<&Cipher>) -> Result<Vec<u8>> {
         if sha256(stored) != self.sha256 {
-            return Err(damaged(&self.key, format!("is damaged at offset [{}], or belongs elsewhere", self.offset)));
+            return Err(damaged(
+                &self.key,
+                format!(
+                    "is damaged at offset [{}], or belongs elsewhere",
+                    self.offset
+                ),
+            ));
         }
         match cipher {
-            Some(cipher) => expand(&self.key, &cipher.decrypt_block(&self.key, self.offset, stored)?),
+            Some(cipher) => expand(
+                &self.key,
+                &cipher.decrypt_block(&self.key, self.offset, stored)?,
+            ),
             None => expand(&self.key, stored),
         }
     }
 }
 
-/// Returns the `count` operations of a span that begins with `first`, after `skip` others in the `contents` of a block. `None` if the
-/// block does not have them.
-pub fn read_span(contents: &[u8], skip: u32, first: SeqNo, count: u32) -> Option<Vec<LoggedOperation>> {
+/// Returns the `count` operations of a span that begins with `first`, after `skip` others in the
+/// `contents` of a block. `None` if the block does not have them.
+pub fn read_span(
+    contents: &[u8],
+    skip: u32,
+    first: SeqNo,
+    count: u32,
+) -> Option<Vec<LoggedOperation>> {
     let mut rest = contents;
     for _ in 0..skip {
         take_operation(&mut rest)?;
@@ -203,9 +250,12 @@ pub fn read_span(contents: &[u8], skip: u32, first: SeqNo, count: u32) -> Option
             id: stored.id.to_owned(),
             routing: stored.routing.map(str::to_owned),
             fresh: stored.fresh,
-            // A copy, because a few sources must not keep the whole block in memory, which no limit would count.
+            // A copy, because a few sources must not keep the whole block in memory, which no limit
+            // would count.
             kind: if stored.source_bytes.is_some() {
-                LoggedKind::Index { source: Bytes::copy_from_slice(source) }
+                LoggedKind::Index {
+                    source: Bytes::copy_from_slice(source),
+                }
             } else {
                 LoggedKind::Delete
             },

@@ -1,5 +1,5 @@
-//! The tables of the packs of many marks in one object, so that a restore need not read those marks. It only saves time: without it,
-//! the marks say the same.
+//! The tables of the packs of many marks in one object, so that a restore need not read those
+//! marks. It only saves time: without it, the marks say the same.
 
 use super::{MarkId, Pack, record};
 use serde::{Deserialize, Serialize};
@@ -63,17 +63,34 @@ type SpanFields = (u32, u32, u32, SeqNo, u32);
 impl PackIndex {
     /// Creates an empty one for the marks that follow `after`.
     pub fn new(after: Option<MarkId>) -> Self {
-        Self { after, ..Self::default() }
+        Self {
+            after,
+            ..Self::default()
+        }
     }
 
-    /// Decodes the object at `key` with only the spans of `indices`; `None` if it is damaged. `buffer` receives its JSON.
-    pub fn decode_only(indices: &BTreeSet<IndexUuid>, buffer: &mut Vec<u8>, key: &str, bytes: &[u8]) -> Option<Self> {
+    /// Decodes the object at `key` with only the spans of `indices`; `None` if it is damaged.
+    /// `buffer` receives its JSON.
+    pub fn decode_only(
+        indices: &BTreeSet<IndexUuid>,
+        buffer: &mut Vec<u8>,
+        key: &str,
+        bytes: &[u8],
+    ) -> Option<Self> {
         let stored: UnparsedPackIndex<'_> = record::decode_in(buffer, key, bytes).ok()?;
         let mut spans = BTreeMap::new();
-        for (index, text) in stored.spans.into_iter().filter(|(index, _)| indices.contains(index)) {
+        for (index, text) in stored
+            .spans
+            .into_iter()
+            .filter(|(index, _)| indices.contains(index))
+        {
             spans.insert(index, serde_json::from_str(text.get()).ok()?);
         }
-        Some(Self { after: stored.after, blocks: stored.blocks, spans })
+        Some(Self {
+            after: stored.after,
+            blocks: stored.blocks,
+            spans,
+        })
     }
 
     /// Adds the packs of the next mark, which has the number `mark`.
@@ -83,12 +100,27 @@ impl PackIndex {
                 let mut skip = 0u32;
                 for span in &block.spans {
                     let count = u32::try_from(span.count()).unwrap_or(u32::MAX);
-                    let location = SpanLocation { shard: span.shard, block: self.blocks.len() as u32, skip, first: span.first, count };
-                    self.spans.entry(span.index.clone()).or_default().push(location);
+                    let location = SpanLocation {
+                        shard: span.shard,
+                        block: self.blocks.len() as u32,
+                        skip,
+                        first: span.first,
+                        count,
+                    };
+                    self.spans
+                        .entry(span.index.clone())
+                        .or_default()
+                        .push(location);
                     skip = skip.saturating_add(count);
                 }
                 let sha256 = block.sha256.clone();
-                self.blocks.push(BlockLocation { mark, key: pack.key.clone(), offset: block.offset, length: block.length, sha256 });
+                self.blocks.push(BlockLocation {
+                    mark,
+                    key: pack.key.clone(),
+                    offset: block.offset,
+                    length: block.length,
+                    sha256,
+                });
             }
         }
     }
@@ -108,7 +140,13 @@ impl SpanLocation {
 
 impl From<SpanFields> for SpanLocation {
     fn from((shard, block, skip, first, count): SpanFields) -> Self {
-        Self { shard, block, skip, first, count }
+        Self {
+            shard,
+            block,
+            skip,
+            first,
+            count,
+        }
     }
 }
 
@@ -124,13 +162,20 @@ mod tests {
 
     #[test]
     fn only_the_spans_of_the_wanted_indices_are_decoded() {
-        let text = r#"{"after":null,"blocks":[],"spans":{"busy":[[0,0,0,5,1]],"quiet":[[1,0,1,7,2]]}}"#;
+        let text =
+            r#"{"after":null,"blocks":[],"spans":{"busy":[[0,0,0,5,1]],"quiet":[[1,0,1,7,2]]}}"#;
         let mut index: PackIndex = serde_json::from_str(text).unwrap();
         let bytes = record::encode("key", &index).unwrap();
         index.spans.pop_first();
         let wanted = index.spans.keys().cloned().collect();
         let mut buffer = b"left from the last one".to_vec();
-        assert_eq!(PackIndex::decode_only(&wanted, &mut buffer, "key", &bytes), Some(index));
-        assert_eq!(PackIndex::decode_only(&wanted, &mut buffer, "another key", &bytes), None);
+        assert_eq!(
+            PackIndex::decode_only(&wanted, &mut buffer, "key", &bytes),
+            Some(index)
+        );
+        assert_eq!(
+            PackIndex::decode_only(&wanted, &mut buffer, "another key", &bytes),
+            None
+        );
     }
 }

@@ -1,6 +1,8 @@
-//! The encoding of timelines, marks and the records of bases: a header, JSON in Zstandard, and a checksum.
+//! The encoding of timelines, marks and the records of bases: a header, JSON in Zstandard, and a
+//! checksum.
 //!
-//! The checksum also covers the key, so an object that was copied from another place is refused like a damaged one.
+//! The checksum also covers the key, so an object that was copied from another place is refused
+//! like a damaged one.
 
 use super::damaged;
 use bytes::Bytes;
@@ -14,7 +16,8 @@ use tandem_common::{Error, Result};
 const MAGIC: &[u8] = b"TNDMARC";
 /// The format of every object that 0.11 can read.
 pub const FORMAT_1: u8 = 1;
-/// The format of encrypted packs, and of the record of a timeline that is encrypted or continues its parent. This build reads no higher.
+/// The format of encrypted packs, and of the record of a timeline that is encrypted or continues
+/// its parent. This build reads no higher.
 pub const FORMAT_2: u8 = 2;
 /// The fastest level of Zstandard that still codes entropy.
 const LEVEL: i32 = 1;
@@ -42,10 +45,18 @@ pub fn decode<T: DeserializeOwned>(key: &str, bytes: &[u8]) -> Result<T> {
 }
 
 /// The same with a buffer for the JSON, from which the record may borrow.
-pub(super) fn decode_in<'j, T: Deserialize<'j>>(json: &'j mut Vec<u8>, key: &str, bytes: &[u8]) -> Result<T> {
-    let (format, compressed) = split(key, bytes).ok_or_else(|| damaged(key, "is damaged, or belongs elsewhere"))?;
+pub(super) fn decode_in<'j, T: Deserialize<'j>>(
+    json: &'j mut Vec<u8>,
+    key: &str,
+    bytes: &[u8],
+) -> Result<T> {
+    let (format, compressed) =
+        split(key, bytes).ok_or_else(|| damaged(key, "is damaged, or belongs elsewhere"))?;
     if *format > FORMAT_2 {
-        return Err(damaged(key, format!("has format [{format}] of a later release; this one reads up to [{FORMAT_2}]")));
+        return Err(damaged(
+            key,
+            format!("has format [{format}] of a later release; this one reads up to [{FORMAT_2}]"),
+        ));
     }
     expand_in(json, key, compressed)?;
     let mut reader = serde_json::Deserializer::from_slice(json);
@@ -61,7 +72,9 @@ pub(super) fn is_intact(key: &str, bytes: &[u8]) -> bool {
 
 /// Returns the format and the compressed JSON of a record with the right checksum.
 fn split<'a>(key: &str, bytes: &'a [u8]) -> Option<(&'a u8, &'a [u8])> {
-    let (body, _) = bytes.split_last_chunk::<4>().filter(|(body, sum)| checksum(key, body) == **sum)?;
+    let (body, _) = bytes
+        .split_last_chunk::<4>()
+        .filter(|(body, sum)| checksum(key, body) == **sum)?;
     body.strip_prefix(MAGIC)?.split_first()
 }
 
@@ -73,7 +86,8 @@ fn checksum(key: &str, body: &[u8]) -> [u8; 4] {
 }
 
 pub(super) fn compress(bytes: &[u8]) -> Result<Vec<u8>> {
-    zstd::bulk::compress(bytes, LEVEL).map_err(|error| Error::internal(format!("cannot compress: {error}")))
+    zstd::bulk::compress(bytes, LEVEL)
+        .map_err(|error| Error::internal(format!("cannot compress: {error}")))
 }
 
 pub(super) fn expand(key: &str, compressed: &[u8]) -> Result<Vec<u8>> {

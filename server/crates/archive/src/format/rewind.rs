@@ -1,5 +1,5 @@
-//! Reads the marks of a timeline from newer to older, in constant memory. Listings only say what to read ahead, so one that lies costs
-//! time and nothing else.
+//! Reads the marks of a timeline from newer to older, in constant memory. Listings only say what to
+//! read ahead, so one that lies costs time and nothing else.
 
 use super::{MarkId, TimelineStore};
 use serde::de::DeserializeOwned;
@@ -21,7 +21,13 @@ pub(crate) struct Rewind<T> {
 
 impl<T: DeserializeOwned + Send + 'static> Rewind<T> {
     pub(crate) fn new(store: TimelineStore, first: u64) -> Self {
-        Self { store, first, listed_hour: None, listed: Vec::new(), ahead: BTreeMap::new() }
+        Self {
+            store,
+            first,
+            listed_hour: None,
+            listed: Vec::new(),
+            ahead: BTreeMap::new(),
+        }
     }
 
     pub(crate) async fn read(&mut self, id: MarkId) -> Result<T> {
@@ -42,8 +48,14 @@ impl<T: DeserializeOwned + Send + 'static> Rewind<T> {
         if self.listed.binary_search(&last).is_err() {
             return Ok(());
         }
-        let ids: Vec<MarkId> =
-            self.listed.iter().rev().copied().filter(|id| *id <= last && id.number >= self.first).take(READS_MAX).collect();
+        let ids: Vec<MarkId> = self
+            .listed
+            .iter()
+            .rev()
+            .copied()
+            .filter(|id| *id <= last && id.number >= self.first)
+            .take(READS_MAX)
+            .collect();
         let mut reads = Vec::new();
         for id in &ids {
             reads.push(self.store.read::<T>(id.key(&self.store.timeline)));

@@ -8,7 +8,8 @@ use tandem_common::{IndexUuid, Settings};
 use tandem_state::definitions::{Definitions, Kind};
 use tandem_state::lifecycle::ManagedIndex;
 
-/// The kinds that are not sealed. Lifecycle policies are not among them, because they may hold the URL of a webhook.
+/// The kinds that are not sealed. Lifecycle policies are not among them, because they may hold the
+/// URL of a webhook.
 const PLAIN: [Kind; 11] = [
     Kind::Setting,
     Kind::AnalysisFile,
@@ -42,10 +43,16 @@ pub fn is_plain(kind: &str) -> bool {
     PLAIN.iter().any(|plain| plain.name() == kind)
 }
 
-/// Whether an index has its own copy of a policy with a `destination`, whose URL and headers are secrets.
+/// Whether an index has its own copy of a policy with a `destination`, whose URL and headers are
+/// secrets.
 pub fn names_webhook(managed: &ManagedIndex) -> bool {
     let mut open = vec![&managed.policy.definition];
-    open.extend(managed.change.iter().map(|change| &change.policy.definition));
+    open.extend(
+        managed
+            .change
+            .iter()
+            .map(|change| &change.policy.definition),
+    );
     while let Some(value) = open.pop() {
         match value {
             Value::Object(fields) if fields.contains_key("destination") => return true,

@@ -1,4 +1,5 @@
-//! Finds and reads the objects of one timeline. It takes no lock, and lists no more than the full marks and single hours.
+//! Finds and reads the objects of one timeline. It takes no lock, and lists no more than the full
+//! marks and single hours.
 
 use super::{Catalogue, Mark, MarkId, Rewind, StoredBase, Timeline, damaged, keys, record};
 use bytes::Bytes;
@@ -13,7 +14,8 @@ use tandem_repository::layout::{ARCHIVE, ShardRecord};
 /// How many full marks are tried for a copy of the record of their timeline.
 const RECORD_COPIES_MAX: usize = 3;
 
-/// One timeline in an open repository. An object that is missing or damaged is an `Error::Corrupt` with its key.
+/// One timeline in an open repository. An object that is missing or damaged is an `Error::Corrupt`
+/// with its key.
 #[derive(Clone)]
 pub struct TimelineStore {
     /// The repository.
@@ -30,7 +32,10 @@ impl TimelineStore {
         ids.extend(recorded.iter().cloned());
         let mut stores = Vec::new();
         for timeline in ids {
-            let store = TimelineStore { repository: Arc::clone(repository), timeline };
+            let store = TimelineStore {
+                repository: Arc::clone(repository),
+                timeline,
+            };
             if recorded.contains(&store.timeline) || !store.full_marks().await?.is_empty() {
                 stores.push(store);
             }
@@ -40,7 +45,10 @@ impl TimelineStore {
 
     /// Returns another timeline of the same repository.
     pub fn sibling(&self, timeline: &str) -> TimelineStore {
-        TimelineStore { repository: Arc::clone(&self.repository), timeline: timeline.to_owned() }
+        TimelineStore {
+            repository: Arc::clone(&self.repository),
+            timeline: timeline.to_owned(),
+        }
     }
 
     /// Reads the record of the timeline, or else its copy in a full mark; `None` if both are lost.
@@ -54,7 +62,13 @@ impl TimelineStore {
         if let Some(bytes) = stored.filter(|bytes| record::is_intact(&key, bytes)) {
             return record::decode(&key, &bytes).map(Some);
         }
-        for id in self.full_marks().await?.into_iter().rev().take(RECORD_COPIES_MAX) {
+        for id in self
+            .full_marks()
+            .await?
+            .into_iter()
+            .rev()
+            .take(RECORD_COPIES_MAX)
+        {
             if let Some(mark) = self.read_optional::<Mark>(id.key(&self.timeline)).await? {
                 return Ok(mark.timeline.map(|copy| *copy));
             }
@@ -64,7 +78,9 @@ impl TimelineStore {
 
     /// Reads the record of the timeline, which must exist.
     pub async fn describe(&self) -> Result<Timeline> {
-        self.record().await?.ok_or_else(|| damaged(&keys::timeline(&self.timeline), "is missing or damaged"))
+        self.record()
+            .await?
+            .ok_or_else(|| damaged(&keys::timeline(&self.timeline), "is missing or damaged"))
     }
 
     /// The same; `None` if it is missing or damaged.
@@ -77,7 +93,11 @@ impl TimelineStore {
 
     /// Whether it has expired or was removed. What is left of it only serves other timelines.
     pub async fn is_removed(&self) -> Result<bool> {
-        Ok(self.repository.get(&keys::removed(&self.timeline)).await?.is_some())
+        Ok(self
+            .repository
+            .get(&keys::removed(&self.timeline))
+            .await?
+            .is_some())
     }
 
     /// Lists the full marks, oldest first. Each hour with marks has one.
@@ -93,14 +113,26 @@ impl TimelineStore {
     /// Finds the last mark up to a time. It may be below the floor that the newest one names.
     pub async fn last_until(&self, at_millis: i64) -> Result<Option<MarkId>> {
         let is_early = |id: &MarkId| id.at_millis <= at_millis;
-        let Some(full) = self.full_marks().await?.into_iter().rfind(is_early) else { return Ok(None) };
-        Ok(self.marks_of_hour(full.hour()).await?.into_iter().rfind(is_early).max(Some(full)))
+        let Some(full) = self.full_marks().await?.into_iter().rfind(is_early) else {
+            return Ok(None);
+        };
+        Ok(self
+            .marks_of_hour(full.hour())
+            .await?
+            .into_iter()
+            .rfind(is_early)
+            .max(Some(full)))
     }
 
-    /// Finds the mark with a number. Of two with one number, the later one has replaced a failed attempt.
+    /// Finds the mark with a number. Of two with one number, the later one has replaced a failed
+    /// attempt.
     pub async fn numbered(&self, number: u64) -> Result<Option<MarkId>> {
         let mut listed = self.full_marks().await?;
-        if let Some(hour) = listed.iter().rfind(|full| full.number <= number).map(|full| full.hour()) {
+        if let Some(hour) = listed
+            .iter()
+            .rfind(|full| full.number <= number)
+            .map(|full| full.hour())
+        {
             listed.extend(self.marks_of_hour(hour).await?);
         }
         Ok(listed.into_iter().filter(|id| id.number == number).max())
@@ -120,8 +152,16 @@ impl TimelineStore {
     #[tandem_common::boxed]
     pub async fn open(&self, id: MarkId) -> Result<(Mark, Catalogue)> {
         let mark = self.mark(id).await?;
-        let first = if id.is_full { id.number } else { mark.previous_full.map_or(id.number, |full| full.number) };
-        let previous = |later: &Mark| later.previous.filter(|earlier| (first..later.id.number).contains(&earlier.number));
+        let first = if id.is_full {
+            id.number
+        } else {
+            mark.previous_full.map_or(id.number, |full| full.number)
+        };
+        let previous = |later: &Mark| {
+            later
+                .previous
+                .filter(|earlier| (first..later.id.number).contains(&earlier.number))
+        };
         let mut marks = Rewind::<Mark>::new(self.clone(), first);
         let mut chain = Vec::new();
         let mut next = previous(&mark);
@@ -132,7 +172,10 @@ impl TimelineStore {
             chain.push(read);
         }
         let mut catalogue = Catalogue::default();
-        chain.iter().rev().for_each(|earlier| catalogue.apply(earlier));
+        chain
+            .iter()
+            .rev()
+            .for_each(|earlier| catalogue.apply(earlier));
         catalogue.apply(&mark);
         Ok((mark, catalogue))
     }
@@ -151,15 +194,24 @@ impl TimelineStore {
             return Ok(part);
         }
         // Only a read of the whole object tells a missing or short one from a store that fails.
-        let whole = self.repository.get(key).await?.ok_or_else(|| damaged(key, "is missing"))?;
-        let part = whole.get(offset as usize..).and_then(|rest| rest.get(..length as usize));
-        part.map(Bytes::copy_from_slice).ok_or_else(|| damaged(key, "is cut short"))
+        let whole = self
+            .repository
+            .get(key)
+            .await?
+            .ok_or_else(|| damaged(key, "is missing"))?;
+        let part = whole
+            .get(offset as usize..)
+            .and_then(|rest| rest.get(..length as usize));
+        part.map(Bytes::copy_from_slice)
+            .ok_or_else(|| damaged(key, "is cut short"))
     }
 
     /// Writes the record of a new timeline.
     pub async fn begin(&self, timeline: &Timeline) -> Result<()> {
         let key = keys::timeline(&self.timeline);
-        self.repository.put(&key, record::encode_as(timeline.format(), &key, timeline)?).await
+        self.repository
+            .put(&key, record::encode_as(timeline.format(), &key, timeline)?)
+            .await
     }
 
     /// Writes a record at a key that is new.
@@ -170,21 +222,36 @@ impl TimelineStore {
     }
 
     /// Reads a record; `None` if it is missing or damaged.
-    pub(crate) async fn read_optional<T: DeserializeOwned + Send + 'static>(&self, key: String) -> Result<Option<T>> {
+    pub(crate) async fn read_optional<T: DeserializeOwned + Send + 'static>(
+        &self,
+        key: String,
+    ) -> Result<Option<T>> {
         match self.read(key).await {
             Err(Error::Corrupt { .. }) => Ok(None),
             read => read.map(Some),
         }
     }
 
-    pub(super) async fn read<T: DeserializeOwned + Send + 'static>(&self, key: String) -> Result<T> {
-        let bytes = self.repository.get(&key).await?.ok_or_else(|| damaged(&key, "is missing"))?;
+    pub(super) async fn read<T: DeserializeOwned + Send + 'static>(
+        &self,
+        key: String,
+    ) -> Result<T> {
+        let bytes = self
+            .repository
+            .get(&key)
+            .await?
+            .ok_or_else(|| damaged(&key, "is missing"))?;
         blocking::run(move || record::decode(&key, &bytes)).await
     }
 
     async fn list(&self, folder: &str) -> Result<Vec<MarkId>> {
-        let mut ids: Vec<MarkId> =
-            self.repository.list_children(folder).await?.iter().filter_map(|(key, _)| MarkId::of_key(&self.timeline, key)).collect();
+        let mut ids: Vec<MarkId> = self
+            .repository
+            .list_children(folder)
+            .await?
+            .iter()
+            .filter_map(|(key, _)| MarkId::of_key(&self.timeline, key))
+            .collect();
         ids.sort_unstable();
         Ok(ids)
     }
@@ -193,5 +260,10 @@ impl TimelineStore {
 /// Lists the names in a folder that can be those of timelines.
 async fn timeline_ids(repository: &Repository, folder: &str) -> Result<BTreeSet<String>> {
     let listed = repository.list_children(folder).await?;
-    Ok(listed.iter().filter_map(|(key, _)| key.strip_prefix(folder)).filter(|id| keys::is_timeline_id(id)).map(str::to_owned).collect())
+    Ok(listed
+        .iter()
+        .filter_map(|(key, _)| key.strip_prefix(folder))
+        .filter(|id| keys::is_timeline_id(id))
+        .map(str::to_owned)
+        .collect())
 }

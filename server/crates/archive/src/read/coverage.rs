@@ -1,7 +1,7 @@
 //! Waits until the archive of this cluster has the time of a request.
 //!
-//! The newest mark is up to an interval old, and a mistake is often undone sooner. An idle cluster writes no mark, so only its writer can
-//! tell that the newest one still holds.
+//! The newest mark is up to an interval old, and a mistake is often undone sooner. An idle cluster
+//! writes no mark, so only its writer can tell that the newest one still holds.
 
 use super::reach::SKEW_MILLIS;
 use super::timelines::{Period, own_timeline};
@@ -41,15 +41,17 @@ pub enum Patience {
 pub enum Coverage {
     /// It has all up to this time, in epoch milliseconds.
     Until(i64),
-    /// Nobody here can tell: another cluster writes it, it is stopped, or it lacks an index and has written no mark.
+    /// Nobody here can tell: another cluster writes it, it is stopped, or it lacks an index and has
+    /// written no mark.
     Unknown,
     /// Its writer has not come so far, for this reason.
     Behind(String),
 }
 
 impl Coverage {
-    /// Waits until the archive in the repository `name` has a time or, without one, the present. Returns at once unless this cluster or
-    /// its leader writes there, or if `timeline` names another than theirs.
+    /// Waits until the archive in the repository `name` has a time or, without one, the present.
+    /// Returns at once unless this cluster or its leader writes there, or if `timeline` names
+    /// another than theirs.
     #[tandem_common::boxed]
     pub async fn await_time(
         services: &CcrServices,
@@ -62,23 +64,36 @@ impl Coverage {
         let state = services.cluster.state();
         let began = clock::now();
         let is_other = timeline.is_some() && timeline != own_timeline(&state);
-        let is_future = at_millis.is_some_and(|millis| millis > clock::wall_millis().saturating_add(SKEW_MILLIS));
-        let Some(config) = state.archive.config.as_ref().filter(|config| config.is_on && !is_other && !is_future) else {
+        let is_future = at_millis
+            .is_some_and(|millis| millis > clock::wall_millis().saturating_add(SKEW_MILLIS));
+        let Some(config) = state
+            .archive
+            .config
+            .as_ref()
+            .filter(|config| config.is_on && !is_other && !is_future)
+        else {
             return Ok(Self::Unknown);
         };
         let repository = services.repositories.get(&state, name).await?;
         // The same place may be registered under a second name.
         match newest_millis(services, &repository).await? {
             None if config.repository != name => return Ok(Self::Unknown),
-            Some(newest) if at_millis.is_some_and(|millis| millis <= newest) => return Ok(Self::Until(newest)),
+            Some(newest) if at_millis.is_some_and(|millis| millis <= newest) => {
+                return Ok(Self::Until(newest));
+            }
             _ => {}
         }
         // Marks go by the clock of the cluster manager.
-        let now_millis = status::get(services, &context.within(DELAY_MAX)).await.progress.now_millis;
+        let now_millis = status::get(services, &context.within(DELAY_MAX))
+            .await
+            .progress
+            .now_millis;
         let due_millis = at_millis.or(now_millis).unwrap_or_else(clock::wall_millis);
         let limit = match patience {
             Patience::Full => config.interval + DELAY_MAX,
-            Patience::Brief if config.interval <= BRIEF_INTERVAL_MAX => config.interval + BRIEF_DELAY_MAX,
+            Patience::Brief if config.interval <= BRIEF_INTERVAL_MAX => {
+                config.interval + BRIEF_DELAY_MAX
+            }
             Patience::Brief => Duration::ZERO,
         };
         if patience == Patience::Full && config.interval > BRIEF_INTERVAL_MAX {
@@ -90,7 +105,14 @@ impl Coverage {
             Ok((_, phase)) => *phase == Phase::Failing && clock::now() >= began + DELAY_MAX,
         };
         let pause = (config.interval / 10).clamp(LOOK_MIN, LOOK_MAX);
-        Ok(poll_until(pause, limit, || look(services, context, &repository, due_millis), is_done).await?.0)
+        Ok(poll_until(
+            pause,
+            limit,
+            || look(services, context, &repository, due_millis),
+            is_done,
+        )
+        .await?
+        .0)
     }
 
     /// Returns the last time of which a timeline is known to have all.
@@ -108,19 +130,35 @@ impl Coverage {
             Self::Unknown if period.is_own(state) => String::new(),
             Self::Unknown | Self::Until(_) => return None,
         };
-        Some(format!("the archive reaches only to [{}], and lacks any later write or deletion{why}", iso_time(period.until_millis)))
+        Some(format!(
+            "the archive reaches only to [{}], and lacks any later write or deletion{why}",
+            iso_time(period.until_millis)
+        ))
     }
 }
 
 #[tandem_common::boxed]
-async fn look(services: &CcrServices, context: &Context, repository: &Arc<Repository>, due_millis: i64) -> Result<(Coverage, Phase)> {
-    let Status { phase, progress, .. } = status::get(services, &context.within(DELAY_MAX)).await;
+async fn look(
+    services: &CcrServices,
+    context: &Context,
+    repository: &Arc<Repository>,
+    due_millis: i64,
+) -> Result<(Coverage, Phase)> {
+    let Status {
+        phase, progress, ..
+    } = status::get(services, &context.within(DELAY_MAX)).await;
     // The time of the status stands still while an index is lacking, and a standby has none.
-    let listed = if phase == Phase::Running { None } else { newest_millis(services, repository).await? };
+    let listed = if phase == Phase::Running {
+        None
+    } else {
+        newest_millis(services, repository).await?
+    };
     let coverage = match (progress.restorable_to_millis.max(listed), progress.error) {
         (Some(millis), _) if millis > due_millis => Coverage::Until(millis),
         (_, Some(error)) => Coverage::Behind(error),
-        _ if phase == Phase::Running => Coverage::Behind("its next restore point is not written yet".to_owned()),
+        _ if phase == Phase::Running => {
+            Coverage::Behind("its next restore point is not written yet".to_owned())
+        }
         _ => Coverage::Unknown,
     };
     Ok((coverage, phase))
@@ -128,8 +166,16 @@ async fn look(services: &CcrServices, context: &Context, repository: &Arc<Reposi
 
 /// Returns the time of the newest mark that a repository has of this cluster's timeline.
 #[tandem_common::boxed]
-async fn newest_millis(services: &CcrServices, repository: &Arc<Repository>) -> Result<Option<i64>> {
-    let Some(timeline) = own_timeline(&services.cluster.state()).map(str::to_owned) else { return Ok(None) };
-    let store = TimelineStore { repository: Arc::clone(repository), timeline };
+async fn newest_millis(
+    services: &CcrServices,
+    repository: &Arc<Repository>,
+) -> Result<Option<i64>> {
+    let Some(timeline) = own_timeline(&services.cluster.state()).map(str::to_owned) else {
+        return Ok(None);
+    };
+    let store = TimelineStore {
+        repository: Arc::clone(repository),
+        timeline,
+    };
     Ok(store.newest().await?.map(|id| id.at_millis))
 }

@@ -1,4 +1,5 @@
-//! Reads an archive: which timeline, which mark, what has happened, and the shards at a mark. Nothing here writes to a repository.
+//! Reads an archive: which timeline, which mark, what has happened, and the shards at a mark.
+//! Nothing here writes to a repository.
 
 pub mod coverage;
 pub mod events;

@@ -1,8 +1,10 @@
-//! Reads the operations of a live shard from any archived time up to the present, across new bases and failovers.
+//! Reads the operations of a live shard from any archived time up to the present, across new bases
+//! and failovers.
 //!
-//! The packs have the older ones, and the translog of the primary has those that are not archived yet. A packed operation counts only if
-//! the primary's lineage has its op term, because a former leader may have archived operations that its successor never had.
-//! Both may have reached the same term, so a timeline's packs also count only up to where the primary's history forks from theirs.
+//! The packs have the older ones, and the translog of the primary has those that are not archived
+//! yet. A packed operation counts only if the primary's lineage has its op term, because a former
+//! leader may have archived operations that its successor never had. Both may have reached the same
+//! term, so a timeline's packs also count only up to where the primary's history forks from theirs.
 
 use super::reach::Extent;
 use super::trace::spans_back;
@@ -54,13 +56,22 @@ pub(crate) struct OperationReader {
 impl OperationReader {
     /// Finds the packed operations above `after`.
     #[tandem_common::boxed]
-    pub(crate) async fn open(primary: Arc<IndexShard>, timelines: Vec<SourceTimeline>, after: SeqNo) -> Result<Self> {
-        let mut reader = Self { primary, timelines, spans: Vec::new() };
+    pub(crate) async fn open(
+        primary: Arc<IndexShard>,
+        timelines: Vec<SourceTimeline>,
+        after: SeqNo,
+    ) -> Result<Self> {
+        let mut reader = Self {
+            primary,
+            timelines,
+            spans: Vec::new(),
+        };
         reader.trace(after).await?;
         Ok(reader)
     }
 
-    /// Returns consecutive operations from `from` on: at least one, if that is not above the primary's global checkpoint.
+    /// Returns consecutive operations from `from` on: at least one, if that is not above the
+    /// primary's global checkpoint.
     ///
     /// # Errors
     /// Neither the archive nor the primary has `from`; a pack is damaged.
@@ -94,15 +105,45 @@ impl OperationReader {
         let lineage = self.primary.history().lineage;
         let mut missing = None;
         let mut spans = Vec::new();
-        for (timeline, SourceTimeline { store, first_mark, .. }) in self.timelines.iter().enumerate().rev() {
-            let Some(extent) = Extent::of(store).await? else { continue };
+        for (
+            timeline,
+            SourceTimeline {
+                store, first_mark, ..
+            },
+        ) in self.timelines.iter().enumerate().rev()
+        {
+            let Some(extent) = Extent::of(store).await? else {
+                continue;
+            };
             let (_, catalogue) = store.open(extent.newest).await?;
             // The clusters of a pair have different UUIDs for one index.
-            let Some(index) = catalogue.indices.values().find(|index| index.name == shard.index) else { continue };
-            let Some(end) = catalogue.positions.get(&index.uuid).and_then(|all| all.shards.get(shard.shard as usize)) else { continue };
+            let Some(index) = catalogue
+                .indices
+                .values()
+                .find(|index| index.name == shard.index)
+            else {
+                continue;
+            };
+            let Some(end) = catalogue
+                .positions
+                .get(&index.uuid)
+                .and_then(|all| all.shards.get(shard.shard as usize))
+            else {
+                continue;
+            };
 
-            let Some(log) = catalogue.logs.get(&index.uuid).and_then(|logs| logs.get(shard.shard as usize)) else { continue };
-            let fork = lineage.forks.iter().find(|fork| fork.parent == log.history).map(|fork| fork.fork);
+            let Some(log) = catalogue
+                .logs
+                .get(&index.uuid)
+                .and_then(|logs| logs.get(shard.shard as usize))
+            else {
+                continue;
+            };
+            let fork = lineage
+                .forks
+                .iter()
+                .find(|fork| fork.parent == log.history)
+                .map(|fork| fork.fork);
             // Nothing says how much the primary shares with a history that it does not know.
             if fork.is_none() && log.history != lineage.history {
                 continue;
@@ -113,13 +154,22 @@ impl OperationReader {
                 break;
             }
             let marks = (extent.oldest.number.max(*first_mark), extent.newest);
-            for (block, span) in spans_back(store, marks, (index.uuid.clone(), shard.shard), after, last).await? {
+            for (block, span) in
+                spans_back(store, marks, (index.uuid.clone(), shard.shard), after, last).await?
+            {
                 missing = Some(SeqNo(span.first.0 - 1));
-                spans.push(PackedSpan { timeline, block, span, fork });
+                spans.push(PackedSpan {
+                    timeline,
+                    block,
+                    span,
+                    fork,
+                });
             }
         }
 
-        self.spans.retain(|known| known.span.first <= after && spans.last().is_none_or(|new| known.last() < new.last()));
+        self.spans.retain(|known| {
+            known.span.first <= after && spans.last().is_none_or(|new| known.last() < new.last())
+        });
         self.spans.extend(spans.into_iter().rev());
         Ok(())
     }
@@ -146,8 +196,10 @@ impl OperationReader {
                 if operation.seq_no < next {
                     continue;
                 }
-                let is_own = next <= history.global_checkpoint && history.lineage.op_term_at(next) == Some(operation.op_term);
-                if operation.seq_no > next || !is_own || packed.fork.is_some_and(|fork| next > fork) {
+                let is_own = next <= history.global_checkpoint
+                    && history.lineage.op_term_at(next) == Some(operation.op_term);
+                if operation.seq_no > next || !is_own || packed.fork.is_some_and(|fork| next > fork)
+                {
                     return Ok(operations);
                 }
                 next = next.next();
@@ -163,10 +215,23 @@ impl OperationReader {
         let block = packed.block.clone();
         let span = packed.span;
         let cipher = timeline.key.as_ref().map(Key::data_cipher);
-        let stored = timeline.store.pack_range(&block.key, block.offset, block.length).await?;
+        let stored = timeline
+            .store
+            .pack_range(&block.key, block.offset, block.length)
+            .await?;
         blocking::run(move || {
-            let operations = read_span(&block.decode(&stored, cipher.as_ref())?, span.skip, span.first, span.count);
-            operations.ok_or_else(|| damaged(&block.key, "does not hold the operations that its restore point names"))
+            let operations = read_span(
+                &block.decode(&stored, cipher.as_ref())?,
+                span.skip,
+                span.first,
+                span.count,
+            );
+            operations.ok_or_else(|| {
+                damaged(
+                    &block.key,
+                    "does not hold the operations that its restore point names",
+                )
+            })
         })
         .await
     }

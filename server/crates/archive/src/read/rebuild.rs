@@ -1,4 +1,5 @@
-//! Rebuilds one shard: copies its base, and then takes the operations from the packs as a follower takes them from its leader.
+//! Rebuilds one shard: copies its base, and then takes the operations from the packs as a follower
+//! takes them from its leader.
 
 use super::READS_MAX;
 use super::logs::{Logs, ShardWay};
@@ -33,11 +34,13 @@ const PAUSE_MAX: Duration = Duration::from_millis(100);
 struct BlockKey(u32);
 
 impl Logs {
-    /// Builds a shard in the empty folder of `open`, up to the operation `up_to` or else to the mark. It is then an active follower in the
-    /// history that it had. On error it is closed, and the caller removes the folder.
+    /// Builds a shard in the empty folder of `open`, up to the operation `up_to` or else to the
+    /// mark. It is then an active follower in the history that it had. On error it is closed, and
+    /// the caller removes the folder.
     ///
     /// # Errors
-    /// `Error::Corrupt` with the key of an object that is missing, damaged or foreign; `up_to` is not between the base and the mark.
+    /// `Error::Corrupt` with the key of an object that is missing, damaged or foreign; `up_to` is
+    /// not between the base and the mark.
     #[tandem_common::boxed]
     pub async fn rebuild(
         &self,
@@ -46,10 +49,16 @@ impl Logs {
         open: OpenShard,
         progress: &RecoveryProgress,
     ) -> Result<Arc<IndexShard>> {
-        let reachable = |way: &&ShardWay| up_to.is_none_or(|up_to| (way.start..=way.end.seq_no).contains(&up_to));
+        let reachable = |way: &&ShardWay| {
+            up_to.is_none_or(|up_to| (way.start..=way.end.seq_no).contains(&up_to))
+        };
         let way = self.shards.get(key).filter(reachable);
-        let way =
-            way.ok_or_else(|| Error::IllegalState { reason: format!("the restore point does not have {} at that operation", open.shard) })?;
+        let way = way.ok_or_else(|| Error::IllegalState {
+            reason: format!(
+                "the restore point does not have {} at that operation",
+                open.shard
+            ),
+        })?;
         let shard = match &way.log.base {
             Base::Stored(base) => self.copy_base(way, base, open, progress).await?,
             Base::Empty | Base::Awaited(_) => {
@@ -57,7 +66,10 @@ impl Logs {
                 IndexShard::create(open, way.log.base_history().clone()).await?
             }
         };
-        if let Err(error) = self.replay(way, up_to.unwrap_or(way.end.seq_no), &shard, progress).await {
+        if let Err(error) = self
+            .replay(way, up_to.unwrap_or(way.end.seq_no), &shard, progress)
+            .await
+        {
             if let Err(error) = shard.close().await {
                 log::debug!(shard = %shard.shard_id(), %error, "a shard that was not rebuilt did not close cleanly");
             }
@@ -67,27 +79,58 @@ impl Logs {
     }
 
     #[tandem_common::boxed]
-    async fn copy_base(&self, way: &ShardWay, base: &StoredBase, open: OpenShard, progress: &RecoveryProgress) -> Result<Arc<IndexShard>> {
+    async fn copy_base(
+        &self,
+        way: &ShardWay,
+        base: &StoredBase,
+        open: OpenShard,
+        progress: &RecoveryProgress,
+    ) -> Result<Arc<IndexShard>> {
         let record = self.store.base(base).await?;
-        if record.checkpoint != base.checkpoint || record.lineage.history != *way.log.base_history() {
-            return Err(damaged(&base.record, "is not the base that its restore point names"));
+        if record.checkpoint != base.checkpoint || record.lineage.history != *way.log.base_history()
+        {
+            return Err(damaged(
+                &base.record,
+                "is not the base that its restore point names",
+            ));
         }
-        copy_commit(&self.store.repository, record, self.cipher.as_ref(), open, progress).await
+        copy_commit(
+            &self.store.repository,
+            record,
+            self.cipher.as_ref(),
+            open,
+            progress,
+        )
+        .await
     }
 
     #[tandem_common::boxed]
-    async fn replay(&self, way: &ShardWay, up_to: SeqNo, shard: &IndexShard, progress: &RecoveryProgress) -> Result<()> {
+    async fn replay(
+        &self,
+        way: &ShardWay,
+        up_to: SeqNo,
+        shard: &IndexShard,
+        progress: &RecoveryProgress,
+    ) -> Result<()> {
         if !way.log.forks.is_empty() {
             let mut lineage = shard.history().lineage;
             lineage.forks.extend(way.log.forks.iter().cloned());
             lineage.history = way.log.history.clone();
             // The shard has no operation above its base, so none is saved to a file.
-            shard.follow_fork(&lineage, way.start, PathBuf::new()).await?;
+            shard
+                .follow_fork(&lineage, way.start, PathBuf::new())
+                .await?;
         }
         // The term of a follower only fences, and nobody else knows of this copy.
-        shard.activate_follower(PrimaryTerm(1), &BTreeSet::new()).await?;
+        shard
+            .activate_follower(PrimaryTerm(1), &BTreeSet::new())
+            .await?;
         let needed = &way.spans[..way.spans.partition_point(|span| span.first <= up_to)];
-        let largest = needed.iter().map(|span| self.blocks[span.block as usize].length).max().unwrap_or(0);
+        let largest = needed
+            .iter()
+            .map(|span| self.blocks[span.block as usize].length)
+            .max()
+            .unwrap_or(0);
         let ahead = ((AHEAD_BYTES / largest.max(1)) as usize).clamp(1, READS_MAX);
         let mapping_version = shard.mapping().version;
         let mut batch = Vec::new();
@@ -101,7 +144,10 @@ impl Logs {
                         continue;
                     }
                     if operation.mapping_version > mapping_version {
-                        return Err(damaged(&self.blocks[span.block as usize].key, "needs a later mapping than its restore point has"));
+                        return Err(damaged(
+                            &self.blocks[span.block as usize].key,
+                            "needs a later mapping than its restore point has",
+                        ));
                     }
                     last = operation.seq_no;
                     bytes += operation.bytes();
@@ -114,29 +160,50 @@ impl Logs {
             }
         }
         append(shard, &batch, progress).await?;
-        let is_same_operation = up_to == way.start || up_to < way.end.seq_no || shard.op_term_at(up_to) == Some(way.end.op_term);
+        let is_same_operation = up_to == way.start
+            || up_to < way.end.seq_no
+            || shard.op_term_at(up_to) == Some(way.end.op_term);
         if shard.max_seq_no() != up_to || !is_same_operation {
             return Err(Error::Corrupt {
-                reason: format!("the packs do not lead {} to operation [{up_to}] of the restore point", shard.shard_id()),
+                reason: format!(
+                    "the packs do not lead {} to operation [{up_to}] of the restore point",
+                    shard.shard_id()
+                ),
             });
         }
         Ok(())
     }
 
-    /// Returns the bytes of a block. The first shard that asks reads it for all. `None` if that has failed.
+    /// Returns the bytes of a block. The first shard that asks reads it for all. `None` if that has
+    /// failed.
     async fn fetch(&self, position: u32) -> Option<Bytes> {
         let block = &self.blocks[position as usize];
-        let read = || self.store.repository.get_range(&block.key, block.offset, block.length.max(1));
+        let read = || {
+            self.store
+                .repository
+                .get_range(&block.key, block.offset, block.length.max(1))
+        };
         if self.shards.len() == 1 {
             return read().await.ok();
         }
-        let cell = self.fetched.get(BlockKey(position), |_| block.length as usize, || Ok::<_, Error>(OnceCell::<Bytes>::new())).ok()?;
+        let cell = self
+            .fetched
+            .get(
+                BlockKey(position),
+                |_| block.length as usize,
+                || Ok::<_, Error>(OnceCell::<Bytes>::new()),
+            )
+            .ok()?;
         cell.get_or_try_init(read).await.ok().cloned()
     }
 
     /// Returns the operations of a span, from what [`Self::fetch`] has read if that is good.
     #[tandem_common::boxed]
-    async fn operations(&self, span: SpanLocation, fetched: Option<Bytes>) -> Result<Vec<LoggedOperation>> {
+    async fn operations(
+        &self,
+        span: SpanLocation,
+        fetched: Option<Bytes>,
+    ) -> Result<Vec<LoggedOperation>> {
         if let Some(stored) = fetched
             && let Ok(operations) = self.decode(span, stored).await
         {
@@ -144,7 +211,10 @@ impl Logs {
         }
         // A read of its own mends a failed transfer, or says what is wrong with the object.
         let block = &self.blocks[span.block as usize];
-        let stored = self.store.pack_range(&block.key, block.offset, block.length).await?;
+        let stored = self
+            .store
+            .pack_range(&block.key, block.offset, block.length)
+            .await?;
         self.decode(span, stored).await
     }
 
@@ -152,18 +222,38 @@ impl Logs {
         let block = self.blocks[span.block as usize].clone();
         let cipher = self.cipher.clone();
         blocking::run(move || {
-            let operations = read_span(&block.decode(&stored, cipher.as_ref())?, span.skip, span.first, span.count);
-            operations.ok_or_else(|| damaged(&block.key, "does not hold the operations that its restore point names"))
+            let operations = read_span(
+                &block.decode(&stored, cipher.as_ref())?,
+                span.skip,
+                span.first,
+                span.count,
+            );
+            operations.ok_or_else(|| {
+                damaged(
+                    &block.key,
+                    "does not hold the operations that its restore point names",
+                )
+            })
         })
         .await
     }
 }
 
 /// Appends operations once the indexing buffer has room for them.
-async fn append(shard: &IndexShard, operations: &[LoggedOperation], progress: &RecoveryProgress) -> Result<()> {
+async fn append(
+    shard: &IndexShard,
+    operations: &[LoggedOperation],
+    progress: &RecoveryProgress,
+) -> Result<()> {
     let deadline = clock::now() + BATCH_LIMIT;
-    let is_full = |error: &Error| matches!(error, Error::Rejected { .. }) && clock::now() < deadline;
-    retry(Backoff::new(PAUSE_FIRST, PAUSE_MAX, Duration::ZERO), || shard.append_replicated(operations.to_vec(), deadline), is_full).await?;
+    let is_full =
+        |error: &Error| matches!(error, Error::Rejected { .. }) && clock::now() < deadline;
+    retry(
+        Backoff::new(PAUSE_FIRST, PAUSE_MAX, Duration::ZERO),
+        || shard.append_replicated(operations.to_vec(), deadline),
+        is_full,
+    )
+    .await?;
     progress.add_operations(operations.len() as u64);
     Ok(())
 }

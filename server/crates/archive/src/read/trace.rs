@@ -1,7 +1,10 @@
-//! Traces the operations of some shards back from a mark to their bases, and proves that they have no hole. It keeps nothing of what it
-//! has passed, and reads a pack index in place of its marks.
+//! Traces the operations of some shards back from a mark to their bases, and proves that they have
+//! no hole. It keeps nothing of what it has passed, and reads a pack index in place of its marks.
 
-use crate::format::{BlockLocation, Catalogue, MarkId, Pack, PackIndex, Rewind, SpanLocation, TimelineStore, damaged, keys};
+use crate::format::{
+    BlockLocation, Catalogue, MarkId, Pack, PackIndex, Rewind, SpanLocation, TimelineStore,
+    damaged, keys,
+};
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::{IndexUuid, Result, SeqNo, blocking};
@@ -15,9 +18,11 @@ pub(super) struct Trace {
     next: Option<MarkId>,
     marks: Rewind<MarkPacks>,
     pub(super) ranges: Vec<LogRange>,
-    /// The ranges that are not found yet, as positions in `ranges`, by the index and shard that they have in this timeline.
+    /// The ranges that are not found yet, as positions in `ranges`, by the index and shard that
+    /// they have in this timeline.
     open: BTreeMap<IndexUuid, BTreeMap<u32, usize>>,
-    /// Reused for every pack index. Otherwise each thread that has decoded one would keep megabytes of freed memory.
+    /// Reused for every pack index. Otherwise each thread that has decoded one would keep megabytes
+    /// of freed memory.
     buffer: Vec<u8>,
 }
 
@@ -42,7 +47,8 @@ pub(super) struct LogRange {
 #[derive(Default)]
 pub(super) struct Found {
     pub(super) blocks: Vec<BlockLocation>,
-    /// The spans in these blocks, each with the position of its range. Those of one range are newest first.
+    /// The spans in these blocks, each with the position of its range. Those of one range are
+    /// newest first.
     pub(super) spans: Vec<(usize, SpanLocation)>,
 }
 
@@ -53,35 +59,72 @@ struct MarkPacks {
     packs: Vec<Pack>,
 }
 
-/// Returns a trace for each timeline that has operations of `shards`. The mark `id` has this catalogue.
+/// Returns a trace for each timeline that has operations of `shards`. The mark `id` has this
+/// catalogue.
 ///
 /// # Errors
 /// One of the shards has no base.
-pub(super) fn traces(store: &TimelineStore, id: MarkId, catalogue: &Catalogue, shards: &BTreeSet<ShardKey>) -> Result<Vec<Trace>> {
+pub(super) fn traces(
+    store: &TimelineStore,
+    id: MarkId,
+    catalogue: &Catalogue,
+    shards: &BTreeSet<ShardKey>,
+) -> Result<Vec<Trace>> {
     let mut by_mark = BTreeMap::<(&String, MarkId), Vec<LogRange>>::new();
     for (uuid, number, log, end) in catalogue.shards() {
         let shard = (uuid.clone(), number);
         if !shards.contains(&shard) {
             continue;
         }
-        let name = catalogue.indices.get(uuid).map_or(uuid.as_str(), |index| index.name.as_str());
-        let base = log.base.checkpoint().filter(|checkpoint| *checkpoint <= end.seq_no);
-        let mut after = base.ok_or_else(|| damaged(&id.key(&store.timeline), format!("lacks a base of [{name}][{number}]")))?;
-        let inherited = log.inherited.iter().map(|part| (&part.timeline, part.mark, &part.index, part.since, part.last));
-        for (timeline, mark, index, since, last) in inherited.chain([(&store.timeline, id, uuid, log.since, end.seq_no)]) {
+        let name = catalogue
+            .indices
+            .get(uuid)
+            .map_or(uuid.as_str(), |index| index.name.as_str());
+        let base = log
+            .base
+            .checkpoint()
+            .filter(|checkpoint| *checkpoint <= end.seq_no);
+        let mut after = base.ok_or_else(|| {
+            damaged(
+                &id.key(&store.timeline),
+                format!("lacks a base of [{name}][{number}]"),
+            )
+        })?;
+        let inherited = log.inherited.iter().map(|part| {
+            (
+                &part.timeline,
+                part.mark,
+                &part.index,
+                part.since,
+                part.last,
+            )
+        });
+        for (timeline, mark, index, since, last) in
+            inherited.chain([(&store.timeline, id, uuid, log.since, end.seq_no)])
+        {
             if last > after {
-                let range =
-                    LogRange { shard: shard.clone(), last, after, missing: last, since, index_name: name.to_owned(), index: index.clone() };
+                let range = LogRange {
+                    shard: shard.clone(),
+                    last,
+                    after,
+                    missing: last,
+                    since,
+                    index_name: name.to_owned(),
+                    index: index.clone(),
+                };
                 by_mark.entry((timeline, mark)).or_default().push(range);
                 after = last;
             }
         }
     }
-    Ok(by_mark.into_iter().map(|((timeline, mark), ranges)| Trace::new(store.sibling(timeline), mark, ranges)).collect())
+    Ok(by_mark
+        .into_iter()
+        .map(|((timeline, mark), ranges)| Trace::new(store.sibling(timeline), mark, ranges))
+        .collect())
 }
 
-/// Returns the spans of one shard above `after` and up to `last`, newest first, for as far as they have no hole. It goes back through
-/// the marks from `newest` to that with the number `since`.
+/// Returns the spans of one shard above `after` and up to `last`, newest first, for as far as they
+/// have no hole. It goes back through the marks from `newest` to that with the number `since`.
 #[tandem_common::boxed]
 pub(super) async fn spans_back(
     store: &TimelineStore,
@@ -91,7 +134,15 @@ pub(super) async fn spans_back(
     mut last: SeqNo,
 ) -> Result<Vec<(BlockLocation, SpanLocation)>> {
     let index = shard.0.clone();
-    let range = LogRange { shard, last, after, missing: last, since, index_name: index.to_string(), index };
+    let range = LogRange {
+        shard,
+        last,
+        after,
+        missing: last,
+        since,
+        index_name: index.to_string(),
+        index,
+    };
     let mut trace = Trace::new(store.clone(), newest, vec![range]);
     let mut spans = Vec::new();
     while trace.next.is_some_and(|id| id.number >= since)
@@ -100,7 +151,10 @@ pub(super) async fn spans_back(
         for (_, span) in found.spans {
             let count = (last.0 - span.first.0 + 1) as u32;
             last = SeqNo(span.first.0 - 1);
-            spans.push((found.blocks[span.block as usize].clone(), SpanLocation { count, ..span }));
+            spans.push((
+                found.blocks[span.block as usize].clone(),
+                SpanLocation { count, ..span },
+            ));
         }
     }
     Ok(spans)
@@ -110,21 +164,41 @@ impl Trace {
     fn new(store: TimelineStore, start: MarkId, ranges: Vec<LogRange>) -> Self {
         let mut open = BTreeMap::<IndexUuid, BTreeMap<u32, usize>>::new();
         for (position, range) in ranges.iter().enumerate() {
-            open.entry(range.index.clone()).or_default().insert(range.shard.1, position);
+            open.entry(range.index.clone())
+                .or_default()
+                .insert(range.shard.1, position);
         }
-        let first = ranges.iter().map(|range| range.since).min().unwrap_or(start.number);
-        Self { marks: Rewind::new(store.clone(), first), store, start, next: Some(start), ranges, open, buffer: Vec::new() }
+        let first = ranges
+            .iter()
+            .map(|range| range.since)
+            .min()
+            .unwrap_or(start.number);
+        Self {
+            marks: Rewind::new(store.clone(), first),
+            store,
+            start,
+            next: Some(start),
+            ranges,
+            open,
+            buffer: Vec::new(),
+        }
     }
 
-    /// Goes back by one mark, or by those of a pack index. Returns `None` once every operation is found.
+    /// Goes back by one mark, or by those of a pack index. Returns `None` once every operation is
+    /// found.
     ///
     /// # Errors
     /// `Error::Corrupt`: a mark is missing or damaged, or no mark has an operation.
     #[tandem_common::boxed]
     pub(super) async fn step(&mut self) -> Result<Option<Found>> {
-        let Some(range) = self.ranges.iter().find(|range| range.missing > range.after) else { return Ok(None) };
+        let Some(range) = self.ranges.iter().find(|range| range.missing > range.after) else {
+            return Ok(None);
+        };
         let Some(id) = self.next.filter(|id| id.number >= range.since) else {
-            let detail = format!("lacks operation [{}] of [{}][{}]", range.missing, range.index_name, range.shard.1);
+            let detail = format!(
+                "lacks operation [{}] of [{}][{}]",
+                range.missing, range.index_name, range.shard.1
+            );
             return Err(damaged(&self.start.key(&self.store.timeline), detail));
         };
         let index = self.pack_index(id).await?;
@@ -148,10 +222,18 @@ impl Trace {
     /// Reads what a pack index says of the traced indices; `None` if it is missing or damaged.
     async fn stored_index(&mut self, id: MarkId) -> Result<Option<PackIndex>> {
         let key = keys::pack_index(&self.store.timeline, id);
-        let Some(bytes) = self.store.repository.get(&key).await? else { return Ok(None) };
+        let Some(bytes) = self.store.repository.get(&key).await? else {
+            return Ok(None);
+        };
         let indices: BTreeSet<IndexUuid> = self.open.keys().cloned().collect();
         let mut buffer = std::mem::take(&mut self.buffer);
-        let (index, buffer) = blocking::run(move || Ok((PackIndex::decode_only(&indices, &mut buffer, &key, &bytes), buffer))).await?;
+        let (index, buffer) = blocking::run(move || {
+            Ok((
+                PackIndex::decode_only(&indices, &mut buffer, &key, &bytes),
+                buffer,
+            ))
+        })
+        .await?;
         self.buffer = buffer;
         Ok(index)
     }
@@ -160,10 +242,16 @@ impl Trace {
         let mut found = Found::default();
         let mut renumbered: Vec<Option<u32>> = vec![None; index.blocks.len()];
         for (uuid, spans) in &index.spans {
-            let Some(open) = self.open.get_mut(uuid) else { continue };
+            let Some(open) = self.open.get_mut(uuid) else {
+                continue;
+            };
             for span in spans.iter().rev() {
-                let Some(position) = open.get(&span.shard).copied() else { continue };
-                let Some(location) = index.blocks.get(span.block as usize) else { continue };
+                let Some(position) = open.get(&span.shard).copied() else {
+                    continue;
+                };
+                let Some(location) = index.blocks.get(span.block as usize) else {
+                    continue;
+                };
                 let range = &mut self.ranges[position];
                 if location.mark < range.since || !span.contains(range.missing) {
                     continue;
@@ -176,7 +264,9 @@ impl Trace {
                     found.blocks.push(location.clone());
                     found.blocks.len() as u32 - 1
                 });
-                found.spans.push((position, SpanLocation { block, ..*span }));
+                found
+                    .spans
+                    .push((position, SpanLocation { block, ..*span }));
             }
         }
         found

@@ -1,5 +1,5 @@
-//! Verifies in constant memory that the repository has every object from which some shards are rebuilt. Contents are checked only when
-//! they are read.
+//! Verifies in constant memory that the repository has every object from which some shards are
+//! rebuilt. Contents are checked only when they are read.
 
 use super::READS_MAX;
 use super::trace::traces;
@@ -23,12 +23,19 @@ pub enum Depth {
     Full,
 }
 
-/// Checks that every file and pack of `shards` at the mark `id`, which has this catalogue, is there and long enough.
+/// Checks that every file and pack of `shards` at the mark `id`, which has this catalogue, is there
+/// and long enough.
 ///
 /// # Errors
 /// `Error::Corrupt` with the key of one that is not, or of a mark that is missing or damaged.
 #[tandem_common::boxed]
-pub async fn verify(store: &TimelineStore, id: MarkId, catalogue: &Catalogue, shards: &BTreeSet<ShardKey>, depth: Depth) -> Result<()> {
+pub async fn verify(
+    store: &TimelineStore,
+    id: MarkId,
+    catalogue: &Catalogue,
+    shards: &BTreeSet<ShardKey>,
+    depth: Depth,
+) -> Result<()> {
     verify_logs(store, id, catalogue, shards, depth).await?;
     match broken_bases(store, catalogue, shards).await?.pop_first() {
         Some((_, reason)) => Err(Error::Corrupt { reason }),
@@ -49,7 +56,11 @@ pub async fn verify_logs(
     depth: Depth,
 ) -> Result<()> {
     for mut trace in traces(store, id, catalogue, shards)? {
-        let mut probes_left = if depth == Depth::Full { usize::MAX } else { QUICK_PROBES_MAX };
+        let mut probes_left = if depth == Depth::Full {
+            usize::MAX
+        } else {
+            QUICK_PROBES_MAX
+        };
         let mut packs = BTreeMap::<String, u64>::new();
         while let Some(found) = trace.step().await? {
             for block in found.blocks {
@@ -75,8 +86,15 @@ pub async fn broken_bases(
     catalogue: &Catalogue,
     shards: &BTreeSet<ShardKey>,
 ) -> Result<BTreeMap<IndexUuid, String>> {
-    let is_encrypted = store.record().await?.is_some_and(|record| record.is_encrypted);
-    let stored_length: fn(u64) -> u64 = if is_encrypted { Cipher::stored_length } else { std::convert::identity };
+    let is_encrypted = store
+        .record()
+        .await?
+        .is_some_and(|record| record.is_encrypted);
+    let stored_length: fn(u64) -> u64 = if is_encrypted {
+        Cipher::stored_length
+    } else {
+        std::convert::identity
+    };
     let mut bases = Vec::new();
     for (uuid, shard, log, _) in catalogue.shards() {
         if let Base::Stored(base) = &log.base
@@ -98,14 +116,26 @@ pub async fn broken_bases(
 
 /// `packs` has the least length of each.
 #[tandem_common::boxed]
-async fn verify_packs(store: &TimelineStore, packs: BTreeMap<String, u64>, probes_left: &mut usize) -> Result<()> {
+async fn verify_packs(
+    store: &TimelineStore,
+    packs: BTreeMap<String, u64>,
+    probes_left: &mut usize,
+) -> Result<()> {
     let mut by_folder = BTreeMap::<String, Vec<(String, u64)>>::new();
     for (key, length) in packs.into_iter().rev() {
-        by_folder.entry(folder_of(&key)).or_default().push((key, length));
+        by_folder
+            .entry(folder_of(&key))
+            .or_default()
+            .push((key, length));
     }
     for (folder, mut doubtful) in by_folder.into_iter().rev() {
         if doubtful.len() > READS_MAX {
-            let listed: BTreeMap<String, Option<u64>> = store.repository.list_children(&folder).await?.into_iter().collect();
+            let listed: BTreeMap<String, Option<u64>> = store
+                .repository
+                .list_children(&folder)
+                .await?
+                .into_iter()
+                .collect();
             // A listing may lie, so the object has the last word.
             doubtful.retain(|(key, length)| match listed.get(key) {
                 None => true,
@@ -131,7 +161,11 @@ async fn verify_packs(store: &TimelineStore, packs: BTreeMap<String, u64>, probe
 }
 
 #[tandem_common::boxed]
-async fn verify_base(store: &TimelineStore, base: &StoredBase, stored_length: fn(u64) -> u64) -> Result<()> {
+async fn verify_base(
+    store: &TimelineStore,
+    base: &StoredBase,
+    stored_length: fn(u64) -> u64,
+) -> Result<()> {
     let mut files = store.base(base).await?.files;
     files.retain(|file| file.length > 0);
     let folders: BTreeSet<String> = files.iter().map(|file| folder_of(&file.key)).collect();
@@ -147,7 +181,14 @@ async fn verify_base(store: &TimelineStore, base: &StoredBase, stored_length: fn
         }
         let last_byte = store.repository.get_range(&file.key, length - 1, 1).await;
         if !last_byte.is_ok_and(|byte| byte.len() == 1) {
-            return Err(damaged(&file.key, if found.is_some() { "is cut short" } else { "is missing" }));
+            return Err(damaged(
+                &file.key,
+                if found.is_some() {
+                    "is cut short"
+                } else {
+                    "is missing"
+                },
+            ));
         }
     }
     Ok(())

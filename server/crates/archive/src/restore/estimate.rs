@@ -3,8 +3,8 @@
 use std::time::Duration;
 use tandem_state::archive_restores::RestoreWork;
 
-/// What the estimate assumes: the bytes of bases that a node copies in a second, the operations that a shard replays in a second, and how
-/// many shards of a node do so side by side.
+/// What the estimate assumes: the bytes of bases that a node copies in a second, the operations
+/// that a shard replays in a second, and how many shards of a node do so side by side.
 const BYTES_PER_SECOND: u64 = 80 << 20;
 const OPERATIONS_PER_SECOND: u64 = 10_000;
 const SHARDS_PER_NODE: u64 = 2;
@@ -23,13 +23,18 @@ fn replay_millis(work: RestoreWork) -> f64 {
 
 /// Returns the milliseconds of one node that some work takes at the assumed rates.
 fn cost(work: RestoreWork) -> f64 {
-    copy_millis(work) + replay_millis(work) / SHARDS_PER_NODE as f64 + (u64::from(work.shards) * MILLIS_PER_SHARD) as f64
+    copy_millis(work)
+        + replay_millis(work) / SHARDS_PER_NODE as f64
+        + (u64::from(work.shards) * MILLIS_PER_SHARD) as f64
 }
 
 /// Estimates how long some shards take. No shard is shared between nodes.
 pub(super) fn time_of(shards: &[RestoreWork], nodes: usize) -> Duration {
     let all: f64 = shards.iter().copied().map(cost).sum();
-    let longest = shards.iter().map(|shard| copy_millis(*shard) + replay_millis(*shard)).fold(0.0, f64::max);
+    let longest = shards
+        .iter()
+        .map(|shard| copy_millis(*shard) + replay_millis(*shard))
+        .fold(0.0, f64::max);
     Duration::from_millis((all / nodes.max(1) as f64).max(longest) as u64)
 }
 
@@ -43,7 +48,10 @@ pub(super) struct Costs {
 
 impl Costs {
     pub(super) fn of(work: RestoreWork) -> Self {
-        Self { copying: copy_millis(work), other: cost(work) - copy_millis(work) }
+        Self {
+            copying: copy_millis(work),
+            other: cost(work) - copy_millis(work),
+        }
     }
 
     pub(super) fn add(&mut self, other: Self) {
@@ -56,7 +64,8 @@ impl Costs {
     }
 }
 
-/// Estimates how long the work `left` takes, if `done` has taken `elapsed`. Before anything is done, the assumed rates count.
+/// Estimates how long the work `left` takes, if `done` has taken `elapsed`. Before anything is
+/// done, the assumed rates count.
 pub(super) fn time_left(done: Costs, left: Costs, elapsed: Duration, nodes: usize) -> Duration {
     let elapsed = elapsed.as_millis() as f64;
     let nodes = nodes.max(1) as f64;
@@ -65,11 +74,16 @@ pub(super) fn time_left(done: Costs, left: Costs, elapsed: Duration, nodes: usiz
     }
     let at_common_rate = left.total() * elapsed / done.total();
 
-    // The link to a repository can be far slower than assumed, which a fast replay would hide in a common rate. The first few bytes say
-    // nothing about it, because a slow replay of one shard may have taken all the time so far.
+    // The link to a repository can be far slower than assumed, which a fast replay would hide in a
+    // common rate. The first few bytes say nothing about it, because a slow replay of one shard may
+    // have taken all the time so far.
     let has_sample = done.copying > COPIED_SHARE_MIN * (done.copying + left.copying);
     let spent_copying = (elapsed - done.other * SHARDS_PER_NODE as f64).max(0.0);
-    let at_copy_rate = if has_sample { left.copying * spent_copying / done.copying } else { 0.0 };
+    let at_copy_rate = if has_sample {
+        left.copying * spent_copying / done.copying
+    } else {
+        0.0
+    };
     Duration::from_millis(at_common_rate.max(at_copy_rate) as u64)
 }
 
@@ -79,33 +93,62 @@ mod tests {
 
     #[test]
     fn more_nodes_help_only_as_far_as_there_are_shards() {
-        let shard = RestoreWork { shards: 1, bytes: BYTES_PER_SECOND, operations: 2 * OPERATIONS_PER_SECOND };
+        let shard = RestoreWork {
+            shards: 1,
+            bytes: BYTES_PER_SECOND,
+            operations: 2 * OPERATIONS_PER_SECOND,
+        };
         for (shards, nodes, seconds) in [(0, 1, 0), (1, 3, 3), (6, 1, 12), (6, 3, 4), (6, 12, 3)] {
-            assert_eq!(time_of(&vec![shard; shards], nodes).as_secs(), seconds, "{shards} {nodes}");
+            assert_eq!(
+                time_of(&vec![shard; shards], nodes).as_secs(),
+                seconds,
+                "{shards} {nodes}"
+            );
         }
     }
 
     fn copying(millis: f64) -> Costs {
-        Costs { copying: millis, other: 0.0 }
+        Costs {
+            copying: millis,
+            other: 0.0,
+        }
     }
 
     #[test]
     fn a_fast_replay_does_not_hide_a_slow_link() {
-        let done = Costs { copying: 10.0, other: 1_000.0 };
-        assert_eq!(time_left(done, copying(200.0), Duration::from_secs(5), 1).as_secs(), 60);
+        let done = Costs {
+            copying: 10.0,
+            other: 1_000.0,
+        };
+        assert_eq!(
+            time_left(done, copying(200.0), Duration::from_secs(5), 1).as_secs(),
+            60
+        );
     }
 
     #[test]
     fn a_long_replay_at_the_start_is_not_taken_for_a_slow_link() {
-        let done = Costs { copying: 100.0, other: 15_000.0 };
-        assert!(time_left(done, copying(128_000.0), Duration::from_secs(40), 3) < Duration::from_secs(400));
+        let done = Costs {
+            copying: 100.0,
+            other: 15_000.0,
+        };
+        assert!(
+            time_left(done, copying(128_000.0), Duration::from_secs(40), 3)
+                < Duration::from_secs(400)
+        );
     }
 
     #[test]
     fn the_time_left_follows_the_rate_so_far() {
         for (done, elapsed, seconds) in [(0.0, 5, 3), (1_000.0, 1, 9), (1_000.0, 10, 90)] {
             assert_eq!(
-                time_left(copying(done), copying(9_000.0), Duration::from_secs(elapsed), 3).as_secs(),
+                time_left(
+                    copying(done),
+                    copying(9_000.0),
+                    Duration::from_secs(elapsed),
+                    3
+                )
+                .as_secs(),
                 seconds,
                 "{done} in {elapsed}"
             );

@@ -17,7 +17,9 @@ use tandem_script::renaming::Renaming;
 use tandem_state::archive_restores::Replay;
 use tandem_state::lifecycle::ManagedIndex;
 use tandem_state::snapshots::SnapshotSource;
-use tandem_state::{ClusterState, IndexMetadata, IndexOrigin, IndexState, ShardMetadata, index_names, write_aliases};
+use tandem_state::{
+    ClusterState, IndexMetadata, IndexOrigin, IndexState, ShardMetadata, index_names, write_aliases,
+};
 
 /// An index in a plan.
 #[derive(Clone, Debug)]
@@ -71,14 +73,23 @@ impl Selection<'_> {
         for (selected, uuid, mark) in self.resolve_names().await? {
             let name = selected.renamed(renaming)?;
             if selected.would_be_exposed_as(&name, &request.indices) {
-                found.left_out.push((selected.name, "under another name, the saved objects of all users would be readable".to_owned()));
+                found.left_out.push((
+                    selected.name,
+                    "under another name, the saved objects of all users would be readable"
+                        .to_owned(),
+                ));
                 continue;
             }
             if !names.insert(name.clone()) {
-                return Err(refusal(format!("more than one index is renamed to [{name}]")));
+                return Err(refusal(format!(
+                    "more than one index is renamed to [{name}]"
+                )));
             }
             if request.is_whole() && index_names::exists(state, &name) {
-                found.left_out.push((name, "this cluster has an index of that name already".to_owned()));
+                found.left_out.push((
+                    name,
+                    "this cluster has an index of that name already".to_owned(),
+                ));
                 continue;
             }
             check_name(state, &name, &selected.name, mark)?;
@@ -88,7 +99,9 @@ impl Selection<'_> {
                 Err(reason) => {
                     let name = selected.name;
                     let others = &self.others;
-                    let whole = last_whole::time_advice(state, Arc::clone(&self.store.repository), request).await;
+                    let whole =
+                        last_whole::time_advice(state, Arc::clone(&self.store.repository), request)
+                            .await;
                     return Err(refusal(format!(
                         "[{name}] cannot be restored: {reason}{whole}. Choose another time, or set [partial]{others}"
                     )));
@@ -96,7 +109,10 @@ impl Selection<'_> {
             }
         }
         self.spare_write_indices(&mut found.restored);
-        for Restored { index, archived, .. } in &mut found.restored {
+        for Restored {
+            index, archived, ..
+        } in &mut found.restored
+        {
             restrictions::keep(state, &archived.name, archived.aliases.keys(), index);
         }
         Ok(found)
@@ -110,25 +126,43 @@ impl Selection<'_> {
         let mut holders = BTreeMap::<&String, Vec<Option<bool>>>::new();
         for index in state.indices.values() {
             taken.extend(write_aliases::of(index));
-            index.aliases.iter().for_each(|(alias, metadata)| holders.entry(alias).or_default().push(metadata.is_write_index));
+            index.aliases.iter().for_each(|(alias, metadata)| {
+                holders
+                    .entry(alias)
+                    .or_default()
+                    .push(metadata.is_write_index)
+            });
         }
         for Restored { index, .. } in restored.iter_mut().rev() {
             // An alias of one index writes to it without saying so, and would stop if it had two.
-            for (alias, _) in holders.iter().filter(|(_, flags)| flags[..] == [None] && request.include_aliases.is_none()) {
+            for (alias, _) in holders
+                .iter()
+                .filter(|(_, flags)| flags[..] == [None] && request.include_aliases.is_none())
+            {
                 if index.aliases.remove(*alias).is_some() {
-                    self.warnings.push(format!("[{}] does not get its alias [{alias}], which now stands for another index", index.name));
+                    self.warnings.push(format!(
+                        "[{}] does not get its alias [{alias}], which now stands for another index",
+                        index.name
+                    ));
                 }
             }
-            for (alias, metadata) in index.aliases.iter_mut().filter(|(_, metadata)| metadata.is_write_index == Some(true)) {
+            for (alias, metadata) in index
+                .aliases
+                .iter_mut()
+                .filter(|(_, metadata)| metadata.is_write_index == Some(true))
+            {
                 metadata.is_write_index = Some(taken.insert(alias.clone()));
             }
         }
     }
 
-    /// Returns the mark that has all of an index which was deleted after the mark `before`. For any other index, that is `before`.
+    /// Returns the mark that has all of an index which was deleted after the mark `before`. For any
+    /// other index, that is `before`.
     async fn with_last_writes(&mut self, uuid: &IndexUuid, before: MarkId) -> Result<MarkId> {
         let Some(last) = Event::final_mark(&self.events, uuid, before) else {
-            if self.state.is_kept_for_archive(uuid) && Event::may_lack_writes(&self.events, uuid, before) {
+            if self.state.is_kept_for_archive(uuid)
+                && Event::may_lack_writes(&self.events, uuid, before)
+            {
                 let name = &self.state.retired[uuid].index;
                 return Err(refusal(format!(
                     "the last writes of [{name}] are not archived yet. Try again later, or bring it back from its nodes, which keep it as a \
@@ -149,15 +183,25 @@ impl Selection<'_> {
 
     /// Plans one index. The inner error says why the mark lacks it.
     #[tandem_common::boxed]
-    async fn index(&mut self, id: &str, name: String, uuid: &IndexUuid, asked: MarkId) -> Result<Result<Restored, String>> {
+    async fn index(
+        &mut self,
+        id: &str,
+        name: String,
+        uuid: &IndexUuid,
+        asked: MarkId,
+    ) -> Result<Result<Restored, String>> {
         let request = self.request;
         let asked = self.with_last_writes(uuid, asked).await?;
         let then = self.catalogue(asked).await?;
-        let Some((archived, position)) = then.indices.get(uuid).zip(then.positions.get(uuid)) else {
+        let Some((archived, position)) = then.indices.get(uuid).zip(then.positions.get(uuid))
+        else {
             return Ok(Err("it was not in the archive yet".to_owned()));
         };
         let archived = &match Catalogue::name_before_deletion(archived) {
-            Some(name) => Arc::new(IndexMetadata { name: name.to_owned(), ..IndexMetadata::clone(archived) }),
+            Some(name) => Arc::new(IndexMetadata {
+                name: name.to_owned(),
+                ..IndexMetadata::clone(archived)
+            }),
             None => Arc::clone(archived),
         };
         if Event::may_lack_writes(&self.events, uuid, asked) {
@@ -167,18 +211,32 @@ impl Selection<'_> {
         }
         let mut mark = asked;
         if let Some(Lack { reason, whole_at }) = &position.lacks {
-            let lacks = format!("the archive lacks it at [{}] ({reason})", iso_time(asked.at_millis));
-            let Some(whole_at) = whole_at else { return Ok(Err(lacks)) };
+            let lacks = format!(
+                "the archive lacks it at [{}] ({reason})",
+                iso_time(asked.at_millis)
+            );
+            let Some(whole_at) = whole_at else {
+                return Ok(Err(lacks));
+            };
             let earlier = iso_time(whole_at.at_millis);
             if matches!(request.at, At::Now | At::Time(_)) {
                 return Ok(Err(format!("{lacks}, and last had it at [{earlier}]")));
             }
-            self.warnings.push(format!("[{}] is restored to [{earlier}]: {lacks}", archived.name));
+            self.warnings.push(format!(
+                "[{}] is restored to [{earlier}]: {lacks}",
+                archived.name
+            ));
             mark = *whole_at;
         }
         let catalogue = self.catalogue(mark).await?;
-        let Some((whole, position)) = catalogue.indices.get(uuid).zip(catalogue.positions.get(uuid)) else {
-            return Ok(Err("its last complete restore point does not have it".to_owned()));
+        let Some((whole, position)) = catalogue
+            .indices
+            .get(uuid)
+            .zip(catalogue.positions.get(uuid))
+        else {
+            return Ok(Err(
+                "its last complete restore point does not have it".to_owned()
+            ));
         };
         check_version(&whole.name, &whole.settings)?;
         let changes = SnapshotRequest {
@@ -186,7 +244,9 @@ impl Selection<'_> {
             ignore_index_settings: request.ignore_index_settings.clone(),
             ..SnapshotRequest::default()
         };
-        let mut settings = settings_of((*whole.settings).clone(), &changes, &|detail| refusal(detail))?;
+        let mut settings = settings_of((*whole.settings).clone(), &changes, &|detail| {
+            refusal(detail)
+        })?;
         let new_uuid = IndexUuid::random();
         settings.set(INDEX_UUID.key, new_uuid.as_str());
         let is_renamed = name != archived.name;
@@ -207,11 +267,15 @@ impl Selection<'_> {
             }),
         };
         // The command gives each shard a new history, and a term above this one.
-        let shards = whole.shards.iter().zip(&position.shards).map(|(shard, end)| ShardMetadata {
-            primary_term: shard.primary_term.max(end.op_term),
-            in_sync: BTreeSet::new(),
-            history: HistoryId(String::new()),
-        });
+        let shards = whole
+            .shards
+            .iter()
+            .zip(&position.shards)
+            .map(|(shard, end)| ShardMetadata {
+                primary_term: shard.primary_term.max(end.op_term),
+                in_sync: BTreeSet::new(),
+                history: HistoryId(String::new()),
+            });
         let index = IndexMetadata {
             name,
             uuid: new_uuid,
@@ -220,7 +284,11 @@ impl Selection<'_> {
             settings: Arc::new(settings),
             settings_version: 1,
             mapping: Arc::clone(&whole.mapping),
-            aliases: if request.include_aliases.unwrap_or(!is_renamed) { archived.aliases.clone() } else { BTreeMap::new() },
+            aliases: if request.include_aliases.unwrap_or(!is_renamed) {
+                archived.aliases.clone()
+            } else {
+                BTreeMap::new()
+            },
             aliases_version: 1,
             origin: IndexOrigin::Snapshot(Box::new(source)),
             shards: shards.collect(),
@@ -230,18 +298,28 @@ impl Selection<'_> {
             overridden_values: Default::default(),
             stays_replicated: false,
         };
-        Ok(Ok(Restored { index, archived: Arc::clone(archived), asked, mark, managed: then.managed.get(uuid).cloned() }))
+        Ok(Ok(Restored {
+            index,
+            archived: Arc::clone(archived),
+            asked,
+            mark,
+            managed: then.managed.get(uuid).cloned(),
+        }))
     }
 }
 
-/// Refuses a name that is in use, also by a closed index: its documents would be gone before the replay has shown a damaged object.
+/// Refuses a name that is in use, also by a closed index: its documents would be gone before the
+/// replay has shown a damaged object.
 fn check_name(state: &ClusterState, name: &str, source: &str, mark: MarkId) -> Result<()> {
     if name != source {
         index_names::validate(name)?;
     }
     if let Some(present) = state.indices.get(name) {
         // Once it is deleted, the latest state lacks it, and the latest deletion is that one.
-        let advice = format!("delete it first and then give [at] as [{}], not [before_deletion] or [latest]", iso_time(mark.at_millis));
+        let advice = format!(
+            "delete it first and then give [at] as [{}], not [before_deletion] or [latest]",
+            iso_time(mark.at_millis)
+        );
         let caution = if present.is_restored() && !present.awaits_archive() {
             ". It was restored before: deleting it loses the writes that it has taken since, which may not be archived yet"
         } else {

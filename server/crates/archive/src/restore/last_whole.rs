@@ -1,8 +1,9 @@
-//! Finds the last time that can be restored whole, for a refusal: newer objects may be missing, as in a replica of the bucket that lags, or
-//! newer restore points may lack an index, as just after a shrink.
+//! Finds the last time that can be restored whole, for a refusal: newer objects may be missing, as
+//! in a replica of the bucket that lags, or newer restore points may lack an index, as just after a
+//! shrink.
 //!
-//! It steps back in growing steps and then bisects, so it assumes that what is whole comes before what is not. The time that it names
-//! is verified in any case.
+//! It steps back in growing steps and then bisects, so it assumes that what is whole comes before
+//! what is not. The time that it names is verified in any case.
 
 use super::names::expand_aliases;
 use super::{At, RestoreRequest};
@@ -40,35 +41,81 @@ enum Probe {
 
 /// Returns the end of the refusal of `request`, which has met a missing or damaged object.
 #[tandem_common::boxed]
-pub(super) async fn advice(state: &ClusterState, repository: Arc<Repository>, request: &RestoreRequest) -> String {
+pub(super) async fn advice(
+    state: &ClusterState,
+    repository: Arc<Repository>,
+    request: &RestoreRequest,
+) -> String {
     let mut best = None;
-    let outcome = clock::timeout(SEARCH_TIMEOUT, search(state, repository, request, &mut best)).await;
-    let Some((timeline, id)) = best else { return String::new() };
-    let which = if matches!(outcome, Some(Ok(()))) { "the last" } else { "an earlier" };
-    format!("; {which} time that can be restored whole is [{}] in timeline [{timeline}]", iso_time(id.at_millis))
+    let outcome = clock::timeout(
+        SEARCH_TIMEOUT,
+        search(state, repository, request, &mut best),
+    )
+    .await;
+    let Some((timeline, id)) = best else {
+        return String::new();
+    };
+    let which = if matches!(outcome, Some(Ok(()))) {
+        "the last"
+    } else {
+        "an earlier"
+    };
+    format!(
+        "; {which} time that can be restored whole is [{}] in timeline [{timeline}]",
+        iso_time(id.at_millis)
+    )
 }
 
 /// Adds the last whole time to the refusal of a time. Other errors stay as they are.
 #[tandem_common::boxed]
-pub(super) async fn with_advice(error: Error, state: &ClusterState, repository: Arc<Repository>, request: &RestoreRequest) -> Error {
+pub(super) async fn with_advice(
+    error: Error,
+    state: &ClusterState,
+    repository: Arc<Repository>,
+    request: &RestoreRequest,
+) -> Error {
     if error.status() != 400 {
         return error;
     }
     let advice = time_advice(state, repository, request).await;
-    Error::named(error.type_name(), error.status(), format!("{error}{advice}"))
+    Error::named(
+        error.type_name(),
+        error.status(),
+        format!("{error}{advice}"),
+    )
 }
 
-/// Returns the end of the refusal of the time of `request`: the last whole time before it, or else the last of all.
+/// Returns the end of the refusal of the time of `request`: the last whole time before it, or else
+/// the last of all.
 #[tandem_common::boxed]
-pub(super) async fn time_advice(state: &ClusterState, repository: Arc<Repository>, request: &RestoreRequest) -> String {
-    let latest = RestoreRequest { at: At::Latest, mark: None, ..request.clone() };
+pub(super) async fn time_advice(
+    state: &ClusterState,
+    repository: Arc<Repository>,
+    request: &RestoreRequest,
+) -> String {
+    let latest = RestoreRequest {
+        at: At::Latest,
+        mark: None,
+        ..request.clone()
+    };
     let earlier = matches!(request.at, At::Time(_)).then_some((request, " before that"));
     for (request, which) in earlier.into_iter().chain([(&latest, "")]) {
         let mut best = None;
-        let outcome = clock::timeout(TIME_SEARCH_TIMEOUT, search(state, Arc::clone(&repository), request, &mut best)).await;
+        let outcome = clock::timeout(
+            TIME_SEARCH_TIMEOUT,
+            search(state, Arc::clone(&repository), request, &mut best),
+        )
+        .await;
         if let Some((_, id)) = best {
-            let last = if matches!(outcome, Some(Ok(()))) { "the last" } else { "a" };
-            return format!("; {last} time{which} that can be restored whole is [{}]", iso_time(id.at_millis));
+            let last = if matches!(outcome, Some(Ok(()))) {
+                "the last"
+            } else {
+                "a"
+            };
+            return format!(
+                "; {last} time{which} that can be restored whole is [{}]",
+                iso_time(id.at_millis)
+            );
         }
     }
     String::new()
@@ -81,14 +128,36 @@ async fn search(
     request: &RestoreRequest,
     best: &mut Option<(String, MarkId)>,
 ) -> Result<()> {
-    let time = if let At::Time(millis) = request.at { Some(millis) } else { None };
-    let own = if request.is_whole() { None } else { own_timeline(state) };
+    let time = if let At::Time(millis) = request.at {
+        Some(millis)
+    } else {
+        None
+    };
+    let own = if request.is_whole() {
+        None
+    } else {
+        own_timeline(state)
+    };
     let survey = Survey::of(&repository).await?;
-    let (newest, mut periods) = survey.open(repository, request.timeline.as_deref(), time, own).await?;
+    let (newest, mut periods) = survey
+        .open(repository, request.timeline.as_deref(), time, own)
+        .await?;
     periods.insert(0, newest);
     for period in &periods {
-        let Some(last) = period.store.last_until(period.until_millis.min(time.unwrap_or(i64::MAX))).await? else { continue };
-        search_timeline(period, last.number.min(request.mark.unwrap_or(u64::MAX)), request, best).await?;
+        let Some(last) = period
+            .store
+            .last_until(period.until_millis.min(time.unwrap_or(i64::MAX)))
+            .await?
+        else {
+            continue;
+        };
+        search_timeline(
+            period,
+            last.number.min(request.mark.unwrap_or(u64::MAX)),
+            request,
+            best,
+        )
+        .await?;
         if best.is_some() {
             break;
         }
@@ -96,7 +165,12 @@ async fn search(
     Ok(())
 }
 
-async fn search_timeline(period: &Period, last: u64, request: &RestoreRequest, best: &mut Option<(String, MarkId)>) -> Result<()> {
+async fn search_timeline(
+    period: &Period,
+    last: u64,
+    request: &RestoreRequest,
+    best: &mut Option<(String, MarkId)>,
+) -> Result<()> {
     let oldest = period.extent.oldest.number;
     // The first broken mark is in `low..=high`.
     let mut low = oldest;
@@ -133,13 +207,19 @@ async fn search_timeline(period: &Period, last: u64, request: &RestoreRequest, b
 
 #[tandem_common::boxed]
 async fn probe(period: &Period, number: u64, request: &RestoreRequest) -> Result<Probe> {
-    let Some(id) = period.store.numbered(number).await? else { return Ok(Probe::Broken) };
+    let Some(id) = period.store.numbered(number).await? else {
+        return Ok(Probe::Broken);
+    };
     let (mark, catalogue) = match period.store.open(id).await {
         Err(Error::Corrupt { .. }) => return Ok(Probe::Broken),
         opened => opened?,
     };
-    let Ok(indices) = requested(&catalogue, request) else { return Ok(Probe::Unknown) };
-    let Ok(shards) = whole_shards(&period.store, id, &catalogue, &indices) else { return Ok(Probe::Unsuitable) };
+    let Ok(indices) = requested(&catalogue, request) else {
+        return Ok(Probe::Unknown);
+    };
+    let Ok(shards) = whole_shards(&period.store, id, &catalogue, &indices) else {
+        return Ok(Probe::Unsuitable);
+    };
     match verify(&period.store, id, &catalogue, &shards, Depth::Quick).await {
         Ok(()) if mark.is_consistent => Ok(Probe::Whole(id)),
         Ok(()) => Ok(Probe::Unsuitable),
@@ -152,10 +232,31 @@ fn requested(catalogue: &Catalogue, request: &RestoreRequest) -> Result<BTreeSet
     if request.indices.is_empty() && !request.is_whole() {
         return Ok(BTreeSet::new());
     }
-    let names: Vec<&String> = catalogue.visible_indices().map(|index| &index.name).collect();
-    let options = IndicesOptions { allow_no_indices: request.is_whole(), ..IndicesOptions::default() };
-    let wanted = request.indices.iter().flat_map(|name| expand_aliases(catalogue, name)).collect();
-    let selected = select(&names, &IndexNames { names: wanted, options })?;
+    let names: Vec<&String> = catalogue
+        .visible_indices()
+        .map(|index| &index.name)
+        .collect();
+    let options = IndicesOptions {
+        allow_no_indices: request.is_whole(),
+        ..IndicesOptions::default()
+    };
+    let wanted = request
+        .indices
+        .iter()
+        .flat_map(|name| expand_aliases(catalogue, name))
+        .collect();
+    let selected = select(
+        &names,
+        &IndexNames {
+            names: wanted,
+            options,
+        },
+    )?;
     let selected: BTreeSet<String> = selected.into_iter().map(|one| one.name).collect();
-    Ok(catalogue.indices.values().filter(|index| selected.contains(&index.name)).map(|index| index.uuid.clone()).collect())
+    Ok(catalogue
+        .indices
+        .values()
+        .filter(|index| selected.contains(&index.name))
+        .map(|index| index.uuid.clone())
+        .collect())
 }

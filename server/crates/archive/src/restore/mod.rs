@@ -1,9 +1,10 @@
 //! Restores a whole cluster, or some indices and definitions, to a mark.
 //!
-//! A restore is one command, which stores the definitions and creates the indices. Each primary then rebuilds itself as part of its
-//! recovery, and starts only at the mark. So the restore needs no coordinator, a node that fails only repeats its shards, and nobody
-//! reads a shard that is half replayed. Allocation takes the primaries in [order](tandem_state::recovery_order), and an index serves once
-//! all of its own have started. Nothing here ever removes an index.
+//! A restore is one command, which stores the definitions and creates the indices. Each primary
+//! then rebuilds itself as part of its recovery, and starts only at the mark. So the restore needs
+//! no coordinator, a node that fails only repeats its shards, and nobody reads a shard that is half
+//! replayed. Allocation takes the primaries in [order](tandem_state::recovery_order), and an index
+//! serves once all of its own have started. Nothing here ever removes an index.
 
 mod definitions;
 mod deletions;
@@ -49,7 +50,8 @@ pub enum At {
     /// The newest mark.
     #[default]
     Latest,
-    /// The newest mark, once it has all that was done before the request. The last one up to that time would not.
+    /// The newest mark, once it has all that was done before the request. The last one up to that
+    /// time would not.
     Now,
     /// A time in epoch milliseconds.
     Time(i64),
@@ -66,7 +68,8 @@ pub struct RestoreRequest {
     pub at: At,
     /// The timeline, if the restore is not to choose.
     pub timeline: Option<String>,
-    /// The number of the mark that a plan has shown. It takes the place of the time, and hides later deletions.
+    /// The number of the mark that a plan has shown. It takes the place of the time, and hides
+    /// later deletions.
     pub mark: Option<u64>,
     /// What was written to the repository after this time, in epoch milliseconds, is not read.
     pub ignore_after_millis: Option<i64>,
@@ -78,7 +81,8 @@ pub struct RestoreRequest {
     pub indices: Vec<String>,
     /// Definitions as `kind/name`. The name may be a pattern.
     pub definitions: Vec<String>,
-    /// A regular expression and its replacement, for the names of indices, data streams and definitions.
+    /// A regular expression and its replacement, for the names of indices, data streams and
+    /// definitions.
     pub rename: Option<(String, String)>,
     /// Whether indices get their aliases. By default those that keep their names do.
     pub include_aliases: Option<bool>,
@@ -107,7 +111,11 @@ impl RestoreRequest {
 /// # Errors
 /// As [`start`].
 #[tandem_common::boxed]
-pub async fn dry_run(services: &CcrServices, context: &Context, request: &RestoreRequest) -> Result<Plan> {
+pub async fn dry_run(
+    services: &CcrServices,
+    context: &Context,
+    request: &RestoreRequest,
+) -> Result<Plan> {
     authorize(services, context, request)?;
     let (plan, _) = plan::make(services, context, request).await?;
     authorize_plan(services, context, &plan)?;
@@ -116,7 +124,12 @@ pub async fn dry_run(services: &CcrServices, context: &Context, request: &Restor
 
 /// Adds the last time that can be restored whole to the refusal of a time that cannot be read.
 #[tandem_common::boxed]
-pub async fn explain_unreadable_time(services: &CcrServices, context: &Context, request: &RestoreRequest, error: Error) -> Error {
+pub async fn explain_unreadable_time(
+    services: &CcrServices,
+    context: &Context,
+    request: &RestoreRequest,
+    error: Error,
+) -> Error {
     let state = services.cluster.state();
     if authorize(services, context, request).is_err() {
         return error;
@@ -130,10 +143,15 @@ pub async fn explain_unreadable_time(services: &CcrServices, context: &Context, 
 /// Starts a restore, and returns its id with its plan.
 ///
 /// # Errors
-/// `archive_restore_exception` with the reason; `archive_timeline_exception` if the operator has to choose a timeline; `Error::Corrupt`
-/// with the key of an object that is missing or damaged; `security_exception`.
+/// `archive_restore_exception` with the reason; `archive_timeline_exception` if the operator has to
+/// choose a timeline; `Error::Corrupt` with the key of an object that is missing or damaged;
+/// `security_exception`.
 #[tandem_common::boxed]
-pub async fn start(services: &CcrServices, context: &Context, request: &RestoreRequest) -> Result<(String, Plan)> {
+pub async fn start(
+    services: &CcrServices,
+    context: &Context,
+    request: &RestoreRequest,
+) -> Result<(String, Plan)> {
     authorize(services, context, request)?;
     let (plan, restore) = plan::make(services, context, request).await?;
     authorize_plan(services, context, &plan)?;
@@ -143,7 +161,12 @@ pub async fn start(services: &CcrServices, context: &Context, request: &RestoreR
     // A change that a standby has not confirmed is in effect all the same.
     let after = services.cluster.state();
     if Progress::of(&after, &id).is_ok() {
-        log::info!(id, timeline = plan.point.timeline, mark = plan.point.mark, "a restore from the archive has begun");
+        log::info!(
+            id,
+            timeline = plan.point.timeline,
+            mark = plan.point.mark,
+            "a restore from the archive has begun"
+        );
         tandem_action::snapshots::audit_restore(services, context, &id);
         if let Some((old, new)) = before.security.as_ref().zip(after.security.as_ref()) {
             audit::security_changed(&before, context, old, &old.changes_to(new));
@@ -159,7 +182,10 @@ pub async fn start(services: &CcrServices, context: &Context, request: &RestoreR
 #[tandem_common::boxed]
 pub async fn completion(services: &CcrServices, context: &Context, id: &str) -> Result<Progress> {
     let patient = Context::with_timeout(context.subject.clone(), context.action, COMPLETION_LIMIT);
-    services.cluster.wait_until(&patient, |state| !state.snapshots.restores.contains_key(id)).await;
+    services
+        .cluster
+        .wait_until(&patient, |state| !state.snapshots.restores.contains_key(id))
+        .await;
     Progress::of(&services.cluster.state(), id)
 }
 
@@ -168,22 +194,34 @@ pub async fn completion(services: &CcrServices, context: &Context, id: &str) -> 
 /// # Errors
 /// `security_exception`.
 #[tandem_common::boxed]
-pub async fn turn_on(services: &CcrServices, context: &Context, switches: BTreeSet<Switch>) -> Result<()> {
+pub async fn turn_on(
+    services: &CcrServices,
+    context: &Context,
+    switches: BTreeSet<Switch>,
+) -> Result<()> {
     require_full_admin(services, context, "turning a restored cluster on")?;
     commit(services, context, SnapshotCommand::TurnOn(switches)).await
 }
 
-/// An archive has every index without the restrictions of its readers, and the definitions of all users.
+/// An archive has every index without the restrictions of its readers, and the definitions of all
+/// users.
 fn authorize(services: &CcrServices, context: &Context, request: &RestoreRequest) -> Result<()> {
     if request.is_whole() || !request.definitions.is_empty() {
-        return require_full_admin(services, context, "restoring cluster metadata from an archive");
+        return require_full_admin(
+            services,
+            context,
+            "restoring cluster metadata from an archive",
+        );
     }
     access::require_restorer(&services.access, context)
 }
 
-/// Names what a plan restores in the audit log, and checks that the caller may restore each index under its new name.
+/// Names what a plan restores in the audit log, and checks that the caller may restore each index
+/// under its new name.
 fn authorize_plan(services: &CcrServices, context: &Context, plan: &Plan) -> Result<()> {
-    context.audit.add_subject("at", &iso_time(plan.point.at_millis));
+    context
+        .audit
+        .add_subject("at", &iso_time(plan.point.at_millis));
     for definition in &plan.definitions {
         if let Some(kind) = Kind::named(&definition.kind) {
             context.audit.add_subject(kind.name(), &definition.name);
@@ -197,11 +235,19 @@ fn authorize_plan(services: &CcrServices, context: &Context, plan: &Plan) -> Res
     Ok(())
 }
 
-/// Commits a command with a fresh timeout, because reading the repository may have used up the request's.
+/// Commits a command with a fresh timeout, because reading the repository may have used up the
+/// request's.
 async fn commit(services: &CcrServices, context: &Context, command: SnapshotCommand) -> Result<()> {
-    let fresh =
-        Context { warnings: context.warnings.clone(), ..Context::with_timeout(context.subject.clone(), context.action, context.timeout) };
-    Box::pin(publish(services, &fresh, Command::Snapshot(Box::new(command)))).await?;
+    let fresh = Context {
+        warnings: context.warnings.clone(),
+        ..Context::with_timeout(context.subject.clone(), context.action, context.timeout)
+    };
+    Box::pin(publish(
+        services,
+        &fresh,
+        Command::Snapshot(Box::new(command)),
+    ))
+    .await?;
     Ok(())
 }
 
@@ -211,9 +257,20 @@ fn listed(names: &[String]) -> String {
 }
 
 fn point_of(timeline: &str, id: MarkId) -> ArchivePoint {
-    ArchivePoint { timeline: timeline.to_owned(), mark: id.number, at_millis: id.at_millis, tag: id.tag, is_full: id.is_full }
+    ArchivePoint {
+        timeline: timeline.to_owned(),
+        mark: id.number,
+        at_millis: id.at_millis,
+        tag: id.tag,
+        is_full: id.is_full,
+    }
 }
 
 fn mark_of(point: &ArchivePoint) -> MarkId {
-    MarkId { number: point.mark, at_millis: point.at_millis, tag: point.tag, is_full: point.is_full }
+    MarkId {
+        number: point.mark,
+        at_millis: point.at_millis,
+        tag: point.tag,
+        is_full: point.is_full,
+    }
 }

@@ -1,4 +1,5 @@
-//! Resolves the index names of a restore, each to the mark that it comes from. Aliases and data streams are as they were then.
+//! Resolves the index names of a restore, each to the mark that it comes from. Aliases and data
+//! streams are as they were then.
 
 use super::selection::Selection;
 use super::{At, listed, undo};
@@ -17,7 +18,10 @@ pub(super) struct IndexExpression<'a> {
 
 impl<'a> IndexExpression<'a> {
     pub(super) fn new(names: &'a [String]) -> Self {
-        let mut expression = Self { included: Vec::new(), excluded: Vec::new() };
+        let mut expression = Self {
+            included: Vec::new(),
+            excluded: Vec::new(),
+        };
         for name in names {
             match name.strip_prefix('-') {
                 Some(excluded) => expression.excluded.push(excluded),
@@ -32,13 +36,23 @@ impl<'a> IndexExpression<'a> {
     }
 
     pub(super) fn excludes(&self, index: &str, aliases: &[String]) -> bool {
-        self.excluded.iter().any(|part| matched_name(part, index, aliases).is_some())
+        self.excluded
+            .iter()
+            .any(|part| matched_name(part, index, aliases).is_some())
     }
 }
 
-/// Returns the name by which a name or pattern reaches an index: that of its data stream, its own, or an alias.
-pub(super) fn matched_name<'a>(part: &str, index: &'a str, aliases: &'a [String]) -> Option<&'a str> {
-    let mut names = stream_name(index).into_iter().chain([index]).chain(aliases.iter().map(String::as_str));
+/// Returns the name by which a name or pattern reaches an index: that of its data stream, its own,
+/// or an alias.
+pub(super) fn matched_name<'a>(
+    part: &str,
+    index: &'a str,
+    aliases: &'a [String],
+) -> Option<&'a str> {
+    let mut names = stream_name(index)
+        .into_iter()
+        .chain([index])
+        .chain(aliases.iter().map(String::as_str));
     names.find(|name| pattern::matches(part, name))
 }
 
@@ -54,19 +68,42 @@ impl Selection<'_> {
             return self.resolve_deleted().await;
         }
         let catalogue = self.catalogue(self.mark).await?;
-        let uuids: BTreeMap<&String, &IndexUuid> = catalogue.visible_indices().map(|index| (&index.name, &index.uuid)).collect();
-        let options = IndicesOptions { allow_no_indices: self.request.is_whole(), ..IndicesOptions::default() };
-        let names = self.request.indices.iter().flat_map(|name| expand_aliases(&catalogue, name)).collect();
-        let selected = match select(&Vec::from_iter(uuids.keys().copied()), &IndexNames { names, options }) {
-            Err(Error::IndexNotFound { index }) => return Err(self.not_found(&format!("index [{index}]"))),
+        let uuids: BTreeMap<&String, &IndexUuid> = catalogue
+            .visible_indices()
+            .map(|index| (&index.name, &index.uuid))
+            .collect();
+        let options = IndicesOptions {
+            allow_no_indices: self.request.is_whole(),
+            ..IndicesOptions::default()
+        };
+        let names = self
+            .request
+            .indices
+            .iter()
+            .flat_map(|name| expand_aliases(&catalogue, name))
+            .collect();
+        let selected = match select(
+            &Vec::from_iter(uuids.keys().copied()),
+            &IndexNames { names, options },
+        ) {
+            Err(Error::IndexNotFound { index }) => {
+                return Err(self.not_found(&format!("index [{index}]")));
+            }
             selected => selected?,
         };
         let request = self.request;
         let expression = IndexExpression::new(&request.indices);
         let mut unselected = Vec::new();
-        for index in catalogue.visible_indices().filter(|index| selected.binary_search_by(|one| one.name.cmp(&index.name)).is_err()) {
+        for index in catalogue.visible_indices().filter(|index| {
+            selected
+                .binary_search_by(|one| one.name.cmp(&index.name))
+                .is_err()
+        }) {
             let aliases: Vec<String> = index.aliases.keys().cloned().collect();
-            let is_reached = expression.included.iter().any(|part| matched_name(part, &index.name, &aliases).is_some());
+            let is_reached = expression
+                .included
+                .iter()
+                .any(|part| matched_name(part, &index.name, &aliases).is_some());
             if is_reached && !expression.excludes(&index.name, &aliases) {
                 unselected.push(index.name.clone());
             }
@@ -75,7 +112,10 @@ impl Selection<'_> {
             self.warnings
                 .push(format!("a pattern matches these indices only by an alias; name them to restore them too: {}", listed(&unselected)));
         }
-        Ok(selected.iter().map(|one| (one.clone(), uuids[&one.name].clone(), self.mark)).collect())
+        Ok(selected
+            .iter()
+            .map(|one| (one.clone(), uuids[&one.name].clone(), self.mark))
+            .collect())
     }
 
     #[tandem_common::boxed]
@@ -85,7 +125,13 @@ impl Selection<'_> {
         let state = self.state;
         let mut choices = Vec::new();
         for part in &expression.included {
-            let found = undo::choose(&self.events, request, part, |index| state.indices.contains_key(index), &mut self.warnings)?;
+            let found = undo::choose(
+                &self.events,
+                request,
+                part,
+                |index| state.indices.contains_key(index),
+                &mut self.warnings,
+            )?;
             if found.is_empty() {
                 return Err(self.not_found(&format!("index [{part}]")));
             }
@@ -97,18 +143,37 @@ impl Selection<'_> {
                 let catalogue = self.catalogue(mark).await?;
                 for index in catalogue.visible_indices() {
                     let aliases: Vec<String> = index.aliases.keys().cloned().collect();
-                    if matched_name(&choice.name, &index.name, &aliases).is_some() && !expression.excludes(&index.name, &aliases) {
-                        choice.indices.entry(index.name.clone()).or_insert_with(|| (index.uuid.clone(), mark));
+                    if matched_name(&choice.name, &index.name, &aliases).is_some()
+                        && !expression.excludes(&index.name, &aliases)
+                    {
+                        choice
+                            .indices
+                            .entry(index.name.clone())
+                            .or_insert_with(|| (index.uuid.clone(), mark));
                     }
                 }
             }
             for (name, (uuid, mark)) in choice.indices {
                 // Of two names for one index, the earlier mark undoes both deletions.
-                if resolved.get(&name).is_some_and(|(_, _, known)| *known <= mark) {
+                if resolved
+                    .get(&name)
+                    .is_some_and(|(_, _, known)| *known <= mark)
+                {
                     continue;
                 }
-                let named = if stream_name(&name) == Some(choice.name.as_str()) { &choice.name } else { &name };
-                let selected = select(&[&name], &IndexNames { names: vec![named.clone()], ..IndexNames::default() })?.pop();
+                let named = if stream_name(&name) == Some(choice.name.as_str()) {
+                    &choice.name
+                } else {
+                    &name
+                };
+                let selected = select(
+                    &[&name],
+                    &IndexNames {
+                        names: vec![named.clone()],
+                        ..IndexNames::default()
+                    },
+                )?
+                .pop();
                 resolved.extend(selected.map(|selected| (name, (selected, uuid, mark))));
             }
         }
@@ -118,10 +183,23 @@ impl Selection<'_> {
 
 /// Replaces a name, pattern or exclusion that matches only aliases with their indices.
 pub(super) fn expand_aliases(catalogue: &Catalogue, name: &str) -> Vec<String> {
-    let (sign, part) = name.strip_prefix('-').map_or(("", name), |part| ("-", part));
-    let members = catalogue.visible_indices().filter(|index| index.aliases.keys().any(|alias| pattern::matches(part, alias)));
-    let expanded: Vec<String> = members.map(|index| format!("{sign}{}", index.name)).collect();
-    if expanded.is_empty() || catalogue.visible_indices().any(|index| matched_name(part, &index.name, &[]).is_some()) {
+    let (sign, part) = name
+        .strip_prefix('-')
+        .map_or(("", name), |part| ("-", part));
+    let members = catalogue.visible_indices().filter(|index| {
+        index
+            .aliases
+            .keys()
+            .any(|alias| pattern::matches(part, alias))
+    });
+    let expanded: Vec<String> = members
+        .map(|index| format!("{sign}{}", index.name))
+        .collect();
+    if expanded.is_empty()
+        || catalogue
+            .visible_indices()
+            .any(|index| matched_name(part, &index.name, &[]).is_some())
+    {
         return vec![name.to_owned()];
     }
     expanded

@@ -1,4 +1,5 @@
-//! Plans a restore: reads all that leads to its marks, checks that the objects are there, and tries its command on a copy of the state.
+//! Plans a restore: reads all that leads to its marks, checks that the objects are there, and tries
+//! its command on a copy of the state.
 
 use super::definitions::{Changes, PlannedDefinition};
 use super::estimate::time_of;
@@ -43,7 +44,8 @@ pub struct Plan {
     pub from_millis: i64,
     /// The newest one.
     pub to_millis: i64,
-    /// The first and the last time that can be restored, also in the timelines that failovers join to it without a gap.
+    /// The first and the last time that can be restored, also in the timelines that failovers join
+    /// to it without a gap.
     pub restorable_millis: (i64, i64),
     /// The indices, in the order in which they are restored.
     pub indices: Vec<PlannedIndex>,
@@ -59,20 +61,38 @@ pub struct Plan {
 
 /// Returns the plan, and the command that carries it out.
 #[tandem_common::boxed]
-pub(super) async fn make(services: &CcrServices, context: &Context, request: &RestoreRequest) -> Result<(Plan, StartRestore)> {
+pub(super) async fn make(
+    services: &CcrServices,
+    context: &Context,
+    request: &RestoreRequest,
+) -> Result<(Plan, StartRestore)> {
     check(&*services.cluster.read_index(context).await?, request)?;
     let renaming = Renaming::new(request.rename.as_ref())?;
     let coverage = await_coverage(services, context, request).await?;
     // The wait may have been long.
     let state = services.cluster.state();
-    let mut repository = services.repositories.get(&state, &request.repository).await?;
+    let mut repository = services
+        .repositories
+        .get(&state, &request.repository)
+        .await?;
     if let Some(millis) = request.ignore_after_millis {
         repository = repository.as_of(millis)?;
     }
-    match make_from(services, context, request, renaming, Arc::clone(&repository), coverage).await {
+    match make_from(
+        services,
+        context,
+        request,
+        renaming,
+        Arc::clone(&repository),
+        coverage,
+    )
+    .await
+    {
         Err(Error::Corrupt { reason }) if request.at != At::BeforeDeletion => {
             let advice = last_whole::advice(&state, repository, request).await;
-            Err(Error::Corrupt { reason: format!("{reason}{advice}") })
+            Err(Error::Corrupt {
+                reason: format!("{reason}{advice}"),
+            })
         }
         planned => planned,
     }
@@ -91,28 +111,52 @@ async fn make_from(
     let state = services.cluster.state();
     let mut selection = Box::pin(Selection::of(&state, repository, request, &coverage)).await?;
     let has_documents = request.is_whole() || !request.indices.is_empty();
-    let key = if has_documents { decryption_key(&selection.store, &state, request.key.clone()).await? } else { None };
-    let mut changes = if request.is_whole() { selection.all_definitions().await? } else { selection.named_definitions(&renaming).await? };
+    let key = if has_documents {
+        decryption_key(&selection.store, &state, request.key.clone()).await?
+    } else {
+        None
+    };
+    let mut changes = if request.is_whole() {
+        selection.all_definitions().await?
+    } else {
+        selection.named_definitions(&renaming).await?
+    };
 
     let mut indices = selection.indices(&id, &renaming).await?;
     if !request.is_whole() {
-        indices.restored.iter().try_for_each(|one| authorize_names(services, context, one))?;
+        indices
+            .restored
+            .iter()
+            .try_for_each(|one| authorize_names(services, context, one))?;
     }
     let (work, tracing) = measure(&mut selection, &mut indices).await?;
     let Indices { restored, left_out } = indices;
     if restored.is_empty() && !request.indices.is_empty() && request.definitions.is_empty() {
-        let reasons: String = left_out.iter().map(|(name, reason)| format!("; [{name}]: {reason}")).collect();
+        let reasons: String = left_out
+            .iter()
+            .map(|(name, reason)| format!("; [{name}]: {reason}"))
+            .collect();
         return Err(refusal(format!("no index is left to restore{reasons}")));
     }
 
-    selection.add_analysis_files(&restored, &mut changes).await?;
+    selection
+        .add_analysis_files(&restored, &mut changes)
+        .await?;
     selection.warn_of_revoked_access(&changes);
     if !request.is_whole() {
-        let compared = restored.iter().map(|one| (Arc::clone(&one.archived), one.index.clone())).collect();
-        selection.warnings.extend(restrictions::lifted(services, context, compared, usize::MAX).await?);
+        let compared = restored
+            .iter()
+            .map(|one| (Arc::clone(&one.archived), one.index.clone()))
+            .collect();
+        selection
+            .warnings
+            .extend(restrictions::lifted(services, context, compared, usize::MAX).await?);
     }
 
-    let mut indices: Vec<PlannedIndex> = restored.iter().map(|one| planned_index(one, &work[&one.index.name])).collect();
+    let mut indices: Vec<PlannedIndex> = restored
+        .iter()
+        .map(|one| planned_index(one, &work[&one.index.name]))
+        .collect();
     let newest = restored.iter().map(|one| one.asked).max().max(changes.mark);
     let point = point_of(&selection.store.timeline, newest.unwrap_or(selection.mark));
     let definitions = changes.planned.clone();
@@ -120,36 +164,90 @@ async fn make_from(
     let first_wave = put_in_order(&state, request, &mut restore, &mut indices);
     let estimate = tracing + duration(&state, &work, &first_wave);
 
-    let Selection { extent, restorable_millis, mut warnings, .. } = selection;
+    let Selection {
+        extent,
+        restorable_millis,
+        mut warnings,
+        ..
+    } = selection;
     let copy = ClusterState::clone(&state);
     let tried = restore.clone();
     warnings.extend(blocking::run(move || try_out(copy, &tried)).await?);
     let from_millis = extent.oldest.at_millis;
     let to_millis = extent.newest.at_millis;
     let is_whole = request.is_whole();
-    Ok((Plan { point, is_whole, from_millis, to_millis, restorable_millis, indices, definitions, left_out, estimate, warnings }, restore))
+    Ok((
+        Plan {
+            point,
+            is_whole,
+            from_millis,
+            to_millis,
+            restorable_millis,
+            indices,
+            definitions,
+            left_out,
+            estimate,
+            warnings,
+        },
+        restore,
+    ))
 }
 
-fn authorize_names(services: &CcrServices, context: &Context, Restored { index, archived, .. }: &Restored) -> Result<()> {
+fn authorize_names(
+    services: &CcrServices,
+    context: &Context,
+    Restored {
+        index, archived, ..
+    }: &Restored,
+) -> Result<()> {
     // Under another name, the saved objects of a tenant would be open to whoever has that name.
-    access::refuse_private(&services.access, context, "indices:data/read/search", &archived.name)?;
-    access::refuse_private(&services.access, context, "indices:data/write/index", &index.name)?;
-    index.aliases.keys().try_for_each(|alias| access::require_restore_as(&services.access, context, &archived.name, alias))
+    access::refuse_private(
+        &services.access,
+        context,
+        "indices:data/read/search",
+        &archived.name,
+    )?;
+    access::refuse_private(
+        &services.access,
+        context,
+        "indices:data/write/index",
+        &index.name,
+    )?;
+    index.aliases.keys().try_for_each(|alias| {
+        access::require_restore_as(&services.access, context, &archived.name, alias)
+    })
 }
 
 /// Waits for the marks that a request is about. One that confirms a plan names its mark.
-async fn await_coverage(services: &CcrServices, context: &Context, request: &RestoreRequest) -> Result<Coverage> {
+async fn await_coverage(
+    services: &CcrServices,
+    context: &Context,
+    request: &RestoreRequest,
+) -> Result<Coverage> {
     let (at_millis, patience) = match request.at {
-        _ if request.mark.is_some() || request.ignore_after_millis.is_some() => return Ok(Coverage::Unknown),
+        _ if request.mark.is_some() || request.ignore_after_millis.is_some() => {
+            return Ok(Coverage::Unknown);
+        }
         At::Latest => (None, Patience::Brief),
         At::Time(millis) => (Some(millis), Patience::Full),
         At::Now | At::BeforeDeletion => (None, Patience::Full),
     };
-    if request.at == At::BeforeDeletion && services.cluster.state().kept_for_archive().next().is_some() {
-        // The last writes of a deleted index take more than one mark. The plan finds out whether they have arrived.
+    if request.at == At::BeforeDeletion
+        && services.cluster.state().kept_for_archive().next().is_some()
+    {
+        // The last writes of a deleted index take more than one mark. The plan finds out whether
+        // they have arrived.
         flush::now(services).await;
     }
-    Coverage::await_time(services, context, &request.repository, request.timeline.as_deref(), at_millis, patience).await
+    Coverage::await_time(
+        services,
+        context,
+        &request.repository,
+        request.timeline.as_deref(),
+        at_millis,
+        patience,
+    )
+    .await
 }
 
 /// Refuses what is wrong whatever the archive holds.
@@ -162,25 +260,53 @@ fn check(state: &ClusterState, request: &RestoreRequest) -> Result<()> {
         return Ok(());
     }
     if request.at == At::BeforeDeletion || request.rename.is_some() {
-        return Err(Error::illegal_argument("[before_deletion] and [rename_pattern] need [indices] or [definitions]"));
+        return Err(Error::illegal_argument(
+            "[before_deletion] and [rename_pattern] need [indices] or [definitions]",
+        ));
     }
-    let archive = || state.archive.config.as_ref().filter(|config| config.is_on).map(|_| "a running archive".to_owned());
-    let Some(content) = state.first_content().or_else(archive) else { return Ok(()) };
-    let running = if state.snapshots.restores.is_empty() { "" } else { " A restore is running already." };
+    let archive = || {
+        state
+            .archive
+            .config
+            .as_ref()
+            .filter(|config| config.is_on)
+            .map(|_| "a running archive".to_owned())
+    };
+    let Some(content) = state.first_content().or_else(archive) else {
+        return Ok(());
+    };
+    let running = if state.snapshots.restores.is_empty() {
+        ""
+    } else {
+        " A restore is running already."
+    };
     let advice = "Name [indices] or [definitions] to restore some.";
-    let is_unarchived = state.snapshots.archive_restores.restored_from.is_some() && state.written_archive().is_none();
-    let writes =
-        if is_unarchived { " This cluster was restored before, and the writes that it has taken since are not archived yet." } else { "" };
-    Err(refusal(format!("a whole cluster is restored only on empty nodes, and this one has {content}. {advice}{running}{writes}")))
+    let is_unarchived = state.snapshots.archive_restores.restored_from.is_some()
+        && state.written_archive().is_none();
+    let writes = if is_unarchived {
+        " This cluster was restored before, and the writes that it has taken since are not archived yet."
+    } else {
+        ""
+    };
+    Err(refusal(format!(
+        "a whole cluster is restored only on empty nodes, and this one has {content}. {advice}{running}{writes}"
+    )))
 }
 
-/// Follows every shard from its base to its mark. Returns the work for each shard by the new name of its index, and how long the nodes
-/// take to do the same. An index with a base that lacks a file is moved to `left_out`, if the request allows that.
+/// Follows every shard from its base to its mark. Returns the work for each shard by the new name
+/// of its index, and how long the nodes take to do the same. An index with a base that lacks a file
+/// is moved to `left_out`, if the request allows that.
 #[tandem_common::boxed]
-async fn measure(selection: &mut Selection<'_>, indices: &mut Indices) -> Result<(BTreeMap<String, Vec<RestoreWork>>, Duration)> {
+async fn measure(
+    selection: &mut Selection<'_>,
+    indices: &mut Indices,
+) -> Result<(BTreeMap<String, Vec<RestoreWork>>, Duration)> {
     let mut by_mark: BTreeMap<MarkId, BTreeSet<IndexUuid>> = BTreeMap::new();
     for one in &indices.restored {
-        by_mark.entry(one.mark).or_default().insert(one.archived.uuid.clone());
+        by_mark
+            .entry(one.mark)
+            .or_default()
+            .insert(one.archived.uuid.clone());
     }
 
     let mut work = BTreeMap::new();
@@ -194,27 +320,50 @@ async fn measure(selection: &mut Selection<'_>, indices: &mut Indices) -> Result
         // Each node traces its shards again, and reads their packs.
         requests += clock::now().saturating_duration_since(began) * 2;
 
-        for Restored { index, archived, .. } in indices.restored.iter().filter(|one| one.mark == mark) {
+        for Restored {
+            index, archived, ..
+        } in indices.restored.iter().filter(|one| one.mark == mark)
+        {
             let name = &archived.name;
             match broken.get(&archived.uuid) {
                 None => _ = work.insert(index.name.clone(), shard_work(&catalogue, &archived.uuid)),
-                Some(reason) if selection.request.partial => indices.left_out.push((name.clone(), reason.clone())),
-                Some(reason) => return Err(Error::Corrupt { reason: format!("to go without [{name}], set [partial]: {reason}") }),
+                Some(reason) if selection.request.partial => {
+                    indices.left_out.push((name.clone(), reason.clone()))
+                }
+                Some(reason) => {
+                    return Err(Error::Corrupt {
+                        reason: format!("to go without [{name}], set [partial]: {reason}"),
+                    });
+                }
             }
         }
     }
-    indices.restored.retain(|one| work.contains_key(&one.index.name));
+    indices
+        .restored
+        .retain(|one| work.contains_key(&one.index.name));
     Ok((work, requests))
 }
 
 /// Returns the work for each shard of an index.
 fn shard_work(catalogue: &Catalogue, index: &IndexUuid) -> Vec<RestoreWork> {
-    let Some((logs, position)) = catalogue.logs.get(index).zip(catalogue.positions.get(index)) else { return Vec::new() };
-    let work = logs.iter().zip(&position.shards).map(|(log, end)| RestoreWork {
-        shards: 1,
-        bytes: log.base.files().map_or(0, |base| base.bytes),
-        operations: log.base.checkpoint().map_or(0, |checkpoint| end.seq_no.0.abs_diff(checkpoint.0)),
-    });
+    let Some((logs, position)) = catalogue
+        .logs
+        .get(index)
+        .zip(catalogue.positions.get(index))
+    else {
+        return Vec::new();
+    };
+    let work = logs
+        .iter()
+        .zip(&position.shards)
+        .map(|(log, end)| RestoreWork {
+            shards: 1,
+            bytes: log.base.files().map_or(0, |base| base.bytes),
+            operations: log
+                .base
+                .checkpoint()
+                .map_or(0, |checkpoint| end.seq_no.0.abs_diff(checkpoint.0)),
+        });
     work.collect()
 }
 
@@ -229,8 +378,8 @@ fn planned_index(restored: &Restored, shards: &[RestoreWork]) -> PlannedIndex {
     }
 }
 
-/// Sorts the indices of a plan as they will be restored, and adds to the command what its progress needs. Returns the names of the first
-/// wave.
+/// Sorts the indices of a plan as they will be restored, and adds to the command what its progress
+/// needs. Returns the names of the first wave.
 fn put_in_order(
     state: &ClusterState,
     request: &RestoreRequest,
@@ -241,21 +390,44 @@ fn put_in_order(
     let positions: BTreeMap<&String, usize> = order.iter().map(|(name, _)| name).zip(0..).collect();
     planned.sort_by_key(|index| positions[&index.name]);
 
-    let uuids: BTreeMap<&String, &IndexUuid> = restore.indices.iter().map(|index| (&index.name, &index.uuid)).collect();
-    let work = |index: &PlannedIndex| RestoreWork { shards: index.shards, bytes: index.bytes, operations: index.operations };
+    let uuids: BTreeMap<&String, &IndexUuid> = restore
+        .indices
+        .iter()
+        .map(|index| (&index.name, &index.uuid))
+        .collect();
+    let work = |index: &PlannedIndex| RestoreWork {
+        shards: index.shards,
+        bytes: index.bytes,
+        operations: index.operations,
+    };
     if let Some(archive) = &mut restore.archive {
-        archive.work = planned.iter().map(|index| (uuids[&index.name].clone(), work(index))).collect();
+        archive.work = planned
+            .iter()
+            .map(|index| (uuids[&index.name].clone(), work(index)))
+            .collect();
         archive.request_digest.clone_from(&request.digest);
     }
-    order.into_iter().filter(|(_, rank)| rank.wave == Some(RestoreWave::First)).map(|(name, _)| name).collect()
+    order
+        .into_iter()
+        .filter(|(_, rank)| rank.wave == Some(RestoreWave::First))
+        .map(|(name, _)| name)
+        .collect()
 }
 
 /// Estimates the time for all shards. The others wait for those of the `first_wave`.
-fn duration(state: &ClusterState, work: &BTreeMap<String, Vec<RestoreWork>>, first_wave: &BTreeSet<String>) -> Duration {
+fn duration(
+    state: &ClusterState,
+    work: &BTreeMap<String, Vec<RestoreWork>>,
+    first_wave: &BTreeSet<String>,
+) -> Duration {
     let mut first = Vec::new();
     let mut rest = Vec::new();
     for (name, shards) in work {
-        let wave = if first_wave.contains(name) { &mut first } else { &mut rest };
+        let wave = if first_wave.contains(name) {
+            &mut first
+        } else {
+            &mut rest
+        };
         wave.extend(shards.iter().copied());
     }
     let nodes = state.nodes.values().filter(|node| node.is_data()).count();
@@ -271,12 +443,26 @@ fn command(
     key: Option<&Key>,
 ) -> StartRestore {
     let is_whole = request.is_whole();
-    let closed =
-        restored.iter().filter(|one| is_whole && one.archived.state == IndexState::Close).map(|one| one.index.name.clone()).collect();
-    let managed_of = |one: &Restored| one.managed.as_ref().or_else(|| changes.managed.get(&one.archived.uuid)).cloned();
-    let managed = restored.iter().filter_map(|one| Some((one.index.name.clone(), managed_of(one)?))).collect();
+    let closed = restored
+        .iter()
+        .filter(|one| is_whole && one.archived.state == IndexState::Close)
+        .map(|one| one.index.name.clone())
+        .collect();
+    let managed_of = |one: &Restored| {
+        one.managed
+            .as_ref()
+            .or_else(|| changes.managed.get(&one.archived.uuid))
+            .cloned()
+    };
+    let managed = restored
+        .iter()
+        .filter_map(|one| Some((one.index.name.clone(), managed_of(one)?)))
+        .collect();
     // Single indices get no policy: the one that has deleted them would do so again.
-    let cluster = is_whole.then_some(WholeCluster { managed, settings: changes.own_settings });
+    let cluster = is_whole.then_some(WholeCluster {
+        managed,
+        settings: changes.own_settings,
+    });
     StartRestore {
         id,
         repository: request.repository.clone(),
@@ -299,15 +485,27 @@ fn command(
     }
 }
 
-/// Applies the command to a copy of the state, so that a dry run meets its refusals. Returns warnings of indices that no node takes.
+/// Applies the command to a copy of the state, so that a dry run meets its refusals. Returns
+/// warnings of indices that no node takes.
 fn try_out(mut state: ClusterState, restore: &StartRestore) -> Result<Vec<String>> {
     let command = Command::Snapshot(Box::new(SnapshotCommand::StartRestore(restore.clone())));
     command.apply(&mut state, &mut Facts::new(0, clock::wall_millis()))?;
     let is_refused = |uuid: &IndexUuid| {
-        let why = state.primary(uuid, 0).filter(|primary| !primary.is_assigned()).and_then(|primary| primary.unassigned.as_ref());
+        let why = state
+            .primary(uuid, 0)
+            .filter(|primary| !primary.is_assigned())
+            .and_then(|primary| primary.unassigned.as_ref());
         why.is_some_and(|why| why.last_attempt == AllocationAttempt::Refused)
     };
-    let refused = restore.indices.iter().filter(|index| state.indices.get(&index.name).is_some_and(|placed| is_refused(&placed.uuid)));
-    let advice = "if its allocation filters name other nodes, drop them with [ignore_index_settings]";
-    Ok(refused.map(|index| format!("no node accepts [{}] now; {advice}", index.name)).collect())
+    let refused = restore.indices.iter().filter(|index| {
+        state
+            .indices
+            .get(&index.name)
+            .is_some_and(|placed| is_refused(&placed.uuid))
+    });
+    let advice =
+        "if its allocation filters name other nodes, drop them with [ignore_index_settings]";
+    Ok(refused
+        .map(|index| format!("no node accepts [{}] now; {advice}", index.name))
+        .collect())
 }

@@ -1,4 +1,5 @@
-//! How far a restore has come. It follows from the routing table, so every node knows it, also after an election.
+//! How far a restore has come. It follows from the routing table, so every node knows it, also
+//! after an election.
 
 use super::estimate::{Costs, time_left};
 use std::collections::BTreeMap;
@@ -10,7 +11,8 @@ use tandem_following::CcrServices;
 use tandem_state::archive_restores::{ArchiveRestore, RestoreWork};
 use tandem_state::{ClusterState, CopyState, IndexState, ShardRouting};
 
-/// How long the nodes get to say how far their shards are. Without them the estimate is only coarser.
+/// How long the nodes get to say how far their shards are. Without them the estimate is only
+/// coarser.
 const COUNTERS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How a restore stands.
@@ -70,7 +72,13 @@ impl Stage {
 impl Progress {
     /// Returns that of the latest restores, oldest first.
     pub fn all(state: &ClusterState) -> Vec<Progress> {
-        state.snapshots.archive_restores.latest.iter().map(|restore| Self::new(state, restore)).collect()
+        state
+            .snapshots
+            .archive_restores
+            .latest
+            .iter()
+            .map(|restore| Self::new(state, restore))
+            .collect()
     }
 
     /// Returns that of one restore.
@@ -78,10 +86,17 @@ impl Progress {
     /// # Errors
     /// It is not among the latest.
     pub fn of(state: &ClusterState, id: &str) -> Result<Progress> {
-        let found = state.snapshots.archive_restores.latest.iter().find(|restore| restore.id == id);
+        let found = state
+            .snapshots
+            .archive_restores
+            .latest
+            .iter()
+            .find(|restore| restore.id == id);
         found
             .map(|restore| Self::new(state, restore))
-            .ok_or_else(|| Error::ResourceNotFound { reason: format!("restore [{id}] is missing") })
+            .ok_or_else(|| Error::ResourceNotFound {
+                reason: format!("restore [{id}] is missing"),
+            })
     }
 
     fn new(state: &ClusterState, restore: &ArchiveRestore) -> Progress {
@@ -91,17 +106,32 @@ impl Progress {
         for (uuid, shards) in &restore.indices {
             let Some(index) = state.index_by_uuid(uuid) else {
                 open += shards;
-                failures.push(Failure { index: uuid.to_string(), shard: None, reason: "the index was deleted".to_owned() });
+                failures.push(Failure {
+                    index: uuid.to_string(),
+                    shard: None,
+                    reason: "the index was deleted".to_owned(),
+                });
                 continue;
             };
-            for (shard, _) in (0u32..).zip(&index.shards).filter(|(_, metadata)| metadata.in_sync.is_empty()) {
+            for (shard, _) in (0u32..)
+                .zip(&index.shards)
+                .filter(|(_, metadata)| metadata.in_sync.is_empty())
+            {
                 let primary = state.primary(uuid, shard);
                 open += 1;
                 // A shard that was given up may have been told to try again.
                 runs |= primary.is_some_and(ShardRouting::is_assigned);
-                let details = primary.and_then(|primary| primary.unassigned.as_ref()).map(|why| why.details.as_str());
-                let reason = details.filter(|details| !details.is_empty()).unwrap_or("no node accepts it; see _cluster/allocation/explain");
-                failures.push(Failure { index: index.name.clone(), shard: Some(shard), reason: reason.to_owned() });
+                let details = primary
+                    .and_then(|primary| primary.unassigned.as_ref())
+                    .map(|why| why.details.as_str());
+                let reason = details
+                    .filter(|details| !details.is_empty())
+                    .unwrap_or("no node accepts it; see _cluster/allocation/explain");
+                failures.push(Failure {
+                    index: index.name.clone(),
+                    shard: Some(shard),
+                    reason: reason.to_owned(),
+                });
             }
         }
         let stage = match (runs, open) {
@@ -133,12 +163,33 @@ impl Progress {
 
         // A shard may take many minutes, so the part that has arrived counts too.
         let state = services.cluster.state();
-        let is_under_way = |uuid: &&IndexUuid| state.shards(uuid).iter().flatten().any(|copy| copy.state == CopyState::Initializing);
-        let under_way = self.restore.indices.keys().filter(is_under_way).cloned().collect();
+        let is_under_way = |uuid: &&IndexUuid| {
+            state
+                .shards(uuid)
+                .iter()
+                .flatten()
+                .any(|copy| copy.state == CopyState::Initializing)
+        };
+        let under_way = self
+            .restore
+            .indices
+            .keys()
+            .filter(is_under_way)
+            .cloned()
+            .collect();
         let mut arrived = BTreeMap::<IndexUuid, Costs>::new();
-        for ((node, (uuid, shard)), counters) in recovery::numbers(services, &context.within(COUNTERS_TIMEOUT), under_way).await {
-            if state.primary(&uuid, shard).is_some_and(|primary| !primary.is_started() && primary.node == Some(node)) {
-                let work = RestoreWork { shards: 0, bytes: counters.bytes_recovered, operations: counters.operations };
+        for ((node, (uuid, shard)), counters) in
+            recovery::numbers(services, &context.within(COUNTERS_TIMEOUT), under_way).await
+        {
+            if state
+                .primary(&uuid, shard)
+                .is_some_and(|primary| !primary.is_started() && primary.node == Some(node))
+            {
+                let work = RestoreWork {
+                    shards: 0,
+                    bytes: counters.bytes_recovered,
+                    operations: counters.operations,
+                };
                 arrived.entry(uuid).or_default().add(Costs::of(work));
             }
         }
@@ -150,28 +201,50 @@ impl Progress {
             if !self.restore.indices.contains_key(uuid) {
                 done.add(all);
             } else if let Some(index) = state.index_by_uuid(uuid) {
-                let started = index.shards.iter().filter(|shard| !shard.in_sync.is_empty()).count() as f64 / index.shards.len() as f64;
+                let started = index
+                    .shards
+                    .iter()
+                    .filter(|shard| !shard.in_sync.is_empty())
+                    .count() as f64
+                    / index.shards.len() as f64;
                 let arrived = arrived.get(uuid).copied().unwrap_or_default();
                 let copying = (all.copying * started + arrived.copying).min(all.copying);
                 let other = (all.other * started + arrived.other).min(all.other);
                 done.add(Costs { copying, other });
-                left.add(Costs { copying: all.copying - copying, other: all.other - other });
+                left.add(Costs {
+                    copying: all.copying - copying,
+                    other: all.other - other,
+                });
             }
         }
 
-        let elapsed = u64::try_from(clock::wall_millis().saturating_sub(self.restore.start_millis)).unwrap_or(0);
+        let elapsed = u64::try_from(clock::wall_millis().saturating_sub(self.restore.start_millis))
+            .unwrap_or(0);
         let nodes = state.nodes.values().filter(|node| node.is_data()).count();
-        Progress { time_left: Some(time_left(done, left, Duration::from_millis(elapsed), nodes)), ..self }
+        Progress {
+            time_left: Some(time_left(done, left, Duration::from_millis(elapsed), nodes)),
+            ..self
+        }
     }
 }
 
-/// Returns the names of the open indices that are whole, and of those that are not yet. Both are in the order of the plan.
-fn usable_and_pending(state: &ClusterState, restore: &ArchiveRestore) -> (Vec<String>, Vec<String>) {
-    let uuids: Vec<&IndexUuid> =
-        if restore.work.is_empty() { restore.indices.keys().collect() } else { restore.work.iter().map(|(uuid, _)| uuid).collect() };
+/// Returns the names of the open indices that are whole, and of those that are not yet. Both are in
+/// the order of the plan.
+fn usable_and_pending(
+    state: &ClusterState,
+    restore: &ArchiveRestore,
+) -> (Vec<String>, Vec<String>) {
+    let uuids: Vec<&IndexUuid> = if restore.work.is_empty() {
+        restore.indices.keys().collect()
+    } else {
+        restore.work.iter().map(|(uuid, _)| uuid).collect()
+    };
     let mut usable = Vec::new();
     let mut pending = Vec::new();
-    for index in uuids.into_iter().filter_map(|uuid| state.index_by_uuid(uuid)) {
+    for index in uuids
+        .into_iter()
+        .filter_map(|uuid| state.index_by_uuid(uuid))
+    {
         if index.awaits_archive() {
             pending.push(index.name.clone());
         } else if index.state == IndexState::Open && !restore.closed.contains(&index.uuid) {

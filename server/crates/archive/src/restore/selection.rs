@@ -24,7 +24,8 @@ pub(super) struct Selection<'a> {
     pub(super) extent: Extent,
     /// The first and the last time that can be restored, across failovers without a gap.
     pub(super) restorable_millis: (i64, i64),
-    /// The mark of the request. For [`At::BeforeDeletion`], the last one before which a deletion counts.
+    /// The mark of the request. For [`At::BeforeDeletion`], the last one before which a deletion
+    /// counts.
     pub(super) mark: MarkId,
     /// For [`At::BeforeDeletion`]: the events, oldest first.
     pub(super) events: Vec<Event>,
@@ -50,26 +51,54 @@ impl<'a> Selection<'a> {
             At::Now if !matches!(coverage, Coverage::Until(_)) => Some(clock::wall_millis()),
             At::Now | At::Latest | At::BeforeDeletion => None,
         };
-        let own = if request.is_whole() { None } else { own_timeline(state) };
-        let (mut period, earlier) = survey.open(Arc::clone(&repository), request.timeline.as_deref(), time, own).await?;
+        let own = if request.is_whole() {
+            None
+        } else {
+            own_timeline(state)
+        };
+        let (mut period, earlier) = survey
+            .open(
+                Arc::clone(&repository),
+                request.timeline.as_deref(),
+                time,
+                own,
+            )
+            .await?;
         let mut warnings = request.warnings.clone();
         let mut events = Vec::new();
         let mut mark = match (request.mark, time) {
             (Some(number), _) => period.extent.mark_numbered(&period.store, number).await?,
             (None, Some(millis)) => {
                 let found = match time_in(state, &period, coverage, millis) {
-                    Ok(archived_millis) => period.extent.mark_at(&period.store, archived_millis, &mut warnings).await,
-                    Err(error) => return Err(last_whole::with_advice(error, state, repository, request).await),
+                    Ok(archived_millis) => {
+                        period
+                            .extent
+                            .mark_at(&period.store, archived_millis, &mut warnings)
+                            .await
+                    }
+                    Err(error) => {
+                        return Err(
+                            last_whole::with_advice(error, state, repository, request).await
+                        );
+                    }
                 };
                 match found {
                     Ok(mark) => mark,
                     Err(error) => {
-                        // Across lossless failovers there is one range, and its timelines are of no interest.
-                        let range = survey.restorable_range(&period.store.timeline).filter(|(from, _)| millis < *from);
+                        // Across lossless failovers there is one range, and its timelines are of no
+                        // interest.
+                        let range = survey
+                            .restorable_range(&period.store.timeline)
+                            .filter(|(from, _)| millis < *from);
                         let error = range.map_or(error, |(from, _)| {
-                            refusal(format!("[{}] cannot be reached: the archive begins at [{}]", iso_time(millis), iso_time(from)))
+                            refusal(format!(
+                                "[{}] cannot be reached: the archive begins at [{}]",
+                                iso_time(millis),
+                                iso_time(from)
+                            ))
                         });
-                        let error = last_whole::with_advice(error, state, repository, request).await;
+                        let error =
+                            last_whole::with_advice(error, state, repository, request).await;
                         return Err(survey.point_elsewhere(error, &period.store.timeline, millis));
                     }
                 }
@@ -111,25 +140,39 @@ impl<'a> Selection<'a> {
             }
         }
         let Period { store, extent, .. } = period;
-        warnings.extend(
-            request
-                .ignore_after_millis
-                .map(|millis| format!("all that was written to the repository after [{}] is ignored", iso_time(millis))),
-        );
+        warnings.extend(request.ignore_after_millis.map(|millis| {
+            format!(
+                "all that was written to the repository after [{}] is ignored",
+                iso_time(millis)
+            )
+        }));
         let mut others = String::new();
-        for other in survey.written().filter(|line| line.record.id != store.timeline) {
-            let is_successor = extent.continued_millis.is_some_and(|millis| mark.at_millis < millis && other.record.continues_parent());
+        for other in survey
+            .written()
+            .filter(|line| line.record.id != store.timeline)
+        {
+            let is_successor = extent
+                .continued_millis
+                .is_some_and(|millis| mark.at_millis < millis && other.record.continues_parent());
             let is_rival = !other.has_rejoined && !is_successor;
-            let overlaps = is_rival && other.extent.is_some_and(|theirs| theirs.newest.at_millis > extent.oldest.at_millis);
+            let overlaps = is_rival
+                && other
+                    .extent
+                    .is_some_and(|theirs| theirs.newest.at_millis > extent.oldest.at_millis);
             if overlaps {
                 warnings.push(format!("the archive also has timeline {}", other.summary()));
             }
-            if request.at == At::BeforeDeletion || survey.restorable_range(&other.record.id) != survey.restorable_range(&store.timeline) {
+            if request.at == At::BeforeDeletion
+                || survey.restorable_range(&other.record.id)
+                    != survey.restorable_range(&store.timeline)
+            {
                 others.extend(["; there is also timeline ", other.summary().as_str()]);
             }
         }
         let timeline_ends = timeline_ends(&survey, &store.timeline, extent.newest);
-        let restorable_millis = survey.restorable_range(&store.timeline).unwrap_or((extent.oldest.at_millis, extent.newest.at_millis));
+        let restorable_millis = survey
+            .restorable_range(&store.timeline)
+            .unwrap_or((extent.oldest.at_millis, extent.newest.at_millis));
         Ok(Selection {
             state,
             request,
@@ -153,11 +196,18 @@ impl<'a> Selection<'a> {
         }
         let (mark, catalogue) = self.store.open(id).await?;
         let time = iso_time(id.at_millis);
-        self.state.require_feature_level(mark.feature_level, &format!("the archive at [{time}]"))?;
+        self.state
+            .require_feature_level(mark.feature_level, &format!("the archive at [{time}]"))?;
         if !mark.is_consistent {
-            self.warnings.push(format!("at [{time}] the shards are not of one instant, but up to an interval apart"));
+            self.warnings.push(format!(
+                "at [{time}] the shards are not of one instant, but up to an interval apart"
+            ));
         }
-        Ok(Arc::clone(self.catalogues.entry(id).or_insert_with(|| Arc::new(catalogue))))
+        Ok(Arc::clone(
+            self.catalogues
+                .entry(id)
+                .or_insert_with(|| Arc::new(catalogue)),
+        ))
     }
 
     /// Returns the error for something that was not found at the time of the request.
@@ -165,31 +215,56 @@ impl<'a> Selection<'a> {
         let timeline = &self.store.timeline;
         let others = &self.others;
         refusal(match self.request.at {
-            At::BeforeDeletion => format!("timeline [{timeline}] has no deletion of {what} {}{others}", self.extent.span()),
-            _ if others.is_empty() => format!("the archive has no {what} at [{}]", iso_time(self.mark.at_millis)),
+            At::BeforeDeletion => format!(
+                "timeline [{timeline}] has no deletion of {what} {}{others}",
+                self.extent.span()
+            ),
+            _ if others.is_empty() => format!(
+                "the archive has no {what} at [{}]",
+                iso_time(self.mark.at_millis)
+            ),
             At::Latest | At::Now | At::Time(_) => {
-                format!("timeline [{timeline}] has no {what} at [{}]{others}", iso_time(self.mark.at_millis))
+                format!(
+                    "timeline [{timeline}] has no {what} at [{}]{others}",
+                    iso_time(self.mark.at_millis)
+                )
             }
         })
     }
 }
 
-/// A restored copy counts only if its original wrote nothing after it began: otherwise it is a test beside production.
+/// A restored copy counts only if its original wrote nothing after it began: otherwise it is a test
+/// beside production.
 fn timeline_ends(survey: &Survey, timeline: &str, newest: MarkId) -> Vec<(String, MarkId)> {
     let mut family = vec![timeline];
     let mut ends = vec![(timeline.to_owned(), newest)];
     for line in &survey.lines {
-        let Some(parent) = line.record.parent.as_ref().filter(|parent| family.contains(&parent.timeline.as_str())) else { continue };
-        if parent.cause != Succession::Copy || ends.iter().all(|(_, end)| end.at_millis < line.record.began_millis) {
+        let Some(parent) = line
+            .record
+            .parent
+            .as_ref()
+            .filter(|parent| family.contains(&parent.timeline.as_str()))
+        else {
+            continue;
+        };
+        if parent.cause != Succession::Copy
+            || ends
+                .iter()
+                .all(|(_, end)| end.at_millis < line.record.began_millis)
+        {
             family.push(&line.record.id);
-            ends.extend(line.extent.map(|extent| (line.record.id.clone(), extent.newest)));
+            ends.extend(
+                line.extent
+                    .map(|extent| (line.record.id.clone(), extent.newest)),
+            );
         }
     }
     ends.reverse();
     ends
 }
 
-/// Returns the time to look up for `millis`: that of the newest mark, if its writer has seen it hold until then.
+/// Returns the time to look up for `millis`: that of the newest mark, if its writer has seen it
+/// hold until then.
 fn time_in(state: &ClusterState, period: &Period, coverage: &Coverage, millis: i64) -> Result<i64> {
     match coverage {
         _ if millis <= coverage.end_of(state, period) => Ok(millis.min(period.until_millis)),
@@ -197,14 +272,25 @@ fn time_in(state: &ClusterState, period: &Period, coverage: &Coverage, millis: i
             let time = iso_time(millis);
             let end = iso_time(period.until_millis);
             let advice = "Try again once its status has passed that time, or restore [latest]";
-            Err(refusal(format!("[{time}] cannot be reached yet: the archive ends at [{end}]: {reason}. {advice}")))
+            Err(refusal(format!(
+                "[{time}] cannot be reached yet: the archive ends at [{end}]: {reason}. {advice}"
+            )))
         }
         Coverage::Until(_) | Coverage::Unknown => Ok(millis),
     }
 }
 
-async fn events_until(period: &Period, millis: i64, warnings: &mut Vec<String>) -> Result<Vec<Event>> {
+async fn events_until(
+    period: &Period,
+    millis: i64,
+    warnings: &mut Vec<String>,
+) -> Result<Vec<Event>> {
     let found = events::between(&period.store, period.extent, i64::MIN, millis).await?;
-    warnings.extend(found.problems.iter().map(|problem| format!("some deletions may be unknown: {problem}")));
+    warnings.extend(
+        found
+            .problems
+            .iter()
+            .map(|problem| format!("some deletions may be unknown: {problem}")),
+    );
     Ok(found.events)
 }

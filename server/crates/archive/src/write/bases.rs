@@ -17,8 +17,8 @@ use tandem_indices::ShardKey;
 const REPLAY_MAX: u64 = 200_000;
 /// A shard with fewer operations above its base is not worth a new one for that reason.
 const REPLAY_OF_SHARD_MIN: u64 = 20_000;
-/// A base stores what was merged since the last one, which can be much of its shard. So it must spare a restore one operation for each
-/// this many bytes of the shard.
+/// A base stores what was merged since the last one, which can be much of its shard. So it must
+/// spare a restore one operation for each this many bytes of the shard.
 const BYTES_PER_OPERATION: u64 = 10 << 10;
 /// A shard that has changed gets a base after an hour for each gigabyte, within these bounds.
 const AGE_HOURS: (u64, u64) = (1, 12);
@@ -69,18 +69,47 @@ impl Bases {
         });
     }
 
-    /// Drops those that `catalogue` names or has no use for, and begins those that are due. `next` is the number of the next mark.
-    pub(super) fn reconcile(&mut self, services: &CcrServices, place: &Place, (catalogue, next): (&Catalogue, u64), view: &View) {
-        let log_of = |key: &ShardKey| catalogue.logs.get(&key.0).and_then(|logs| logs.get(key.1 as usize));
-        self.running.retain(|key, running| log_of(key) == Some(&running.replaces));
-        self.stored.retain(|key, base| log_of(key) == Some(&base.replaces));
+    /// Drops those that `catalogue` names or has no use for, and begins those that are due. `next`
+    /// is the number of the next mark.
+    pub(super) fn reconcile(
+        &mut self,
+        services: &CcrServices,
+        place: &Place,
+        (catalogue, next): (&Catalogue, u64),
+        view: &View,
+    ) {
+        let log_of = |key: &ShardKey| {
+            catalogue
+                .logs
+                .get(&key.0)
+                .and_then(|logs| logs.get(key.1 as usize))
+        };
+        self.running
+            .retain(|key, running| log_of(key) == Some(&running.replaces));
+        self.stored
+            .retain(|key, base| log_of(key) == Some(&base.replaces));
         let due = due(catalogue, view);
-        self.failed.retain(|key, _| due.iter().any(|(one, ..)| one == key));
+        self.failed
+            .retain(|key, _| due.iter().any(|(one, ..)| one == key));
         for (shard, log, position) in due {
-            let Some((node, _)) = view.seen.get(&shard) else { continue };
-            let rests = self.failed.get(&shard).is_some_and(|(at, _)| clock::now() < *at + RETRY_PAUSE);
-            let is_busy = self.running.values().filter(|running| running.node == *node).count() >= OF_NODE_MAX;
-            if rests || is_busy || self.running.contains_key(&shard) || self.stored.contains_key(&shard) {
+            let Some((node, _)) = view.seen.get(&shard) else {
+                continue;
+            };
+            let rests = self
+                .failed
+                .get(&shard)
+                .is_some_and(|(at, _)| clock::now() < *at + RETRY_PAUSE);
+            let is_busy = self
+                .running
+                .values()
+                .filter(|running| running.node == *node)
+                .count()
+                >= OF_NODE_MAX;
+            if rests
+                || is_busy
+                || self.running.contains_key(&shard)
+                || self.stored.contains_key(&shard)
+            {
                 continue;
             }
             let order = BaseOrder {
@@ -93,20 +122,35 @@ impl Bases {
             };
             let owned = services.clone();
             let asked = node.clone();
-            let job = Job::spawn(services, "archive-base-order", async move { call(&owned, &asked, StoreBase(order), BASE_LIMIT).await });
-            self.running.insert(shard, Running { node: node.clone(), replaces: log.clone(), since: (next, view.at_millis), job });
+            let job = Job::spawn(services, "archive-base-order", async move {
+                call(&owned, &asked, StoreBase(order), BASE_LIMIT).await
+            });
+            self.running.insert(
+                shard,
+                Running {
+                    node: node.clone(),
+                    replaces: log.clone(),
+                    since: (next, view.at_millis),
+                    job,
+                },
+            );
         }
     }
 
-    /// Whether a base is under way for a shard that `catalogue` has at its base. Such a catalogue needs nothing that was begun before it,
-    /// so if it became the floor, the removal would take the files of the new base.
+    /// Whether a base is under way for a shard that `catalogue` has at its base. Such a catalogue
+    /// needs nothing that was begun before it, so if it became the floor, the removal would take
+    /// the files of the new base.
     pub(super) fn renews_unchanged_shard(&self, catalogue: &Catalogue) -> bool {
         if self.running.is_empty() && self.stored.is_empty() {
             return false;
         }
         catalogue.shards().any(|(uuid, shard, log, position)| {
             let key = (uuid.clone(), shard);
-            let is_under_way = self.running.contains_key(&key) || self.stored.get(&key).is_some_and(|base| base.replaces == *log);
+            let is_under_way = self.running.contains_key(&key)
+                || self
+                    .stored
+                    .get(&key)
+                    .is_some_and(|base| base.replaces == *log);
             is_under_way && log.base.checkpoint().is_some() && replayed(log, position) == 0
         })
     }
@@ -117,33 +161,60 @@ impl Bases {
 
     /// Returns why a base that is still due has failed.
     pub(super) fn problem(&self) -> Option<String> {
-        self.failed.values().next().map(|(_, error)| format!("a base was not stored: {error}"))
+        self.failed
+            .values()
+            .next()
+            .map(|(_, error)| format!("a base was not stored: {error}"))
     }
 }
 
 /// Returns how many operations a restore of a shard replays.
 pub(super) fn replayed(log: &ShardLog, position: ShardPosition) -> u64 {
-    log.base.checkpoint().map_or(0, |checkpoint| u64::try_from(position.seq_no.0 - checkpoint.0).unwrap_or(0))
+    log.base.checkpoint().map_or(0, |checkpoint| {
+        u64::try_from(position.seq_no.0 - checkpoint.0).unwrap_or(0)
+    })
 }
 
-/// Returns the shards that need a new base, first those that have none. A shard that is at its base is among them only after a merge
-/// that has dropped deleted documents; see [`Bases::renews_unchanged_shard`]. Pure.
-pub(super) fn due<'a>(catalogue: &'a Catalogue, view: &View) -> Vec<(ShardKey, &'a ShardLog, ShardPosition)> {
-    let total: u64 = catalogue.shards().map(|(_, _, log, position)| replayed(log, position)).sum();
-    let retention = view.state.archive.config.as_ref().map_or(Duration::MAX, |config| config.retention);
+/// Returns the shards that need a new base, first those that have none. A shard that is at its base
+/// is among them only after a merge that has dropped deleted documents; see
+/// [`Bases::renews_unchanged_shard`]. Pure.
+pub(super) fn due<'a>(
+    catalogue: &'a Catalogue,
+    view: &View,
+) -> Vec<(ShardKey, &'a ShardLog, ShardPosition)> {
+    let total: u64 = catalogue
+        .shards()
+        .map(|(_, _, log, position)| replayed(log, position))
+        .sum();
+    let retention = view
+        .state
+        .archive
+        .config
+        .as_ref()
+        .map_or(Duration::MAX, |config| config.retention);
     let mut due = Vec::new();
-    for (uuid, shard, log, position) in catalogue.shards().filter(|(_, _, log, _)| !log.is_provisional) {
+    for (uuid, shard, log, position) in catalogue
+        .shards()
+        .filter(|(_, _, log, _)| !log.is_provisional)
+    {
         let operations = replayed(log, position);
         let bytes = log.base.files().map_or(0, |base| base.bytes);
-        let is_long = total > REPLAY_MAX && operations >= REPLAY_OF_SHARD_MIN.max(bytes / BYTES_PER_OPERATION);
-        let age_max = Duration::from_millis((bytes >> 30).clamp(AGE_HOURS.0, AGE_HOURS.1) * HOUR_MILLIS as u64).min(retention);
+        let is_long = total > REPLAY_MAX
+            && operations >= REPLAY_OF_SHARD_MIN.max(bytes / BYTES_PER_OPERATION);
+        let age_max = Duration::from_millis(
+            (bytes >> 30).clamp(AGE_HOURS.0, AGE_HOURS.1) * HOUR_MILLIS as u64,
+        )
+        .min(retention);
         let is_old = view.at_millis.saturating_sub(log.since_millis) >= age_max.as_millis() as i64;
         let index = catalogue.indices.get(uuid);
         let is_closed = index.is_some_and(|index| !view.state.is_replicable(index));
-        let is_deleted = index.is_some_and(|index| Catalogue::name_before_deletion(index).is_some());
+        let is_deleted =
+            index.is_some_and(|index| Catalogue::name_before_deletion(index).is_some());
         let key = (uuid.clone(), shard);
         let has_changed = operations > 0 && (is_long || is_old || is_closed);
-        let has_erased = is_old && !is_closed && holds_erased_documents(log, view.seen.get(&key).map(|(_, seen)| seen));
+        let has_erased = is_old
+            && !is_closed
+            && holds_erased_documents(log, view.seen.get(&key).map(|(_, seen)| seen));
         // A deleted index leaves with its packs, unless another of its shards keeps it waiting.
         let stays = !is_deleted || catalogue.is_unreadable_deletion(uuid);
         if log.base.checkpoint().is_none() || (stays && (has_changed || has_erased)) {
@@ -156,7 +227,11 @@ pub(super) fn due<'a>(catalogue: &'a Catalogue, view: &View) -> Vec<(ShardKey, &
 
 /// Whether a base may hold deleted documents that a merge has since dropped from its shard. Pure.
 fn holds_erased_documents(log: &ShardLog, seen: Option<&Seen>) -> bool {
-    let Some(base) = log.base.files() else { return false };
-    let Some(live) = seen.and_then(|seen| seen.deleted_documents) else { return false };
+    let Some(base) = log.base.files() else {
+        return false;
+    };
+    let Some(live) = seen.and_then(|seen| seen.deleted_documents) else {
+        return false;
+    };
     base.deleted_documents.is_none_or(|stored| live < stored)
 }

@@ -4,7 +4,9 @@ use super::consistent_point::{Confirmed, View};
 use super::draft::number_after;
 use super::pack_indices::PackIndexer;
 use super::retention::raise_floor;
-use crate::format::{Catalogue, Changes, Event, EventKind, Gap, Mark, MarkId, Pack, PackIndex, Timeline};
+use crate::format::{
+    Catalogue, Changes, Event, EventKind, Gap, Mark, MarkId, Pack, PackIndex, Timeline,
+};
 use crate::status::Progress;
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,7 +27,8 @@ pub(super) struct Chain {
     pub(super) newest: Option<MarkId>,
     newest_full: Option<MarkId>,
     pub(super) floor: Option<MarkId>,
-    /// Whether this writer has written a mark. Its first is a full one, by which a rival notices it.
+    /// Whether this writer has written a mark. Its first is a full one, by which a rival notices
+    /// it.
     has_written: bool,
     /// Whether the newest mark is a consistent point.
     is_consistent: bool,
@@ -35,7 +38,8 @@ pub(super) struct Chain {
     pub(super) held_until_millis: i64,
     /// The cluster state at that time.
     held_state: Option<StatePosition>,
-    /// The last time at which the cluster was seen to be as a consistent point with every index says.
+    /// The last time at which the cluster was seen to be as a consistent point with every index
+    /// says.
     whole_until_millis: Option<i64>,
     gaps: Vec<(i64, i64, String)>,
     /// The record of the timeline, of which each full mark has a copy.
@@ -66,22 +70,41 @@ pub(super) fn silence_max(interval: Duration) -> Duration {
 impl Chain {
     /// Begins a timeline with the logs that it has `inherited`.
     pub(super) fn begin(record: Timeline, inherited: Catalogue) -> Self {
-        Self { record: Some(Box::new(record)), catalogue: Arc::new(inherited), ..Self::default() }
+        Self {
+            record: Some(Box::new(record)),
+            catalogue: Arc::new(inherited),
+            ..Self::default()
+        }
     }
 
     /// Goes on from a mark that another writer has left.
     pub(super) fn after(record: Timeline, mark: &Mark, catalogue: Catalogue) -> Self {
-        let lacks = catalogue.positions.values().filter_map(|position| position.lacks.as_ref());
-        let whole_until_millis = lacks.filter_map(|lack| lack.whole_at).map(|id| id.at_millis).min();
-        let mut chain = Self { whole_until_millis, record: Some(Box::new(record)), ..Self::default() };
-        mark.earlier_events.iter().chain(&catalogue.events).for_each(|event| chain.note_gap(event));
+        let lacks = catalogue
+            .positions
+            .values()
+            .filter_map(|position| position.lacks.as_ref());
+        let whole_until_millis = lacks
+            .filter_map(|lack| lack.whole_at)
+            .map(|id| id.at_millis)
+            .min();
+        let mut chain = Self {
+            whole_until_millis,
+            record: Some(Box::new(record)),
+            ..Self::default()
+        };
+        mark.earlier_events
+            .iter()
+            .chain(&catalogue.events)
+            .for_each(|event| chain.note_gap(event));
         chain.move_to(mark, catalogue);
         chain
     }
 
-    /// Returns the time of a mark whose restore point was taken at `at_millis`. It is later if the clock has gone back.
+    /// Returns the time of a mark whose restore point was taken at `at_millis`. It is later if the
+    /// clock has gone back.
     pub(super) fn time_for(&self, at_millis: i64) -> i64 {
-        self.newest.map_or(at_millis, |newest| at_millis.max(newest.at_millis + 1))
+        self.newest
+            .map_or(at_millis, |newest| at_millis.max(newest.at_millis + 1))
     }
 
     /// Whether a catalogue says nothing new.
@@ -89,14 +112,23 @@ impl Chain {
         catalogue.changes_from(&self.catalogue) == Changes::default()
     }
 
-    /// Whether the newest mark may stand for an idle time: a restore to a time needs a consistent point, and readers go by its interval.
+    /// Whether the newest mark may stand for an idle time: a restore to a time needs a consistent
+    /// point, and readers go by its interval.
     pub(super) fn may_rest(&self, interval: Duration) -> bool {
         self.is_consistent && u128::from(self.interval_millis) == interval.as_millis()
     }
 
-    /// Whether the time before `view` is a gap. An equal catalogue does not rule that out: an index may have come and gone meanwhile.
-    pub(super) fn has_missed(&self, view: &View, catalogue: &Catalogue, interval: Duration) -> bool {
-        let silence = Duration::from_millis(u64::try_from(view.at_millis.saturating_sub(self.held_until_millis)).unwrap_or(0));
+    /// Whether the time before `view` is a gap. An equal catalogue does not rule that out: an index
+    /// may have come and gone meanwhile.
+    pub(super) fn has_missed(
+        &self,
+        view: &View,
+        catalogue: &Catalogue,
+        interval: Duration,
+    ) -> bool {
+        let silence = Duration::from_millis(
+            u64::try_from(view.at_millis.saturating_sub(self.held_until_millis)).unwrap_or(0),
+        );
         let is_unchanged = || view.state.position() == self.held_state && self.has(catalogue);
         self.newest.is_some() && silence > silence_max(interval) && !is_unchanged()
     }
@@ -110,32 +142,73 @@ impl Chain {
     }
 
     /// Returns the next mark, with its catalogue.
-    pub(super) fn next(&self, confirmed: &Confirmed, config: &ArchiveConfig, news: News) -> (Mark, Catalogue) {
-        let News { mut catalogue, packs, mut events, obstacle, may_be_floor, tag } = news;
+    pub(super) fn next(
+        &self,
+        confirmed: &Confirmed,
+        config: &ArchiveConfig,
+        news: News,
+    ) -> (Mark, Catalogue) {
+        let News {
+            mut catalogue,
+            packs,
+            mut events,
+            obstacle,
+            may_be_floor,
+            tag,
+        } = news;
         let number = number_after(self.newest);
         let at_millis = self.time_for(confirmed.view.at_millis);
-        let since = |millis: i64| Duration::from_millis(u64::try_from(at_millis.saturating_sub(millis)).unwrap_or(0));
-        let mut id = MarkId { number, at_millis, tag, is_full: false };
-        let is_due =
-            |full: MarkId| full.hour() != id.hour() || number >= full.number + FULL_EVERY || since(full.at_millis) >= config.retention / 2;
+        let since = |millis: i64| {
+            Duration::from_millis(u64::try_from(at_millis.saturating_sub(millis)).unwrap_or(0))
+        };
+        let mut id = MarkId {
+            number,
+            at_millis,
+            tag,
+            is_full: false,
+        };
+        let is_due = |full: MarkId| {
+            full.hour() != id.hour()
+                || number >= full.number + FULL_EVERY
+                || since(full.at_millis) >= config.retention / 2
+        };
         let is_first_whole = may_be_floor && catalogue.floors.is_empty() && catalogue.is_whole();
-        id.is_full = !self.has_written || is_first_whole || self.indexer.is_full() || self.newest_full.is_none_or(is_due);
+        id.is_full = !self.has_written
+            || is_first_whole
+            || self.indexer.is_full()
+            || self.newest_full.is_none_or(is_due);
         let is_late = self.has_missed(&confirmed.view, &catalogue, config.interval);
-        let gap = is_late.then_some(Gap { from_millis: self.held_until_millis, reason: obstacle });
+        let gap = is_late.then_some(Gap {
+            from_millis: self.held_until_millis,
+            reason: obstacle,
+        });
         events.extend(gap.clone().map(|gap| (EventKind::Gap(gap), None)));
-        let events: Vec<Event> =
-            events.into_iter().filter_map(|(kind, before)| Some(Event { before: before.or(self.newest)?, at_millis, kind })).collect();
+        let events: Vec<Event> = events
+            .into_iter()
+            .filter_map(|(kind, before)| {
+                Some(Event {
+                    before: before.or(self.newest)?,
+                    at_millis,
+                    kind,
+                })
+            })
+            .collect();
         let floor = raise_floor(&mut catalogue, id, self.floor, config);
         if !may_be_floor {
             catalogue.floors.retain(|candidate| *candidate != id);
         }
         let (changes, earlier_events) = if id.is_full {
-            (catalogue.changes_from(&Catalogue::default()), self.catalogue.events.clone())
+            (
+                catalogue.changes_from(&Catalogue::default()),
+                self.catalogue.events.clone(),
+            )
         } else {
             catalogue.events.clone_from(&self.catalogue.events);
             (catalogue.changes_from(&self.catalogue), Vec::new())
         };
-        events.iter().for_each(|event| event.add_to(&mut catalogue.events));
+        events
+            .iter()
+            .for_each(|event| event.add_to(&mut catalogue.events));
         let state = &confirmed.view.state;
         let mark = Mark {
             id,
@@ -151,7 +224,11 @@ impl Chain {
             packs,
             events,
             earlier_events,
-            timeline: if id.is_full { self.record.clone() } else { None },
+            timeline: if id.is_full {
+                self.record.clone()
+            } else {
+                None
+            },
         };
         (mark, catalogue)
     }
@@ -170,15 +247,21 @@ impl Chain {
     }
 
     fn move_to(&mut self, mark: &Mark, catalogue: Catalogue) {
-        self.newest_full = if mark.id.is_full { Some(mark.id) } else { mark.previous_full };
-        (self.newest, self.floor, self.catalogue) = (Some(mark.id), mark.floor, Arc::new(catalogue));
+        self.newest_full = if mark.id.is_full {
+            Some(mark.id)
+        } else {
+            mark.previous_full
+        };
+        (self.newest, self.floor, self.catalogue) =
+            (Some(mark.id), mark.floor, Arc::new(catalogue));
         (self.is_consistent, self.interval_millis) = (mark.is_consistent, mark.interval_millis);
         self.note_held(mark.id.at_millis, mark.state.clone());
     }
 
     fn note_gap(&mut self, event: &Event) {
         if let EventKind::Gap(gap) = &event.kind {
-            self.gaps.push((gap.from_millis, event.at_millis, gap.reason.clone()));
+            self.gaps
+                .push((gap.from_millis, event.at_millis, gap.reason.clone()));
             self.gaps.drain(..self.gaps.len().saturating_sub(GAPS_MAX));
         }
     }
@@ -186,16 +269,30 @@ impl Chain {
     /// Returns what the status shows of the chain.
     pub(super) fn progress(&self) -> Progress {
         let catalogue = &self.catalogue;
-        let lacks =
-            catalogue.positions.iter().filter_map(|(uuid, position)| Some((catalogue.indices.get(uuid)?, position.lacks.as_ref()?)));
+        let lacks = catalogue.positions.iter().filter_map(|(uuid, position)| {
+            Some((catalogue.indices.get(uuid)?, position.lacks.as_ref()?))
+        });
         Progress {
             mark: self.newest.map(|newest| newest.number),
             restorable_from_millis: catalogue.floors.first().map(|first| first.at_millis),
-            restorable_to_millis: if catalogue.floors.is_empty() { None } else { self.whole_until_millis },
-            lacking: lacks.map(|(index, lack)| (index.name.clone(), lack.reason.clone())).collect(),
+            restorable_to_millis: if catalogue.floors.is_empty() {
+                None
+            } else {
+                self.whole_until_millis
+            },
+            lacking: lacks
+                .map(|(index, lack)| (index.name.clone(), lack.reason.clone()))
+                .collect(),
             gaps: self.gaps.clone(),
-            base_bytes: catalogue.shards().filter_map(|(_, _, log, _)| log.base.files()).map(|base| base.bytes).sum(),
-            replay_operations: catalogue.shards().map(|(_, _, log, position)| super::bases::replayed(log, position)).sum(),
+            base_bytes: catalogue
+                .shards()
+                .filter_map(|(_, _, log, _)| log.base.files())
+                .map(|base| base.bytes)
+                .sum(),
+            replay_operations: catalogue
+                .shards()
+                .map(|(_, _, log, position)| super::bases::replayed(log, position))
+                .sum(),
             ..Progress::default()
         }
     }

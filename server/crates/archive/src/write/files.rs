@@ -16,13 +16,19 @@ const TOTAL_BYTES_MAX: u64 = 16 << 20;
 
 /// Returns the paths that the archived indices and the templates need.
 pub(super) fn paths(state: &ClusterState) -> BTreeSet<String> {
-    archived_or_deleted(state).map(|index| &*index.settings).chain(state.template_settings()).flat_map(required_paths).collect()
+    archived_or_deleted(state)
+        .map(|index| &*index.settings)
+        .chain(state.template_settings())
+        .flat_map(required_paths)
+        .collect()
 }
 
 /// Reads the files, except those that cannot be read or do not fit. Blocking.
 pub(super) fn read(state: &ClusterState) -> BTreeMap<String, Arc<str>> {
     // Word lists go first, so that no large dictionary displaces them.
-    let mut files = read_files(state.analysis_files_named(archived_or_deleted(state).map(|index| &*index.settings)));
+    let mut files = read_files(
+        state.analysis_files_named(archived_or_deleted(state).map(|index| &*index.settings)),
+    );
     for path in paths(state) {
         if files.contains_key(&path) {
             continue;
@@ -38,8 +44,12 @@ pub(super) fn read(state: &ClusterState) -> BTreeMap<String, Arc<str>> {
 
 /// Returns the archived copies for one of the paths that settings need.
 pub(crate) fn copies(definitions: &Definitions, path: &str) -> BTreeMap<String, Arc<str>> {
-    let names = definitions.names().filter(|(kind, name)| *kind == Kind::AnalysisFile && is_part_of(name, path));
-    names.filter_map(|(kind, name)| Some((name.clone(), Arc::clone(definitions.get(kind, name)?)))).collect()
+    let names = definitions
+        .names()
+        .filter(|(kind, name)| *kind == Kind::AnalysisFile && is_part_of(name, path));
+    names
+        .filter_map(|(kind, name)| Some((name.clone(), Arc::clone(definitions.get(kind, name)?))))
+        .collect()
 }
 
 /// Names a file that an index needs and the catalogue lacks.

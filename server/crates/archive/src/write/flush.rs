@@ -1,6 +1,8 @@
-//! Asks the writer for a round before its time: ahead of a deletion, a close, a stop or a shutdown, which would lose the last interval.
+//! Asks the writer for a round before its time: ahead of a deletion, a close, a stop or a shutdown,
+//! which would lose the last interval.
 //!
-//! Requests that wait together share a round, and a round that finds nothing new writes nothing. Every wait has a bound.
+//! Requests that wait together share a round, and a round that finds nothing new writes nothing.
+//! Every wait has a bound.
 
 use super::draft::Draft;
 use super::{call, consistent_point};
@@ -17,19 +19,21 @@ use tokio::sync::watch;
 
 /// How long an operator waits for a flush.
 const FLUSH_LIMIT: Duration = Duration::from_secs(10);
-/// How long a deletion or a shutdown waits. It does not wait at all for a round that has already taken longer.
+/// How long a deletion or a shutdown waits. It does not wait at all for a round that has already
+/// taken longer.
 const BRIEF_LIMIT: Duration = Duration::from_secs(3);
 /// How long a request waits for a restore point to be taken.
 const POINT_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a deletion lets the writer work through queued points. Then they become a gap, which is better than writes lost for good.
-/// From feature level 14 on, the index is kept instead.
+/// How long a deletion lets the writer work through queued points. Then they become a gap, which is
+/// better than writes lost for good. From feature level 14 on, the index is kept instead.
 const QUEUE_TIMEOUT: Duration = Duration::from_millis(500);
 /// The least time from one round to one that was asked for. It is the shortest interval.
 const SPACING: Duration = Duration::from_millis(100);
 /// The pause before another round, while a base is being stored.
 const BASE_PAUSE: Duration = Duration::from_millis(500);
 
-/// The indices of which the archive had all when their deletion was asked for, each with the positions of its shards then.
+/// The indices of which the archive had all when their deletion was asked for, each with the
+/// positions of its shards then.
 pub(super) type Secured = BTreeMap<IndexUuid, Vec<ShardPosition>>;
 
 /// What becomes of restore points that are still queued after [`QUEUE_TIMEOUT`].
@@ -54,7 +58,8 @@ struct Shared {
     secured: Secured,
     /// Whether a restore point is asked for that the next poll of the primaries is to take.
     wants_point: bool,
-    /// Whether the next round is to skip the queued points, because an index is about to be deleted.
+    /// Whether the next round is to skip the queued points, because an index is about to be
+    /// deleted.
     wants_present: bool,
     /// The numbers of the last poll that has begun, that has ended, and that has taken a point.
     poll_begun: u64,
@@ -81,7 +86,8 @@ pub(super) struct Ended {
     /// Whether its restore point is older than the round.
     pub(super) was_queued: bool,
     pub(super) stores_bases: bool,
-    /// The closed indices whose stores are being opened for the archive. They may have more than the catalogue says.
+    /// The closed indices whose stores are being opened for the archive. They may have more than
+    /// the catalogue says.
     pub(super) opening: BTreeSet<IndexUuid>,
 }
 
@@ -116,19 +122,27 @@ tandem_action::requests! {
 #[tandem_common::boxed]
 pub(crate) async fn now(services: &CcrServices) -> Option<String> {
     // The cluster manager's own bound comes first, so that its reason arrives.
-    ask_manager(services, Flush, FLUSH_LIMIT + BRIEF_LIMIT).await.err().map(|error| error.to_string())
+    ask_manager(services, Flush, FLUSH_LIMIT + BRIEF_LIMIT)
+        .await
+        .err()
+        .map(|error| error.to_string())
 }
 
-/// Has a restore point taken after this call, and returns whether that has worked. It never waits for the repository.
+/// Has a restore point taken after this call, and returns whether that has worked. It never waits
+/// for the repository.
 #[tandem_common::boxed]
 pub async fn take_point(services: &CcrServices) -> bool {
-    ask_manager(services, TakePoint, POINT_TIMEOUT).await.unwrap_or(false)
+    ask_manager(services, TakePoint, POINT_TIMEOUT)
+        .await
+        .unwrap_or(false)
 }
 
 /// Returns for how long the present round on this node has run.
 pub(crate) fn round_duration(services: &CcrServices) -> Duration {
     let since = services.memory::<Rounds>().0.borrow().running_since;
-    since.map(|since| clock::now().saturating_duration_since(since)).unwrap_or_default()
+    since
+        .map(|since| clock::now().saturating_duration_since(since))
+        .unwrap_or_default()
 }
 
 /// Tries to archive all that was acknowledged so far, if this cluster archives.
@@ -141,20 +155,30 @@ pub async fn before_shutdown(services: &CcrServices) {
     }
 }
 
-/// Tries to archive what these indices have acknowledged, if this cluster archives. The wait is added to the deadline of `context`, so
-/// that it cannot fail the deletion.
+/// Tries to archive what these indices have acknowledged, if this cluster archives. The wait is
+/// added to the deadline of `context`, so that it cannot fail the deletion.
 #[tandem_common::boxed]
-pub async fn before_deletion(services: &CcrServices, context: &mut Context, indices: &[Arc<IndexMetadata>]) {
+pub async fn before_deletion(
+    services: &CcrServices,
+    context: &mut Context,
+    indices: &[Arc<IndexMetadata>],
+) {
     before_change(services, context, indices, Secure).await;
 }
 
-/// The same before these indices are closed, or replaced by the restore of a snapshot. Returns whether the archive has all of them.
+/// The same before these indices are closed, or replaced by the restore of a snapshot. Returns
+/// whether the archive has all of them.
 #[tandem_common::boxed]
-pub async fn before_close(services: &CcrServices, context: &mut Context, indices: &[Arc<IndexMetadata>]) -> bool {
+pub async fn before_close(
+    services: &CcrServices,
+    context: &mut Context,
+    indices: &[Arc<IndexMetadata>],
+) -> bool {
     before_change(services, context, indices, FlushIndices).await
 }
 
-/// Archives what the new index of an alter has acknowledged. Only the cluster manager may call this.
+/// Archives what the new index of an alter has acknowledged. Only the cluster manager may call
+/// this.
 ///
 /// # Errors
 /// The archive does not have all of the index yet.
@@ -189,14 +213,25 @@ async fn before_change<R: Request<Services = CcrServices>>(
     outcome.is_ok()
 }
 
-async fn ask_manager<R: Request<Services = CcrServices>>(services: &CcrServices, request: R, limit: Duration) -> Result<R::Response> {
-    let manager = services.cluster.manager().ok_or_else(|| Error::unreachable("there is no cluster manager".to_owned()))?;
+async fn ask_manager<R: Request<Services = CcrServices>>(
+    services: &CcrServices,
+    request: R,
+    limit: Duration,
+) -> Result<R::Response> {
+    let manager = services
+        .cluster
+        .manager()
+        .ok_or_else(|| Error::unreachable("there is no cluster manager".to_owned()))?;
     call(services, &manager.id, request, limit).await
 }
 
 async fn within(limit: Duration, work: impl Future<Output = Result<()>>) -> Result<()> {
     let outcome = clock::timeout(limit, work).await;
-    outcome.unwrap_or_else(|| Err(Error::Timeout { reason: "the repository or a node is slow".into() }))
+    outcome.unwrap_or_else(|| {
+        Err(Error::Timeout {
+            reason: "the repository or a node is slow".into(),
+        })
+    })
 }
 
 fn is_among(indices: Option<&BTreeSet<IndexUuid>>, uuid: &IndexUuid) -> bool {
@@ -204,7 +239,11 @@ fn is_among(indices: Option<&BTreeSet<IndexUuid>>, uuid: &IndexUuid) -> bool {
 }
 
 #[tandem_common::boxed]
-async fn secure(services: &CcrServices, indices: &BTreeSet<IndexUuid>, queued: QueuedPoints) -> Result<()> {
+async fn secure(
+    services: &CcrServices,
+    indices: &BTreeSet<IndexUuid>,
+    queued: QueuedPoints,
+) -> Result<()> {
     let rounds = services.memory::<Rounds>();
     rounds.forget_secured(indices);
     let last = rounds.last();
@@ -219,7 +258,8 @@ async fn secure(services: &CcrServices, indices: &BTreeSet<IndexUuid>, queued: Q
     outcome
 }
 
-/// Records those of `indices` that are just as the `last` round has left them. Returns whether that is all of them that the archive takes.
+/// Records those of `indices` that are just as the `last` round has left them. Returns whether that
+/// is all of them that the archive takes.
 #[tandem_common::boxed]
 async fn note_secured(services: &CcrServices, last: &Ended, indices: &BTreeSet<IndexUuid>) -> bool {
     let catalogue = &last.catalogue;
@@ -227,33 +267,51 @@ async fn note_secured(services: &CcrServices, last: &Ended, indices: &BTreeSet<I
     let next = Draft::new(catalogue, None, &view).finish(&[], &BTreeMap::new());
     let mut secured = Secured::new();
     let mut has_all = true;
-    for (uuid, position) in next.positions.iter().filter(|(uuid, _)| indices.contains(*uuid)) {
-        let is_same = catalogue.positions.get(uuid) == Some(position) && catalogue.indices.get(uuid) == next.indices.get(uuid);
+    for (uuid, position) in next
+        .positions
+        .iter()
+        .filter(|(uuid, _)| indices.contains(*uuid))
+    {
+        let is_same = catalogue.positions.get(uuid) == Some(position)
+            && catalogue.indices.get(uuid) == next.indices.get(uuid);
         if is_same && position.lacks.is_none() && !last.opening.contains(uuid) {
             secured.insert(uuid.clone(), position.shards.clone());
         } else {
             has_all = false;
         }
     }
-    services.memory::<Rounds>().0.send_modify(|shared| shared.secured.extend(secured));
+    services
+        .memory::<Rounds>()
+        .0
+        .send_modify(|shared| shared.secured.extend(secured));
     has_all
 }
 
 impl Rounds {
     pub(super) fn begin(&self) {
-        self.0.send_modify(|shared| (shared.begun, shared.running_since) = (shared.begun + 1, Some(clock::now())));
+        self.0.send_modify(|shared| {
+            (shared.begun, shared.running_since) = (shared.begun + 1, Some(clock::now()))
+        });
     }
 
     pub(super) fn end(&self, ended: Ended) {
         self.0.send_modify(|shared| {
-            shared.secured.retain(|uuid, shards| ended.catalogue.positions.get(uuid).is_some_and(|position| position.shards == *shards));
-            (shared.ended, shared.running_since, shared.last) = (shared.begun, None, Arc::new(ended));
+            shared.secured.retain(|uuid, shards| {
+                ended
+                    .catalogue
+                    .positions
+                    .get(uuid)
+                    .is_some_and(|position| position.shards == *shards)
+            });
+            (shared.ended, shared.running_since, shared.last) =
+                (shared.begun, None, Arc::new(ended));
         });
     }
 
     /// Returns, once, whether a deletion cannot wait for the queued points.
     pub(super) fn take_wants_present(&self) -> bool {
-        self.0.send_if_modified(|shared| std::mem::take(&mut shared.wants_present))
+        self.0
+            .send_if_modified(|shared| std::mem::take(&mut shared.wants_present))
     }
 
     /// Records that a poll begins, and returns whether it was asked for.
@@ -286,18 +344,23 @@ impl Rounds {
             shared.wants_point = true;
             number = shared.poll_begun + 1;
         });
-        self.wait_for(move |shared| shared.poll_ended >= number).await;
+        self.wait_for(move |shared| shared.poll_ended >= number)
+            .await;
         self.0.borrow().poll_taken >= number
     }
 
     /// Forgets what a writer knew that no longer runs on this node.
     pub(super) fn forget(&self) {
-        self.0.send_modify(|shared| (shared.running_since, shared.last, shared.secured) = (None, Arc::default(), Secured::new()));
+        self.0.send_modify(|shared| {
+            (shared.running_since, shared.last, shared.secured) =
+                (None, Arc::default(), Secured::new())
+        });
     }
 
     /// Returns when a round is asked for and may begin. The last one began at `began`.
     pub(super) async fn wanted(&self, began: Instant) {
-        self.wait_for(|shared| shared.wanted > shared.begun || shared.wants_point).await;
+        self.wait_for(|shared| shared.wanted > shared.begun || shared.wants_point)
+            .await;
         clock::sleep((began + SPACING).saturating_duration_since(clock::now())).await;
     }
 
@@ -306,7 +369,8 @@ impl Rounds {
     }
 
     fn forget_secured(&self, indices: &BTreeSet<IndexUuid>) {
-        self.0.send_modify(|shared| shared.secured.retain(|uuid, _| !indices.contains(uuid)));
+        self.0
+            .send_modify(|shared| shared.secured.retain(|uuid, _| !indices.contains(uuid)));
     }
 
     fn last(&self) -> Arc<Ended> {
@@ -319,29 +383,48 @@ impl Rounds {
     }
 
     fn require_healthy(&self) -> Result<()> {
-        let is_slow = self.0.borrow().running_since.is_some_and(|since| clock::now() > since + BRIEF_LIMIT);
-        let trouble = self.last().error.clone().or_else(|| is_slow.then(|| "the repository or a node is slow".to_owned()));
+        let is_slow = self
+            .0
+            .borrow()
+            .running_since
+            .is_some_and(|since| clock::now() > since + BRIEF_LIMIT);
+        let trouble = self
+            .last()
+            .error
+            .clone()
+            .or_else(|| is_slow.then(|| "the repository or a node is slow".to_owned()));
         trouble.map_or(Ok(()), |reason| Err(Error::IllegalState { reason }))
     }
 
-    /// Waits for a round that begins after this call, and for more while they may bring what it lacks of `indices`, by default of all.
-    async fn catch_up(&self, indices: Option<&BTreeSet<IndexUuid>>, queued: QueuedPoints) -> Result<()> {
+    /// Waits for a round that begins after this call, and for more while they may bring what it
+    /// lacks of `indices`, by default of all.
+    async fn catch_up(
+        &self,
+        indices: Option<&BTreeSet<IndexUuid>>,
+        queued: QueuedPoints,
+    ) -> Result<()> {
         let began = clock::now();
         loop {
             let number = self.0.borrow().begun + 1;
-            self.0.send_modify(|shared| shared.wanted = shared.wanted.max(number));
+            self.0
+                .send_modify(|shared| shared.wanted = shared.wanted.max(number));
             self.wait_for(move |shared| shared.ended >= number).await;
             let ended = self.last();
             if let Some(reason) = ended.error.clone() {
                 return Err(Error::IllegalState { reason });
             }
-            if ended.was_queued && queued == QueuedPoints::Skip && clock::now() > began + QUEUE_TIMEOUT {
+            if ended.was_queued
+                && queued == QueuedPoints::Skip
+                && clock::now() > began + QUEUE_TIMEOUT
+            {
                 self.0.send_modify(|shared| shared.wants_present = true);
             }
             if ended.was_queued || ended.opening.iter().any(|uuid| is_among(indices, uuid)) {
                 continue;
             }
-            let Some((reason, awaits_base)) = first_lack(&ended.catalogue, indices) else { return Ok(()) };
+            let Some((reason, awaits_base)) = first_lack(&ended.catalogue, indices) else {
+                return Ok(());
+            };
             if awaits_base && ended.stores_bases {
                 clock::sleep(BASE_PAUSE).await;
             } else if !ended.is_behind {
@@ -352,13 +435,22 @@ impl Rounds {
 }
 
 /// Returns why a catalogue lacks one of `indices`, and whether any of them waits for a base.
-fn first_lack(catalogue: &Catalogue, indices: Option<&BTreeSet<IndexUuid>>) -> Option<(String, bool)> {
-    let wanted = catalogue.positions.iter().filter(|(uuid, _)| is_among(indices, uuid) && !catalogue.is_unreadable_deletion(uuid));
+fn first_lack(
+    catalogue: &Catalogue,
+    indices: Option<&BTreeSet<IndexUuid>>,
+) -> Option<(String, bool)> {
+    let wanted = catalogue
+        .positions
+        .iter()
+        .filter(|(uuid, _)| is_among(indices, uuid) && !catalogue.is_unreadable_deletion(uuid));
     let lacks = wanted.filter_map(|(uuid, position)| {
         let lack = position.lacks.as_ref()?;
         let index = catalogue.indices.get(uuid)?;
         let logs = catalogue.logs.get(uuid)?;
-        Some((format!("index [{}]: {}", index.name, lack.reason), logs.iter().any(|log| matches!(log.base, Base::Awaited(_)))))
+        Some((
+            format!("index [{}]: {}", index.name, lack.reason),
+            logs.iter().any(|log| matches!(log.base, Base::Awaited(_))),
+        ))
     });
     lacks.reduce(|(first, awaits_base), (_, other)| (first, awaits_base || other))
 }

@@ -1,5 +1,6 @@
-//! The writer of the archive. The cluster manager runs one round in each interval, and the nodes of the primaries write the packs and
-//! the bases. A new cluster manager goes on from the newest mark in the repository.
+//! The writer of the archive. The cluster manager runs one round in each interval, and the nodes of
+//! the primaries write the packs and the bases. A new cluster manager goes on from the newest mark
+//! in the repository.
 
 mod backlog;
 mod bases;
@@ -51,8 +52,12 @@ const RAFT_LIMIT: Duration = Duration::from_secs(5);
 /// Runs the writer whenever this node is the cluster manager of a cluster that archives.
 pub(crate) fn start(services: &CcrServices) {
     let services = services.clone();
-    services.tasks.spawn("archive-by-query", by_query::serve(services.clone()));
-    services.tasks.spawn("archive-leases", leases::watch(services.clone()));
+    services
+        .tasks
+        .spawn("archive-by-query", by_query::serve(services.clone()));
+    services
+        .tasks
+        .spawn("archive-leases", leases::watch(services.clone()));
     services.tasks.clone().spawn("archive", async move {
         let mut writers = Reconciler::restarting(&services.tasks, "archive-writer");
         let reconcile = |state: &ClusterState| {
@@ -64,7 +69,11 @@ pub(crate) fn start(services: &CcrServices) {
                 Backlog::default().publish(&services);
                 services.memory::<Rounds>().forget();
             }
-            if is_on { MANAGER_INTERVAL } else { OFF_INTERVAL }
+            if is_on {
+                MANAGER_INTERVAL
+            } else {
+                OFF_INTERVAL
+            }
         };
         services.cluster.for_each_state(reconcile).await;
     });
@@ -77,7 +86,9 @@ async fn run(services: CcrServices) {
     loop {
         let began = clock::now();
         let state = services.cluster.state();
-        let Some(config) = state.written_archive().cloned() else { return };
+        let Some(config) = state.written_archive().cloned() else {
+            return;
+        };
         drop(state);
         rounds.begin();
         let outcome = attempt(&services, &mut writer, &mut backlog).await;
@@ -87,15 +98,30 @@ async fn run(services: CcrServices) {
         if !has_failed_before && let Some(error) = &error {
             log::warn!(repository = config.repository, %error, "the archive is interrupted");
         }
-        let progress = Progress { error: error.clone(), ..writer.as_ref().map(Writer::progress).unwrap_or_default() };
+        let progress = Progress {
+            error: error.clone(),
+            ..writer.as_ref().map(Writer::progress).unwrap_or_default()
+        };
         let is_behind = matches!(outcome, Ok(Outcome::Behind));
         let stores_bases = progress.bases_running > 0;
         publish(&services, progress);
-        let (catalogue, opening) = writer.as_ref().map(|writer| (writer.catalogue(), writer.opening.clone())).unwrap_or_default();
+        let (catalogue, opening) = writer
+            .as_ref()
+            .map(|writer| (writer.catalogue(), writer.opening.clone()))
+            .unwrap_or_default();
         let was_queued = matches!(outcome, Ok(Outcome::Queued));
-        rounds.end(Ended { catalogue, error, is_behind, was_queued, stores_bases, opening });
+        rounds.end(Ended {
+            catalogue,
+            error,
+            is_behind,
+            was_queued,
+            stores_bases,
+            opening,
+        });
         let pause = match outcome {
-            Ok(Outcome::Current) if backlog.is_empty() => config.interval.saturating_sub(clock::now().saturating_duration_since(began)),
+            Ok(Outcome::Current) if backlog.is_empty() => config
+                .interval
+                .saturating_sub(clock::now().saturating_duration_since(began)),
             Ok(_) => continue,
             Err(_) => FAILURE_PAUSE,
         };
@@ -116,16 +142,35 @@ async fn run(services: CcrServices) {
     }
 }
 
-async fn attempt(services: &CcrServices, slot: &mut Option<Writer>, backlog: &mut Backlog) -> Result<Outcome> {
-    if let Some(writer) = slot.as_mut().filter(|writer| writer.is_current(&services.cluster.state())) {
+async fn attempt(
+    services: &CcrServices,
+    slot: &mut Option<Writer>,
+    backlog: &mut Backlog,
+) -> Result<Outcome> {
+    if let Some(writer) = slot
+        .as_mut()
+        .filter(|writer| writer.is_current(&services.cluster.state()))
+    {
         return writer.round(backlog).await;
     }
-    // A writer that must leave its timeline stays until it has a successor. Otherwise the next attempt would go back to it.
+    // A writer that must leave its timeline stays until it has a successor. Otherwise the next
+    // attempt would go back to it.
     *slot = slot.take().filter(Writer::must_leave);
-    let (opened, record) =
-        if slot.is_some() { timeline::leave(services).await? } else { backlog.during(services, timeline::open(services)).await? };
-    backlog.retain_after(opened.term, opened.chain.newest.map_or(i64::MAX, |newest| newest.at_millis));
-    slot.insert(Writer::new(services.clone(), (opened, record))).round(backlog).await
+    let (opened, record) = if slot.is_some() {
+        timeline::leave(services).await?
+    } else {
+        backlog.during(services, timeline::open(services)).await?
+    };
+    backlog.retain_after(
+        opened.term,
+        opened
+            .chain
+            .newest
+            .map_or(i64::MAX, |newest| newest.at_millis),
+    );
+    slot.insert(Writer::new(services.clone(), (opened, record)))
+        .round(backlog)
+        .await
 }
 
 fn publish(services: &CcrServices, progress: Progress) {
@@ -145,17 +190,29 @@ pub(crate) async fn call<R: Request<Services = CcrServices>>(
 ) -> Result<R::Response> {
     let context = context(limit);
     let answer = clock::timeout(limit, ask(services, &context, node, request, limit)).await;
-    answer.unwrap_or_else(|| Err(Error::Timeout { reason: format!("node [{node}] has not answered in time") }))
+    answer.unwrap_or_else(|| {
+        Err(Error::Timeout {
+            reason: format!("node [{node}] has not answered in time"),
+        })
+    })
 }
 
-/// Confirms with a quorum that this node is the cluster manager, and returns its term. The state then has every committed change.
+/// Confirms with a quorum that this node is the cluster manager, and returns its term. The state
+/// then has every committed change.
 async fn confirm(services: &CcrServices) -> Result<u64> {
     let confirmed = clock::timeout(RAFT_LIMIT, services.cluster.confirm_manager()).await;
-    confirmed.unwrap_or_else(|| Err(Error::Timeout { reason: "no quorum has confirmed the cluster manager".into() }))
+    confirmed.unwrap_or_else(|| {
+        Err(Error::Timeout {
+            reason: "no quorum has confirmed the cluster manager".into(),
+        })
+    })
 }
 
 async fn commit(services: &CcrServices, command: ArchiveCommand) -> Result<()> {
-    services.cluster.submit(&context(RAFT_LIMIT), Command::Archive(Box::new(command))).await?;
+    services
+        .cluster
+        .submit(&context(RAFT_LIMIT), Command::Archive(Box::new(command)))
+        .await?;
     Ok(())
 }
 
@@ -163,7 +220,11 @@ async fn commit(services: &CcrServices, command: ArchiveCommand) -> Result<()> {
 struct Job<T>(Receiver<Result<T>>);
 
 impl<T: Send + 'static> Job<T> {
-    fn spawn(services: &CcrServices, name: &'static str, work: impl Future<Output = Result<T>> + Send + 'static) -> Self {
+    fn spawn(
+        services: &CcrServices,
+        name: &'static str,
+        work: impl Future<Output = Result<T>> + Send + 'static,
+    ) -> Self {
         let (mut sender, receiver) = oneshot::channel();
         let work = Box::pin(work);
         services.tasks.spawn(name, async move {

@@ -1,4 +1,5 @@
-//! The work of a node for the archive: it holds its primaries for a consistent point, and writes their packs and bases.
+//! The work of a node for the archive: it holds its primaries for a consistent point, and writes
+//! their packs and bases.
 
 use super::requests::{BaseOrder, PackOrder, Packed, Place, Seen, SeenFork, Wanted};
 use crate::format::pack::PackWriter;
@@ -7,7 +8,9 @@ use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, blocking, feature_level, log, planted};
+use tandem_common::{
+    Error, HistoryId, PrimaryTerm, Result, SeqNo, blocking, feature_level, log, planted,
+};
 use tandem_following::CcrServices;
 use tandem_index::searcher::ShardSearcher;
 use tandem_indices::ShardKey;
@@ -21,17 +24,23 @@ const READ_BYTES: usize = 2 << 20;
 const READY_LIMIT: Duration = Duration::from_secs(30);
 /// How long a shard with `async` durability may take to sync. After that it counts as not active.
 const SYNC_LIMIT: Duration = Duration::from_secs(1);
-/// How many forks a primary reports. It has more than one since the newest mark only if failovers follow each other at once.
+/// How many forks a primary reports. It has more than one since the newest mark only if failovers
+/// follow each other at once.
 const FORKS_MAX: usize = 4;
 /// How late the planted bug writes a pack.
 const PLANTED_DELAY: Duration = Duration::from_secs(10);
 
-/// The id of the consistent point that is being taken, and its holds. Holds that are never released expire by themselves.
+/// The id of the consistent point that is being taken, and its holds. Holds that are never released
+/// expire by themselves.
 #[derive(Default)]
 struct Holds(Mutex<(u64, Vec<(ShardKey, CheckpointHold)>)>);
 
 #[tandem_common::boxed]
-pub(super) async fn look(services: &CcrServices, shards: &[(ShardKey, ShardPosition)], hold: Option<u64>) -> Vec<Option<Seen>> {
+pub(super) async fn look(
+    services: &CcrServices,
+    shards: &[(ShardKey, ShardPosition)],
+    hold: Option<u64>,
+) -> Vec<Option<Seen>> {
     let keys = shards.iter().map(|(key, _)| key.clone()).collect();
     if let Err(error) = services.indices.commit_early_writes(keys, SYNC_LIMIT).await {
         log::debug!(%error, "a shard has acknowledged writes that the archive cannot read yet");
@@ -42,8 +51,13 @@ pub(super) async fn look(services: &CcrServices, shards: &[(ShardKey, ShardPosit
         let (shard, primary_term) = services.indices.active_primary(key).ok()?;
         let held = hold.map(|_| shard.hold_checkpoint()).transpose().ok()?;
         let history = shard.history();
-        let checkpoint = held.as_ref().map_or(history.global_checkpoint, |held| held.checkpoint);
-        if shard.acknowledged_unsynced().is_some_and(|acknowledged| acknowledged > checkpoint) {
+        let checkpoint = held
+            .as_ref()
+            .map_or(history.global_checkpoint, |held| held.checkpoint);
+        if shard
+            .acknowledged_unsynced()
+            .is_some_and(|acknowledged| acknowledged > checkpoint)
+        {
             return None;
         }
         holds.extend(held.map(|held| (key.clone(), held)));
@@ -67,16 +81,32 @@ pub(super) async fn look(services: &CcrServices, shards: &[(ShardKey, ShardPosit
     seen
 }
 
-/// Counts the deleted documents in the segments of a searcher, if it shows the shard as of `checkpoint`.
-fn deleted_documents(state: &ClusterState, searcher: &ShardSearcher, checkpoint: SeqNo) -> Option<u64> {
-    if state.feature_level < feature_level::BASES_AFTER_MERGES || searcher.checkpoint != checkpoint {
+/// Counts the deleted documents in the segments of a searcher, if it shows the shard as of
+/// `checkpoint`.
+fn deleted_documents(
+    state: &ClusterState,
+    searcher: &ShardSearcher,
+    checkpoint: SeqNo,
+) -> Option<u64> {
+    if state.feature_level < feature_level::BASES_AFTER_MERGES || searcher.checkpoint != checkpoint
+    {
         return None;
     }
-    Some(searcher.searcher.segment_readers().iter().map(|segment| u64::from(segment.num_deleted_docs())).sum())
+    Some(
+        searcher
+            .searcher
+            .segment_readers()
+            .iter()
+            .map(|segment| u64::from(segment.num_deleted_docs()))
+            .sum(),
+    )
 }
 
 fn position_of(history: &HistoryState, seq_no: SeqNo) -> ShardPosition {
-    ShardPosition { seq_no, op_term: history.lineage.op_term_at(seq_no).unwrap_or(PrimaryTerm(0)) }
+    ShardPosition {
+        seq_no,
+        op_term: history.lineage.op_term_at(seq_no).unwrap_or(PrimaryTerm(0)),
+    }
 }
 
 fn latest_forks(history: &HistoryState) -> Vec<SeenFork> {
@@ -92,14 +122,21 @@ fn latest_forks(history: &HistoryState) -> Vec<SeenFork> {
 }
 
 fn is_closed(state: &ClusterState, key: &ShardKey) -> bool {
-    state.index_by_uuid(&key.0).is_some_and(|index| index.state == IndexState::Close)
+    state
+        .index_by_uuid(&key.0)
+        .is_some_and(|index| index.state == IndexState::Close)
 }
 
-/// A global checkpoint never moves back. So one that is not above its hold now has not been since, even if the hold has expired.
+/// A global checkpoint never moves back. So one that is not above its hold now has not been since,
+/// even if the hold has expired.
 pub(super) fn release(services: &CcrServices, id: u64) -> bool {
     let (held_for, holds) = std::mem::take(&mut *services.memory::<Holds>().0.lock());
     let has_stayed = |(key, hold): &(ShardKey, CheckpointHold)| {
-        let primary = services.indices.active_primary(key).ok().filter(|(shard, _)| shard.primary_term() == Some(hold.primary_term));
+        let primary = services
+            .indices
+            .active_primary(key)
+            .ok()
+            .filter(|(shard, _)| shard.primary_term() == Some(hold.primary_term));
         primary.is_some_and(|(shard, _)| shard.history().global_checkpoint <= hold.checkpoint)
     };
     held_for == id && holds.iter().all(has_stayed)
@@ -107,7 +144,12 @@ pub(super) fn release(services: &CcrServices, id: u64) -> bool {
 
 #[tandem_common::boxed]
 pub(super) async fn write_pack(services: CcrServices, order: PackOrder) -> Result<Packed> {
-    let PackOrder { place, key, bytes_max, wanted } = order;
+    let PackOrder {
+        place,
+        key,
+        bytes_max,
+        wanted,
+    } = order;
     let store = store_at(&services, &place).await?;
     let mut writer = PackWriter::new(encryption_key(&services, &place)?);
     let mut problem = None;
@@ -133,7 +175,11 @@ pub(super) async fn write_pack(services: CcrServices, order: PackOrder) -> Resul
         }
     }
     let (pack, bytes) = blocking::run(move || writer.finish(key)).await?;
-    let packed = Packed { pack, is_full, problem };
+    let packed = Packed {
+        pack,
+        is_full,
+        problem,
+    };
     if !packed.pack.blocks.is_empty() {
         planted!(MarkBeforePacks, {
             let key = packed.pack.key.clone();
@@ -149,14 +195,26 @@ pub(super) async fn write_pack(services: CcrServices, order: PackOrder) -> Resul
 }
 
 /// Reads at least one wanted operation, from `next` on.
-async fn read(services: &CcrServices, wanted: &Wanted, next: SeqNo) -> Result<Vec<LoggedOperation>> {
+async fn read(
+    services: &CcrServices,
+    wanted: &Wanted,
+    next: SeqNo,
+) -> Result<Vec<LoggedOperation>> {
     let shard = primary_in(services, &wanted.shard, &wanted.history)?;
     // The consistent point of a group may keep the global checkpoint below the archive's.
-    shard.wait_global_checkpoint(wanted.last, 4 * HOLD_MAX).await;
+    shard
+        .wait_global_checkpoint(wanted.last, 4 * HOLD_MAX)
+        .await;
     let mut operations = shard.operations(next, READ_BYTES).await?;
     operations.retain(|operation| operation.seq_no <= wanted.last);
-    if operations.is_empty() || !(next.0..).zip(&operations).all(|(seq_no, operation)| operation.seq_no.0 == seq_no) {
-        return Err(Error::ShardNotReady { reason: format!("{} has not committed operation [{next}]", shard.shard_id()) });
+    if operations.is_empty()
+        || !(next.0..)
+            .zip(&operations)
+            .all(|(seq_no, operation)| operation.seq_no.0 == seq_no)
+    {
+        return Err(Error::ShardNotReady {
+            reason: format!("{} has not committed operation [{next}]", shard.shard_id()),
+        });
     }
     Ok(operations)
 }
@@ -177,49 +235,95 @@ pub(super) async fn store_base(services: CcrServices, order: BaseOrder) -> Resul
         None => None,
     };
     let shard = primary_in(&services, &order.shard, &order.history)?;
-    // It is taken before the commit, so that a merge in between makes the count too high, and never too low.
+    // It is taken before the commit, so that a merge in between makes the count too high, and never
+    // too low.
     let searcher = shard.searcher();
-    let mut commit = shard.acquire_acknowledged_commit(clock::now() + READY_LIMIT).await?;
+    let mut commit = shard
+        .acquire_acknowledged_commit(clock::now() + READY_LIMIT)
+        .await?;
     // A commit from before a fork does not know of it.
     commit.lineage = shard.history().lineage;
     commit.lineage.truncate(commit.checkpoint);
     if commit.lineage.history != order.history || commit.checkpoint < order.at_least {
-        return Err(Error::ShardNotReady { reason: format!("{} has changed since its base was asked for", shard.shard_id()) });
+        return Err(Error::ShardNotReady {
+            reason: format!(
+                "{} has changed since its base was asked for",
+                shard.shard_id()
+            ),
+        });
     }
-    let deleted_documents = deleted_documents(&services.cluster.state(), &searcher, commit.checkpoint);
+    let deleted_documents =
+        deleted_documents(&services.cluster.state(), &searcher, commit.checkpoint);
     drop(searcher);
     let commit = Arc::new(commit);
     let progress = Progress::default();
-    let record = store.repository.store_commit(&order.folder, &commit, former.as_ref(), cipher.as_ref(), &progress).await?;
+    let record = store
+        .repository
+        .store_commit(
+            &order.folder,
+            &commit,
+            former.as_ref(),
+            cipher.as_ref(),
+            &progress,
+        )
+        .await?;
     let bytes = record.files.iter().map(|file| file.length).sum();
-    let base = StoredBase { record: format!("{}record", order.folder), checkpoint: record.checkpoint, bytes, deleted_documents };
+    let base = StoredBase {
+        record: format!("{}record", order.folder),
+        checkpoint: record.checkpoint,
+        bytes,
+        deleted_documents,
+    };
     store.write(&base.record, record).await?;
     Ok(base)
 }
 
-fn primary_in(services: &CcrServices, key: &ShardKey, history: &HistoryId) -> Result<Arc<IndexShard>> {
+fn primary_in(
+    services: &CcrServices,
+    key: &ShardKey,
+    history: &HistoryId,
+) -> Result<Arc<IndexShard>> {
     let (shard, _) = services.indices.active_primary(key)?;
     if shard.history().history != *history {
-        return Err(Error::ShardNotReady { reason: format!("{} is in another history now", shard.shard_id()) });
+        return Err(Error::ShardNotReady {
+            reason: format!("{} is in another history now", shard.shard_id()),
+        });
     }
     Ok(shard)
 }
 
 /// Returns the key of a timeline, if that is encrypted.
 fn encryption_key(services: &CcrServices, place: &Place) -> Result<Option<Key>> {
-    let Some(id) = &place.encrypted_with else { return Ok(None) };
+    let Some(id) = &place.encrypted_with else {
+        return Ok(None);
+    };
     let state = services.cluster.state();
-    let key = state.archive.config.as_ref().map(|config| Key::parse(&config.key.0)).transpose()?;
+    let key = state
+        .archive
+        .config
+        .as_ref()
+        .map(|config| Key::parse(&config.key.0))
+        .transpose()?;
     match key {
         Some(key) if key.id() == *id => Ok(Some(key)),
-        _ => Err(Error::IllegalState { reason: "the key of the archive has changed".into() }),
+        _ => Err(Error::IllegalState {
+            reason: "the key of the archive has changed".into(),
+        }),
     }
 }
 
 pub(super) async fn store_at(services: &CcrServices, place: &Place) -> Result<TimelineStore> {
     let state = services.cluster.state();
     if **state.snapshots.repository(&place.repository)? != place.metadata {
-        return Err(Error::IllegalState { reason: format!("the settings of repository [{}] have changed", place.repository) });
+        return Err(Error::IllegalState {
+            reason: format!(
+                "the settings of repository [{}] have changed",
+                place.repository
+            ),
+        });
     }
-    Ok(TimelineStore { repository: services.repositories.get(&state, &place.repository).await?, timeline: place.timeline.clone() })
+    Ok(TimelineStore {
+        repository: services.repositories.get(&state, &place.repository).await?,
+        timeline: place.timeline.clone(),
+    })
 }

@@ -1,7 +1,8 @@
-//! Deletes objects of the archive. Nothing else does, and it first reads what every retained timeline needs.
+//! Deletes objects of the archive. Nothing else does, and it first reads what every retained
+//! timeline needs.
 //!
-//! A timeline gets a tombstone before it loses an object. So an interrupted removal is finished by the next, and so is one that had to leave
-//! objects for another timeline.
+//! A timeline gets a tombstone before it loses an object. So an interrupted removal is finished by
+//! the next, and so is one that had to leave objects for another timeline.
 
 use super::retention::{ancestors_of, needed_from};
 use crate::format::{MarkId, TimelineStore, keys};
@@ -15,7 +16,8 @@ use tandem_repository::Repository;
 
 /// How many objects are deleted at once.
 const REMOVALS_MAX: usize = 16;
-/// The content of a tombstone whose writer could not delete. The cluster that expires for it may retain the timeline for longer.
+/// The content of a tombstone whose writer could not delete. The cluster that expires for it may
+/// retain the timeline for longer.
 const ANNOUNCED: &[u8] = b"announced";
 
 /// What is to be deleted from a repository.
@@ -75,12 +77,18 @@ impl Removal {
     }
 
     pub(crate) fn store(&self, timeline: &str) -> TimelineStore {
-        TimelineStore { repository: Arc::clone(&self.repository), timeline: timeline.to_owned() }
+        TimelineStore {
+            repository: Arc::clone(&self.repository),
+            timeline: timeline.to_owned(),
+        }
     }
 
     /// Returns the timelines that do not go as a whole.
     pub(crate) fn retained(&self) -> Vec<TimelineStore> {
-        self.timelines.difference(&self.expired).map(|timeline| self.store(timeline)).collect()
+        self.timelines
+            .difference(&self.expired)
+            .map(|timeline| self.store(timeline))
+            .collect()
     }
 
     /// Carries it out. It deletes nothing unless it can read what the retained timelines need.
@@ -97,7 +105,11 @@ impl Removal {
         for store in self.retained() {
             if let Some(floor) = self.floors.get(&store.timeline).copied() {
                 self.trim(&store, floor).await?;
-                self.removed.notes.push(format!("Timeline {} is kept from {} on.", store.timeline, iso_time(floor.at_millis)));
+                self.removed.notes.push(format!(
+                    "Timeline {} is kept from {} on.",
+                    store.timeline,
+                    iso_time(floor.at_millis)
+                ));
             }
         }
         let links = self.links().await?;
@@ -110,7 +122,9 @@ impl Removal {
                 remove_record(&store).await?;
             }
             if self.tombstones.contains(&timeline) {
-                self.removed.notes.push(format!("Timeline {timeline} was removed already."));
+                self.removed
+                    .notes
+                    .push(format!("Timeline {timeline} was removed already."));
             } else {
                 self.removed.timelines.push(timeline);
             }
@@ -123,7 +137,10 @@ impl Removal {
     pub(crate) async fn release_ancestors(&mut self, timeline: &str) -> Result<()> {
         let store = self.store(timeline);
         for ancestor in ancestors_of(&store).await? {
-            let tombstone = self.repository.get(&keys::removed(&ancestor.timeline)).await?;
+            let tombstone = self
+                .repository
+                .get(&keys::removed(&ancestor.timeline))
+                .await?;
             if tombstone.is_some_and(|content| content != ANNOUNCED) {
                 self.expired.insert(ancestor.timeline);
             }
@@ -135,8 +152,14 @@ impl Removal {
     pub(crate) async fn write_tombstones(&self) -> Result<()> {
         for timeline in &self.expired {
             if !self.dry_run && !self.tombstones.contains(timeline) {
-                let content = if self.repository.is_append_only() { Bytes::from_static(ANNOUNCED) } else { Bytes::from(timeline.clone()) };
-                self.repository.put(&keys::removed(timeline), content).await?;
+                let content = if self.repository.is_append_only() {
+                    Bytes::from_static(ANNOUNCED)
+                } else {
+                    Bytes::from(timeline.clone())
+                };
+                self.repository
+                    .put(&keys::removed(timeline), content)
+                    .await?;
                 log::info!(timeline, "a timeline of the archive is removed");
             }
         }
@@ -150,9 +173,17 @@ impl Removal {
             let parent = store.find().await?.and_then(|record| record.parent);
             if parent.is_some_and(|parent| self.expired.contains(&parent.timeline)) {
                 let ancestors = ancestors_of(&store).await?;
-                let stays = |ancestor: &TimelineStore| !self.expired.contains(&ancestor.timeline) || self.needs.names(&ancestor.timeline);
+                let stays = |ancestor: &TimelineStore| {
+                    !self.expired.contains(&ancestor.timeline)
+                        || self.needs.names(&ancestor.timeline)
+                };
                 let between = ancestors.iter().rposition(stays).unwrap_or(0);
-                links.extend(ancestors.into_iter().take(between).map(|ancestor| ancestor.timeline));
+                links.extend(
+                    ancestors
+                        .into_iter()
+                        .take(between)
+                        .map(|ancestor| ancestor.timeline),
+                );
             }
         }
         Ok(links)
@@ -161,25 +192,41 @@ impl Removal {
     #[tandem_common::boxed]
     async fn trim(&mut self, store: &TimelineStore, floor: MarkId) -> Result<()> {
         let (_, catalogue) = store.open(floor).await?;
-        // A later base shares files only with the one that it replaces, so it needs no older file that these lack.
-        let bases: Vec<_> = catalogue.shards().filter_map(|(_, _, log, _)| log.base.files().cloned()).collect();
+        // A later base shares files only with the one that it replaces, so it needs no older file
+        // that these lack.
+        let bases: Vec<_> = catalogue
+            .shards()
+            .filter_map(|(_, _, log, _)| log.base.files().cloned())
+            .collect();
         for base in bases {
             let record = store.base(&base).await?;
-            self.needs.keys.extend(record.files.into_iter().map(|file| file.key));
+            self.needs
+                .keys
+                .extend(record.files.into_iter().map(|file| file.key));
             self.needs.keys.insert(base.record);
         }
-        self.remove_below(store, needed_from(&catalogue, floor)).await
+        self.remove_below(store, needed_from(&catalogue, floor))
+            .await
     }
 
-    /// Deletes the objects before the mark `first`, except those that are needed. `u64::MAX` stands for all.
+    /// Deletes the objects before the mark `first`, except those that are needed. `u64::MAX` stands
+    /// for all.
     #[tandem_common::boxed]
     async fn remove_below(&mut self, store: &TimelineStore, first: u64) -> Result<()> {
         let timeline = &store.timeline;
-        let first_mark = self.needs.marks_from.get(timeline).map_or(first, |needed| first.min(*needed));
+        let first_mark = self
+            .needs
+            .marks_from
+            .get(timeline)
+            .map_or(first, |needed| first.min(*needed));
         let mut kept = None;
         if first_mark < u64::MAX {
             // Readers find the hours by their full marks, so what stays begins with one.
-            kept = store.full_marks().await?.into_iter().rfind(|full| full.number <= first_mark);
+            kept = store
+                .full_marks()
+                .await?
+                .into_iter()
+                .rfind(|full| full.number <= first_mark);
             if kept.is_none() {
                 return Ok(());
             }
@@ -210,18 +257,34 @@ impl Removal {
     /// Returns the folders that have lost an object.
     async fn remove_in(&mut self, folder: &str, below: u64) -> Result<BTreeSet<String>> {
         let mut expired = self.repository.list(folder).await?;
-        expired.retain(|(key, _)| keys::number_in(folder, key).is_some_and(|number| number < below) && !self.needs.keys.contains(key));
+        expired.retain(|(key, _)| {
+            keys::number_in(folder, key).is_some_and(|number| number < below)
+                && !self.needs.keys.contains(key)
+        });
         if !self.dry_run {
-            let removals: Vec<_> = expired.iter().map(|(key, _)| self.repository.remove(key)).collect();
-            join_in_batches(REMOVALS_MAX, removals).await.into_iter().collect::<Result<()>>()?;
+            let removals: Vec<_> = expired
+                .iter()
+                .map(|(key, _)| self.repository.remove(key))
+                .collect();
+            join_in_batches(REMOVALS_MAX, removals)
+                .await
+                .into_iter()
+                .collect::<Result<()>>()?;
         }
         self.removed.objects += expired.len() as u64;
         self.removed.bytes += expired.iter().map(|(_, length)| length).sum::<u64>();
-        Ok(expired.iter().map(|(key, _)| parent_folder(key).to_owned()).collect())
+        Ok(expired
+            .iter()
+            .map(|(key, _)| parent_folder(key).to_owned())
+            .collect())
     }
 
     async fn prune(&self, folder: &str) -> Result<()> {
-        if self.dry_run { Ok(()) } else { self.repository.prune(folder).await }
+        if self.dry_run {
+            Ok(())
+        } else {
+            self.repository.prune(folder).await
+        }
     }
 }
 
@@ -235,7 +298,11 @@ async fn remove_record(store: &TimelineStore) -> Result<()> {
     for folder in keys::folders(timeline) {
         store.repository.prune(&folder).await?;
     }
-    for key in [keys::ended(timeline), keys::timeline(timeline), keys::removed(timeline)] {
+    for key in [
+        keys::ended(timeline),
+        keys::timeline(timeline),
+        keys::removed(timeline),
+    ] {
         store.repository.remove(&key).await?;
     }
     Ok(())

@@ -11,12 +11,14 @@ use tandem_state::snapshots::RepositoryMetadata;
 tandem_action::requests! {
     HANDLERS by ask_replication, |services: &CcrServices, context|
 
-    /// How these primaries stand, each against its position in the archive; `None` for one that is not active. `hold` is the id of the
-    /// consistent point for which to hold their global checkpoints.
+    /// How these primaries stand, each against its position in the archive; `None` for one that is
+    /// not active. `hold` is the id of the consistent point for which to hold their global
+    /// checkpoints.
     Look { shards: Vec<(ShardKey, ShardPosition)>, hold: Option<u64> } -> Vec<Option<Seen>>, "Archive/Look" => "Archive/Seen" {
         Ok(primaries::look(services, &shards, hold).await)
     }
-    /// Releases the holds of a consistent point. Returns whether no global checkpoint has passed its hold.
+    /// Releases the holds of a consistent point. Returns whether no global checkpoint has passed
+    /// its hold.
     Release(id: u64) -> bool, "Archive/Release" => "Archive/Released" { Ok(primaries::release(services, id)) }
     /// Writes one pack.
     WritePack(order: PackOrder) -> Packed, "Archive/Pack" => "Archive/Packed" {
@@ -70,7 +72,8 @@ pub struct Seen {
     /// The latest forks that have led to its history, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub forks: Vec<SeenFork>,
-    /// How many deleted documents its segments hold; `None` unless it is refreshed up to the checkpoint. From feature level 14 on.
+    /// How many deleted documents its segments hold; `None` unless it is refreshed up to the
+    /// checkpoint. From feature level 14 on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deleted_documents: Option<u64>,
 }

@@ -1,7 +1,8 @@
 //! The position of a follower in the sequence numbers of one leader shard. Pure.
 //!
-//! A search shows the leader's last refresh, which may lack lower numbers than it has. So the cursor keeps the numbers that it has `seen`
-//! above `sealed`, up to which nothing more can appear, and asks for the gaps between them until they are sealed too.
+//! A search shows the leader's last refresh, which may lack lower numbers than it has. So the
+//! cursor keeps the numbers that it has `seen` above `sealed`, up to which nothing more can appear,
+//! and asks for the gaps between them until they are sealed too.
 
 use super::limits::Limits;
 use super::sides::{Hit, Poll, Range};
@@ -22,7 +23,8 @@ pub(super) struct Cursor {
     refreshed: i64,
     /// `(max_seq_no, global checkpoint)` of recent polls.
     polls: VecDeque<(i64, i64)>,
-    /// How many numbers a read covers while it is far behind, so that the leader need not sort all that are left.
+    /// How many numbers a read covers while it is far behind, so that the leader need not sort all
+    /// that are left.
     span: i64,
 }
 
@@ -43,11 +45,21 @@ impl Batch {
 }
 
 impl Cursor {
-    /// The position of a shard whose documents have these origins. Only those within [`Limits::window`] of the highest are needed.
+    /// The position of a shard whose documents have these origins. Only those within
+    /// [`Limits::window`] of the highest are needed.
     pub(super) fn resume(mut origins: BTreeSet<i64>, limits: Limits) -> Self {
         // The highest number may have further documents, in a shrunk index.
-        let sealed = origins.pop_last().map_or(-1, |top| (top - 1 - limits.window).max(-1));
-        Self { limits, sealed, seen: origins.split_off(&(sealed + 1)), refreshed: -1, polls: VecDeque::new(), span: 0 }
+        let sealed = origins
+            .pop_last()
+            .map_or(-1, |top| (top - 1 - limits.window).max(-1));
+        Self {
+            limits,
+            sealed,
+            seen: origins.split_off(&(sealed + 1)),
+            refreshed: -1,
+            polls: VecDeque::new(),
+            span: 0,
+        }
     }
 
     pub(super) fn limits(&self) -> Limits {
@@ -68,7 +80,10 @@ impl Cursor {
     }
 
     pub(super) fn note_poll(&mut self, poll: &Poll) {
-        planted!(SealedWithoutRefresh, self.refreshed = self.refreshed.max(poll.checkpoint));
+        planted!(
+            SealedWithoutRefresh,
+            self.refreshed = self.refreshed.max(poll.checkpoint)
+        );
         if self.polls.back() != Some(&(poll.max_seq_no, poll.checkpoint)) {
             if self.polls.len() == POLLS_MAX {
                 self.polls.pop_front();
@@ -77,7 +92,8 @@ impl Cursor {
         }
     }
 
-    /// Notes that the primary was refreshed after it had reported this global checkpoint. What was applied is on every in-sync copy.
+    /// Notes that the primary was refreshed after it had reported this global checkpoint. What was
+    /// applied is on every in-sync copy.
     pub(super) fn note_refresh(&mut self, checkpoint: i64) {
         self.refreshed = checkpoint.max(self.sealed);
     }
@@ -103,11 +119,18 @@ impl Cursor {
 
     /// Selects from the ascending `hits` of a read of `ranges`, which was limited to `size`.
     pub(super) fn select(&mut self, ranges: &[Range], size: usize, mut hits: Vec<Hit>) -> Batch {
-        let (start, mut through) = ranges.last().map_or((0, self.sealed), |range| (*range.start(), *range.end()));
+        let (start, mut through) = ranges
+            .last()
+            .map_or((0, self.sealed), |range| (*range.start(), *range.end()));
         let last = hits.last().map_or(-1, |hit| hit.seq_no);
         // A hit above the `max_seq_no` of a poll comes from a refresh after that poll.
-        let earlier = self.polls.iter().filter(|(max_seq_no, _)| *max_seq_no < last);
-        self.refreshed = earlier.map(|(_, checkpoint)| *checkpoint).fold(self.refreshed, i64::max);
+        let earlier = self
+            .polls
+            .iter()
+            .filter(|(max_seq_no, _)| *max_seq_no < last);
+        self.refreshed = earlier
+            .map(|(_, checkpoint)| *checkpoint)
+            .fold(self.refreshed, i64::max);
         if hits.len() >= size {
             // Further documents may have the last number.
             through = last - 1;
@@ -116,7 +139,10 @@ impl Cursor {
         } else if through != i64::MAX {
             self.span = (through - start).saturating_mul(if hits.len() < size / 4 { 4 } else { 2 });
         }
-        let limit = self.refreshed.max(self.sealed).saturating_add(self.limits.window);
+        let limit = self
+            .refreshed
+            .max(self.sealed)
+            .saturating_add(self.limits.window);
         if last > limit {
             through = through.min(limit);
         }
@@ -124,7 +150,8 @@ impl Cursor {
         Batch { hits, through }
     }
 
-    /// Moves past a batch that has been applied. Returns whether a gap was sealed, which may have been a delete.
+    /// Moves past a batch that has been applied. Returns whether a gap was sealed, which may have
+    /// been a delete.
     pub(super) fn advance(&mut self, batch: &Batch) -> bool {
         self.seen.extend(batch.hits.iter().map(|hit| hit.seq_no));
         let sealed = self.refreshed.min(batch.through).max(self.sealed);

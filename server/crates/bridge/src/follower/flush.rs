@@ -1,6 +1,7 @@
 //! Flushes a leader index with `async` durability while a cut-over waits for it.
 //!
-//! Its global checkpoint, for which each round waits, otherwise moves only after its `sync_interval`. At other times a follower only reads.
+//! Its global checkpoint, for which each round waits, otherwise moves only after its
+//! `sync_interval`. At other times a follower only reads.
 
 use crate::{Connection, Method, encode};
 use tandem_common::settings::catalogue::TRANSLOG_DURABILITY;
@@ -17,12 +18,15 @@ pub(super) struct Flush {
 }
 
 impl Flush {
-    /// Flushes the leader `index`, if that is due after so many `looks`. After a failure the round waits for the interval.
+    /// Flushes the leader `index`, if that is due after so many `looks`. After a failure the round
+    /// waits for the interval.
     #[tandem_common::boxed]
     pub(super) async fn run_if_due(&self, connection: &Connection, index: &str, looks: u32) {
         if looks >= LOOKS_FIRST
             && self.is_awaited(connection.alias())
-            && let Err(error) = connection.json(Method::POST, &format!("/{}/_flush", encode(index)), None).await
+            && let Err(error) = connection
+                .json(Method::POST, &format!("/{}/_flush", encode(index)), None)
+                .await
         {
             log::warn!(alias = connection.alias(), index, %error, "the cut-over waits for the sync interval of an old index");
         }
@@ -30,9 +34,18 @@ impl Flush {
 
     fn is_awaited(&self, alias: &str) -> bool {
         let state = self.services.cluster.state();
-        let (Some(follower), Some(migration)) = (state.index_by_uuid(&self.follower), state.migrations.get(alias)) else { return false };
-        matches!(migration.phase, Phase::CatchingUp | Phase::StoppingWrites | Phase::Draining)
-            && migration.has(follower)
-            && TRANSLOG_DURABILITY.get(&follower.settings).eq_ignore_ascii_case("async")
+        let (Some(follower), Some(migration)) = (
+            state.index_by_uuid(&self.follower),
+            state.migrations.get(alias),
+        ) else {
+            return false;
+        };
+        matches!(
+            migration.phase,
+            Phase::CatchingUp | Phase::StoppingWrites | Phase::Draining
+        ) && migration.has(follower)
+            && TRANSLOG_DURABILITY
+                .get(&follower.settings)
+                .eq_ignore_ascii_case("async")
     }
 }

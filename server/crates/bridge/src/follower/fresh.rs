@@ -1,6 +1,7 @@
 //! Shares a request among callers who each need an answer from after their call.
 //!
-//! Every shard holds its hits with two requests about the whole index. Unshared, their cost would grow with the square of the shards.
+//! Every shard holds its hits with two requests about the whole index. Unshared, their cost would
+//! grow with the square of the shards.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,9 +14,13 @@ use tokio::sync::Mutex;
 pub(super) struct Fresh<T>(Mutex<Option<(Instant, Result<Arc<T>>)>>);
 
 impl<T> Fresh<T> {
-    /// Returns the answer to a request that was begun after this call: another caller's, or else `request`. That waits for
-    /// `gather` first, so that it serves more callers.
-    pub(super) async fn get(&self, gather: Duration, request: impl Future<Output = Result<T>>) -> Result<Arc<T>> {
+    /// Returns the answer to a request that was begun after this call: another caller's, or else
+    /// `request`. That waits for `gather` first, so that it serves more callers.
+    pub(super) async fn get(
+        &self,
+        gather: Duration,
+        request: impl Future<Output = Result<T>>,
+    ) -> Result<Arc<T>> {
         let called = clock::now();
         let mut last = self.0.lock().await;
         if let Some((_, answer)) = last.as_ref().filter(|(began, _)| *began > called) {
@@ -43,9 +48,18 @@ mod tests {
             clock::sleep(Duration::from_millis(1)).await;
             Ok(requests.get())
         };
-        for (gather, expected) in [(Duration::ZERO, [1, 2, 2, 2]), (Duration::from_millis(1), [3; 4])] {
-            let answers = futures::future::try_join_all((0..4).map(|_| fresh.get(gather, request()))).await.unwrap();
-            assert_eq!(answers.iter().map(|answer| **answer).collect::<Vec<_>>(), expected);
+        for (gather, expected) in [
+            (Duration::ZERO, [1, 2, 2, 2]),
+            (Duration::from_millis(1), [3; 4]),
+        ] {
+            let answers =
+                futures::future::try_join_all((0..4).map(|_| fresh.get(gather, request())))
+                    .await
+                    .unwrap();
+            assert_eq!(
+                answers.iter().map(|answer| **answer).collect::<Vec<_>>(),
+                expected
+            );
         }
     }
 }

@@ -1,11 +1,13 @@
 //! Follows an index of OpenSearch or Elasticsearch over its REST API, with the rights of a reader.
 //!
-//! Each shard has a `task`, which runs a `round` whenever the shared `poller` shows new operations. A round reads the documents that its
-//! `cursor` has not seen, holds them until no failover on the leader can undo them, and applies them to the `store`. A delete leaves no
-//! document behind, so a `sweep` finds it by comparing counts and sums of sequence numbers.
+//! Each shard has a `task`, which runs a `round` whenever the shared `poller` shows new operations.
+//! A round reads the documents that its `cursor` has not seen, holds them until no failover on the
+//! leader can undo them, and applies them to the `store`. A delete leaves no document behind, so a
+//! `sweep` finds it by comparing counts and sums of sequence numbers.
 //!
-//! **Invariants**: each document is in a state that it had on the leader. None that the leader still has is deleted. A leader that is slow,
-//! refuses or answers in part only makes the lag grow. The position is stored nowhere: it follows from the origins of the documents.
+//! **Invariants**: each document is in a state that it had on the leader. None that the leader
+//! still has is deleted. A leader that is slow, refuses or answers in part only makes the lag grow.
+//! The position is stored nowhere: it follows from the origins of the documents.
 
 mod cursor;
 mod describe;
@@ -81,7 +83,12 @@ impl Memory {
     }
 
     fn leader_index(&self, follower: &IndexUuid) -> Arc<LeaderIndex> {
-        Arc::clone(self.leader_indices.lock().entry(follower.clone()).or_default())
+        Arc::clone(
+            self.leader_indices
+                .lock()
+                .entry(follower.clone())
+                .or_default(),
+        )
     }
 
     /// What the task of a local shard has last published.
@@ -91,13 +98,24 @@ impl Memory {
 
     /// Forgets the indices that no longer follow.
     pub(crate) fn prune(&self, state: &ClusterState) {
-        let is_ours = |name: &str| state.replications.get(name).is_some_and(|entry| entry.rest.is_some());
-        let follows = |uuid: &IndexUuid| state.index_by_uuid(uuid).is_some_and(|index| is_ours(&index.name));
+        let is_ours = |name: &str| {
+            state
+                .replications
+                .get(name)
+                .is_some_and(|entry| entry.rest.is_some())
+        };
+        let follows = |uuid: &IndexUuid| {
+            state
+                .index_by_uuid(uuid)
+                .is_some_and(|index| is_ours(&index.name))
+        };
         self.positions.lock().retain(|(uuid, _), _| follows(uuid));
         self.leader_indices.lock().retain(|uuid, _| follows(uuid));
     }
 }
 
 fn not_here(index: &str) -> Error {
-    Error::ShardNotReady { reason: format!("a primary of [{index}] is not active on its node") }
+    Error::ShardNotReady {
+        reason: format!("a primary of [{index}] is not active on its node"),
+    }
 }

@@ -1,7 +1,8 @@
 //! Reads pages that the leader's heap can hold.
 //!
-//! A search is limited in hits and not in bytes, and the leader builds its whole answer in memory. So the first page is tiny, and each is
-//! sized by the documents of the one before. Before a page reaches far ahead, a probe fetches a few of its documents.
+//! A search is limited in hits and not in bytes, and the leader builds its whole answer in memory.
+//! So the first page is tiny, and each is sized by the documents of the one before. Before a page
+//! reaches far ahead, a probe fetches a few of its documents.
 
 use super::cursor::{Batch, Cursor};
 use super::limits::Limits;
@@ -18,7 +19,8 @@ const PAGE_MIN: usize = 2;
 const PROBED_ONE_IN: usize = 64;
 /// The most documents of a page that needs no probe.
 const UNPROBED_MAX: usize = 16;
-/// A probe can be too large itself. So one with more places than this begins with one in this many of them.
+/// A probe can be too large itself. So one with more places than this begins with one in this many
+/// of them.
 const SCOUTED_ONE_IN: usize = 8;
 /// The most numbers that count as what a shard usually takes between two rounds.
 const USUAL_MAX: i64 = 1_000;
@@ -59,22 +61,40 @@ impl Size {
 #[derive(Debug)]
 pub(super) struct Pager {
     size: Size,
-    /// Whether the last page was full of documents that share one number, as in a shrunk index. No smaller page gets past it.
+    /// Whether the last page was full of documents that share one number, as in a shrunk index. No
+    /// smaller page gets past it.
     is_stuck: bool,
-    /// How many new numbers each of the last two reads covered, or 0 if it did not reach the newest. Steady writes need no probe.
+    /// How many new numbers each of the last two reads covered, or 0 if it did not reach the
+    /// newest. Steady writes need no probe.
     widths: [i64; 2],
     read_at: Instant,
 }
 
 impl Pager {
     pub(super) fn new(limits: Limits) -> Self {
-        Self { size: Size::new(limits.page_first), is_stuck: false, widths: [0; 2], read_at: clock::now() }
+        Self {
+            size: Size::new(limits.page_first),
+            is_stuck: false,
+            widths: [0; 2],
+            read_at: clock::now(),
+        }
     }
 
     /// Reads the next documents that the cursor has not seen.
-    pub(super) async fn read(&mut self, leader: &impl Leader, node: Option<&str>, cursor: &mut Cursor, max_seq_no: i64) -> Result<Batch> {
+    pub(super) async fn read(
+        &mut self,
+        leader: &impl Leader,
+        node: Option<&str>,
+        cursor: &mut Cursor,
+        max_seq_no: i64,
+    ) -> Result<Batch> {
         let ranges = cursor.unseen(max_seq_no, self.size.now);
-        let (start, width) = ranges.last().map_or((0, 0), |range| (*range.start(), max_seq_no.min(*range.end()) + 1 - *range.start()));
+        let (start, width) = ranges.last().map_or((0, 0), |range| {
+            (
+                *range.start(),
+                max_seq_no.min(*range.end()) + 1 - *range.start(),
+            )
+        });
         if clock::now() > self.read_at + STEADY_GAP_MAX {
             self.widths = [0; 2];
         }
@@ -85,17 +105,39 @@ impl Pager {
         let hits = self.fetch(leader, node, &ranges, size).await?;
         self.adapt(&hits, cursor.limits());
         let batch = cursor.select(&ranges, size, hits);
-        self.widths = [self.widths[1], if batch.is_last() { width.clamp(0, USUAL_MAX) } else { 0 }];
+        self.widths = [
+            self.widths[1],
+            if batch.is_last() {
+                width.clamp(0, USUAL_MAX)
+            } else {
+                0
+            },
+        ];
         self.read_at = clock::now();
         Ok(batch)
     }
 
-    async fn fetch(&mut self, leader: &impl Leader, node: Option<&str>, ranges: &[Range], size: usize) -> Result<Vec<Hit>> {
-        self.size.note(leader.read(node, ranges, size).await, PAGE_MIN)?.complete()
+    async fn fetch(
+        &mut self,
+        leader: &impl Leader,
+        node: Option<&str>,
+        ranges: &[Range],
+        size: usize,
+    ) -> Result<Vec<Hit>> {
+        self.size
+            .note(leader.read(node, ranges, size).await, PAGE_MIN)?
+            .complete()
     }
 
-    /// Shrinks the next page, which covers `width` numbers from `start` on, if samples show that it would be too large.
-    async fn probe(&mut self, leader: &impl Leader, node: Option<&str>, start: i64, width: i64) -> Result<()> {
+    /// Shrinks the next page, which covers `width` numbers from `start` on, if samples show that it
+    /// would be too large.
+    async fn probe(
+        &mut self,
+        leader: &impl Leader,
+        node: Option<&str>,
+        start: i64,
+        width: i64,
+    ) -> Result<()> {
         let expected = usize::try_from(width).unwrap_or(0).min(self.size.now);
         if expected <= UNPROBED_MAX {
             return Ok(());
@@ -104,9 +146,17 @@ impl Pager {
         let mut places = probed(start, width, self.size.now, count);
         let each = expected / count;
         if count > SCOUTED_ONE_IN {
-            let few: Vec<Range> = places.iter().skip(SCOUTED_ONE_IN - 1).step_by(SCOUTED_ONE_IN).cloned().collect();
+            let few: Vec<Range> = places
+                .iter()
+                .skip(SCOUTED_ONE_IN - 1)
+                .step_by(SCOUTED_ONE_IN)
+                .cloned()
+                .collect();
             let found = self.fetch(leader, node, &few, few.len()).await?;
-            if let Some(large) = found.iter().find(|hit| hit.source.len() > PAGE_BYTES / count) {
+            if let Some(large) = found
+                .iter()
+                .find(|hit| hit.source.len() > PAGE_BYTES / count)
+            {
                 places.retain(|place| *place.start() <= large.seq_no);
                 self.size.now = self.size.now.min(places.len() * each);
             }
@@ -118,7 +168,8 @@ impl Pager {
 
     fn adapt(&mut self, hits: &[Hit], limits: Limits) {
         let size = self.size.now;
-        self.is_stuck = hits.len() >= size && hits.first().map(|hit| hit.seq_no) == hits.last().map(|hit| hit.seq_no);
+        self.is_stuck = hits.len() >= size
+            && hits.first().map(|hit| hit.seq_no) == hits.last().map(|hit| hit.seq_no);
         if self.is_stuck {
             self.size.now = size * 2;
             return;
@@ -133,8 +184,9 @@ impl Pager {
     }
 }
 
-/// Returns where to probe `width` numbers from `start` on, which are expected to hold a page of `size`. Each place is at the end of the
-/// documents that it stands for, so none of them is large if the documents have only grown. Pure.
+/// Returns where to probe `width` numbers from `start` on, which are expected to hold a page of
+/// `size`. Each place is at the end of the documents that it stands for, so none of them is large
+/// if the documents have only grown. Pure.
 fn probed(start: i64, width: i64, size: usize, count: usize) -> Vec<Range> {
     let count = count as i64;
     let place = |number: i64| {
@@ -145,7 +197,8 @@ fn probed(start: i64, width: i64, size: usize, count: usize) -> Vec<Range> {
     (1..=count).map(place).collect()
 }
 
-/// Returns how many documents fit a page, if each that a probe has found stands for `each` like it. Pure.
+/// Returns how many documents fit a page, if each that a probe has found stands for `each` like it.
+/// Pure.
 fn fitting(found: &[Hit], each: usize) -> usize {
     let mut left = PAGE_BYTES;
     for (place, hit) in found.iter().enumerate() {
@@ -174,10 +227,27 @@ mod tests {
     }
 
     impl Leader for Shard {
-        async fn read(&self, _: Option<&str>, ranges: &[Range], size: usize) -> Result<Answer<Vec<Hit>>> {
-            let value: Vec<Hit> = self.hits.iter().filter(|hit| covers(ranges, hit.seq_no)).take(size).cloned().collect();
-            self.answers.borrow_mut().push(value.iter().map(|hit| hit.source.len()).sum());
-            Ok(Answer { value, is_complete: true, took: Duration::ZERO })
+        async fn read(
+            &self,
+            _: Option<&str>,
+            ranges: &[Range],
+            size: usize,
+        ) -> Result<Answer<Vec<Hit>>> {
+            let value: Vec<Hit> = self
+                .hits
+                .iter()
+                .filter(|hit| covers(ranges, hit.seq_no))
+                .take(size)
+                .cloned()
+                .collect();
+            self.answers
+                .borrow_mut()
+                .push(value.iter().map(|hit| hit.source.len()).sum());
+            Ok(Answer {
+                value,
+                is_complete: true,
+                took: Duration::ZERO,
+            })
         }
 
         async fn poll(&self) -> Result<Poll> {
@@ -208,23 +278,41 @@ mod tests {
         answers_in_rounds(&[runs], Duration::ZERO)
     }
 
-    /// The runs of each round are written when those before are read. The last round comes after a `gap`.
+    /// The runs of each round are written when those before are read. The last round comes after a
+    /// `gap`.
     fn answers_in_rounds(rounds: &[&[(usize, usize)]], gap: Duration) -> Vec<usize> {
-        let hit = |(seq_no, source): (i64, Bytes)| Hit { seq_no, id: seq_no.to_string(), routing: None, version: 1, source };
-        let mut shard = Shard { hits: Vec::new(), answers: RefCell::default() };
+        let hit = |(seq_no, source): (i64, Bytes)| Hit {
+            seq_no,
+            id: seq_no.to_string(),
+            routing: None,
+            version: 1,
+            source,
+        };
+        let mut shard = Shard {
+            hits: Vec::new(),
+            answers: RefCell::default(),
+        };
         let mut cursor = Cursor::resume(BTreeSet::new(), LIMITS);
         let mut pager = Pager::new(LIMITS);
         let mut taken = 0;
         for (number, runs) in rounds.iter().enumerate() {
-            let sources = runs.iter().flat_map(|&(count, bytes)| std::iter::repeat_n(Bytes::from(vec![0; bytes]), count));
-            shard.hits.extend((shard.hits.len() as i64..).zip(sources).map(hit));
+            let sources = runs.iter().flat_map(|&(count, bytes)| {
+                std::iter::repeat_n(Bytes::from(vec![0; bytes]), count)
+            });
+            shard
+                .hits
+                .extend((shard.hits.len() as i64..).zip(sources).map(hit));
             if number + 1 == rounds.len() {
                 pager.read_at -= gap;
             }
             let end = shard.hits.len() as i64 - 1;
             cursor.note_refresh(end);
             while cursor.sealed() < end {
-                let batch = pager.read(&shard, None, &mut cursor, end).now_or_never().unwrap().unwrap();
+                let batch = pager
+                    .read(&shard, None, &mut cursor, end)
+                    .now_or_never()
+                    .unwrap()
+                    .unwrap();
                 cursor.advance(&batch);
                 taken += batch.hits.len();
             }
@@ -238,23 +326,40 @@ mod tests {
         let copy: &[_] = &[(3_000, 100)];
         let small: &[_] = &[(500, 100)];
         let large: &[_] = &[(600, 400_000)];
-        for (rounds, seconds) in [(&[copy, large][..], 0), (&[copy, &[(1, 100)], small, large], 0), (&[copy, small, small, large], 6)] {
-            let largest = answers_in_rounds(rounds, Duration::from_secs(seconds)).into_iter().max().unwrap();
+        for (rounds, seconds) in [
+            (&[copy, large][..], 0),
+            (&[copy, &[(1, 100)], small, large], 0),
+            (&[copy, small, small, large], 6),
+        ] {
+            let largest = answers_in_rounds(rounds, Duration::from_secs(seconds))
+                .into_iter()
+                .max()
+                .unwrap();
             assert!(largest <= 2 * PAGE_BYTES, "{largest} bytes in {rounds:?}");
         }
     }
 
     #[test]
     fn no_page_of_large_documents_exceeds_its_bytes() {
-        assert!(answers(&[(1_000, 400_000)]).into_iter().all(|bytes| bytes <= PAGE_BYTES));
+        assert!(
+            answers(&[(1_000, 400_000)])
+                .into_iter()
+                .all(|bytes| bytes <= PAGE_BYTES)
+        );
     }
 
     #[test]
     fn large_documents_after_small_ones_are_noticed_before_a_page_is_full_of_them() {
         for small in [10, 100, 1_000, 2_000, 7_777, 20_000] {
             for (large, later) in [(60, 0), (1_000, 3_000), (5_000, 0)] {
-                let largest = answers(&[(small, 100), (large, 400_000), (later, 100)]).into_iter().max().unwrap();
-                assert!(largest <= 2 * PAGE_BYTES, "{largest} bytes for {large} after {small}");
+                let largest = answers(&[(small, 100), (large, 400_000), (later, 100)])
+                    .into_iter()
+                    .max()
+                    .unwrap();
+                assert!(
+                    largest <= 2 * PAGE_BYTES,
+                    "{largest} bytes for {large} after {small}"
+                );
             }
         }
     }

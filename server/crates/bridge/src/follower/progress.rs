@@ -31,7 +31,8 @@ const POLLS_MAX: usize = 256;
 pub struct ShardProgress {
     /// The shard number.
     pub shard: u32,
-    /// Whether the shard has not reached the leader's newest document since it was opened on its node.
+    /// Whether the shard has not reached the leader's newest document since it was opened on its
+    /// node.
     pub is_copying: bool,
     /// When it was opened there, in epoch milliseconds.
     pub began_millis: i64,
@@ -68,7 +69,8 @@ pub struct ShardProgress {
     pub ignored: BTreeMap<String, u64>,
 }
 
-/// What the task of a shard shares with the requests about it. It outlasts the task, so that a paused shard still has a position.
+/// What the task of a shard shares with the requests about it. It outlasts the task, so that a
+/// paused shard still has a position.
 pub(super) struct Position {
     /// Held by the task.
     pub(super) writer: Arc<tokio::sync::Mutex<()>>,
@@ -89,27 +91,42 @@ struct Known {
 
 impl Default for Position {
     fn default() -> Self {
-        let progress = ShardProgress { is_copying: true, began_millis: clock::wall_millis(), ..ShardProgress::unknown(0) };
+        let progress = ShardProgress {
+            is_copying: true,
+            began_millis: clock::wall_millis(),
+            ..ShardProgress::unknown(0)
+        };
         Self {
             writer: Arc::default(),
             drains: watch::Sender::new(0),
             drained: watch::Sender::new(0),
-            known: Mutex::new(Known { progress, top: -1, polls: VecDeque::new() }),
+            known: Mutex::new(Known {
+                progress,
+                top: -1,
+                polls: VecDeque::new(),
+            }),
         }
     }
 }
 
 impl Position {
     pub(super) fn publish(&self, rounds: &Rounds) {
-        let Known { progress, top, polls } = &mut *self.known.lock();
+        let Known {
+            progress,
+            top,
+            polls,
+        } = &mut *self.known.lock();
         progress.is_copying &= !rounds.has_caught_up();
         progress.sealed = rounds.cursor().sealed().max(progress.sealed);
         progress.swept = rounds.checkpoint().max(progress.swept);
         *top = rounds.cursor().top().max(progress.sealed);
         if let Some(poll) = rounds.last_poll() {
-            (progress.leader_max_seq_no, progress.total_documents) = (poll.max_seq_no, poll.documents);
+            (progress.leader_max_seq_no, progress.total_documents) =
+                (poll.max_seq_no, poll.documents);
             match polls.len() {
-                _ if polls.back().is_some_and(|(max_seq_no, _)| *max_seq_no >= poll.max_seq_no) => {}
+                _ if polls
+                    .back()
+                    .is_some_and(|(max_seq_no, _)| *max_seq_no >= poll.max_seq_no) => {}
                 POLLS_MAX => polls[POLLS_MAX - 1].0 = poll.max_seq_no,
                 _ => polls.push_back((poll.max_seq_no, clock::now())),
             }
@@ -125,7 +142,8 @@ impl Position {
         self.drained.send_replace(requested);
     }
 
-    /// Makes the task catch up, and waits for that or for its next error. Returns `false` after `limit`.
+    /// Makes the task catch up, and waits for that or for its next error. Returns `false` after
+    /// `limit`.
     pub(super) async fn drain(&self, limit: Duration) -> bool {
         let mut number = 0;
         let mut drained = self.drained.subscribe();
@@ -133,66 +151,133 @@ impl Position {
             *last += 1;
             number = *last;
         });
-        clock::timeout(limit, async { drained.wait_for(|drained| *drained >= number).await.is_ok() }).await.unwrap_or(false)
+        clock::timeout(limit, async {
+            drained.wait_for(|drained| *drained >= number).await.is_ok()
+        })
+        .await
+        .unwrap_or(false)
     }
 
     pub(super) fn get(&self) -> ShardProgress {
         let known = self.known.lock();
         let lag = |reached: i64| {
-            let since = known.polls.iter().find(|(max_seq_no, _)| *max_seq_no > reached).map(|(_, since)| *since);
-            since.map_or(0, |since| clock::now().saturating_duration_since(since).as_millis() as u64)
+            let since = known
+                .polls
+                .iter()
+                .find(|(max_seq_no, _)| *max_seq_no > reached)
+                .map(|(_, since)| *since);
+            since.map_or(0, |since| {
+                clock::now().saturating_duration_since(since).as_millis() as u64
+            })
         };
-        ShardProgress { write_lag_millis: lag(known.top), delete_lag_millis: lag(known.progress.swept), ..known.progress.clone() }
+        ShardProgress {
+            write_lag_millis: lag(known.top),
+            delete_lag_millis: lag(known.progress.swept),
+            ..known.progress.clone()
+        }
     }
 }
 
 impl ShardProgress {
     fn unknown(shard: u32) -> Self {
-        Self { shard, leader_max_seq_no: -1, sealed: -1, swept: -1, ..Self::default() }
+        Self {
+            shard,
+            leader_max_seq_no: -1,
+            sealed: -1,
+            swept: -1,
+            ..Self::default()
+        }
     }
 
     /// Whether waiting for the shard is of no use, because its leader cannot be reached.
     fn is_cut_off(&self) -> bool {
-        !self.leader_answered && self.error.as_ref().is_some_and(|(error, _)| matches!(error, Error::Connect { .. } | Error::Io { .. }))
+        !self.leader_answered
+            && self
+                .error
+                .as_ref()
+                .is_some_and(|(error, _)| matches!(error, Error::Connect { .. } | Error::Io { .. }))
     }
 
     /// Whether the leader's cluster answers, if only to say that the index is gone or closed.
     fn is_leader_reachable(&self) -> bool {
-        let is_answer = |error: &Error| error.is_missing_index() || (error.is_status() && error.class() == ErrorClass::Invalid);
-        self.leader_answered || self.error.as_ref().is_some_and(|(error, _)| is_answer(error))
+        let is_answer = |error: &Error| {
+            error.is_missing_index() || (error.is_status() && error.class() == ErrorClass::Invalid)
+        };
+        self.leader_answered
+            || self
+                .error
+                .as_ref()
+                .is_some_and(|(error, _)| is_answer(error))
     }
 
     pub(crate) fn status(&self, index: &str) -> ShardStatus {
         let shard_id = format!("[{index}][{}]", self.shard);
         let (failure, failed_millis) = self.error.clone().unzip();
         if self.is_copying {
-            let share = ((self.sealed + 1) as f64 / (self.leader_max_seq_no + 1).max(1) as f64).min(1.0);
+            let share =
+                ((self.sealed + 1) as f64 / (self.leader_max_seq_no + 1).max(1) as f64).min(1.0);
             let details = BootstrapDetails {
-                bytes_total: if share > 0.0 { (self.copied_bytes as f64 / share) as u64 } else { self.copied_bytes },
+                bytes_total: if share > 0.0 {
+                    (self.copied_bytes as f64 / share) as u64
+                } else {
+                    self.copied_bytes
+                },
                 bytes_recovered: self.copied_bytes,
                 bytes_percent: share * 100.0,
                 start_time: self.began_millis,
                 running_time: (clock::wall_millis() - self.began_millis).max(0),
                 ..BootstrapDetails::default()
             };
-            return ShardStatus::Bootstrapping { shard_id, details, failure, failed_millis };
+            return ShardStatus::Bootstrapping {
+                shard_id,
+                details,
+                failure,
+                failed_millis,
+            };
         }
         let (details, lag) = self.numbers();
-        let leader =
-            LeaderContact { is_reachable: self.is_leader_reachable(), answered_millis: self.answered_millis, failure, failed_millis };
-        ShardStatus::Syncing { shard_id, details, lag, leader }
+        let leader = LeaderContact {
+            is_reachable: self.is_leader_reachable(),
+            answered_millis: self.answered_millis,
+            failure,
+            failed_millis,
+        };
+        ShardStatus::Syncing {
+            shard_id,
+            details,
+            lag,
+            leader,
+        }
     }
 
-    /// Returns the checkpoints and the lag. An operation counts as replicated once it would be if it were a delete.
+    /// Returns the checkpoints and the lag. An operation counts as replicated once it would be if
+    /// it were a delete.
     pub(crate) fn numbers(&self) -> (SyncingDetails, Lag) {
         let leader_checkpoint = self.leader_max_seq_no.max(self.swept);
-        let lag = Lag { operations: leader_checkpoint - self.swept, bytes: 0, seconds: self.delete_lag_millis as f64 / 1_000.0 };
-        (SyncingDetails { leader_checkpoint, follower_checkpoint: self.swept, seq_no: self.swept + 1 }, lag)
+        let lag = Lag {
+            operations: leader_checkpoint - self.swept,
+            bytes: 0,
+            seconds: self.delete_lag_millis as f64 / 1_000.0,
+        };
+        (
+            SyncingDetails {
+                leader_checkpoint,
+                follower_checkpoint: self.swept,
+                seq_no: self.swept + 1,
+            },
+            lag,
+        )
     }
 }
 
-/// Returns the progress of a shard whose primary is on this node, after it has drained for at most `limit`.
-pub(super) async fn of_local_shard(services: &CcrServices, index: &str, number: u32, limit: Duration) -> Result<ShardProgress> {
+/// Returns the progress of a shard whose primary is on this node, after it has drained for at most
+/// `limit`.
+pub(super) async fn of_local_shard(
+    services: &CcrServices,
+    index: &str,
+    number: u32,
+    limit: Duration,
+) -> Result<ShardProgress> {
     let state = services.cluster.state();
     let entry = tandem_following::api::entry_of(&state, index)?;
     let key = (entry.follower_uuid.clone(), number);
@@ -200,7 +285,10 @@ pub(super) async fn of_local_shard(services: &CcrServices, index: &str, number: 
     if !limit.is_zero() && entry.is_running() {
         position.drain(limit).await;
     }
-    let (shard, ..) = services.indices.active(&key).ok_or_else(|| super::not_here(index))?;
+    let (shard, ..) = services
+        .indices
+        .active(&key)
+        .ok_or_else(|| super::not_here(index))?;
     let stats = shard.stats();
     let searcher = shard.searcher();
     let ignored = blocking::run(move || searcher.ignored_counts()).await?;
@@ -209,8 +297,12 @@ pub(super) async fn of_local_shard(services: &CcrServices, index: &str, number: 
     let answered_millis = contact.get().answered_millis;
     let known = position.get();
     // A leader that cannot be asked may have been written to all that time.
-    let silent_since = error.as_ref().map(|_| answered_millis.unwrap_or(known.began_millis));
-    let silence = silent_since.map_or(0, |since| u64::try_from(clock::wall_millis() - since).unwrap_or(0));
+    let silent_since = error
+        .as_ref()
+        .map(|_| answered_millis.unwrap_or(known.began_millis));
+    let silence = silent_since.map_or(0, |since| {
+        u64::try_from(clock::wall_millis() - since).unwrap_or(0)
+    });
     Ok(ShardProgress {
         shard: number,
         copied_documents: stats.docs,
@@ -225,34 +317,63 @@ pub(super) async fn of_local_shard(services: &CcrServices, index: &str, number: 
     })
 }
 
-/// Returns the progress of each shard of a follower. A shard without an active primary shows as copying, with the error.
+/// Returns the progress of each shard of a follower. A shard without an active primary shows as
+/// copying, with the error.
 ///
 /// # Errors
 /// The index is no follower.
-pub async fn progress(services: &CcrServices, context: &Context, index: &str) -> Result<Vec<ShardProgress>> {
+pub async fn progress(
+    services: &CcrServices,
+    context: &Context,
+    index: &str,
+) -> Result<Vec<ShardProgress>> {
     collect(services, context, index, Duration::ZERO).await
 }
 
 /// As [`progress`], without a request to the leader. So no shard counts as drained.
-pub(crate) async fn known_progress(services: &CcrServices, context: &Context, index: &str) -> Result<Vec<ShardProgress>> {
+pub(crate) async fn known_progress(
+    services: &CcrServices,
+    context: &Context,
+    index: &str,
+) -> Result<Vec<ShardProgress>> {
     ask_shards(services, context, index, Duration::ZERO).await
 }
 
-/// Lets a follower catch up: barrier, read, sweep and confirmation, until each shard is drained or `limit` has passed. It does not wait for
-/// a paused follower, or for a leader that cannot be reached. A shard that has fewer documents than the leader's statistics count is not
-/// drained, whatever the searches have shown.
+/// Lets a follower catch up: barrier, read, sweep and confirmation, until each shard is drained or
+/// `limit` has passed. It does not wait for a paused follower, or for a leader that cannot be
+/// reached. A shard that has fewer documents than the leader's statistics count is not drained,
+/// whatever the searches have shown.
 ///
 /// # Errors
 /// The index is no follower.
-pub async fn drain(services: &CcrServices, context: &Context, index: &str, limit: Duration) -> Result<Vec<ShardProgress>> {
+pub async fn drain(
+    services: &CcrServices,
+    context: &Context,
+    index: &str,
+    limit: Duration,
+) -> Result<Vec<ShardProgress>> {
     let drain = Drain::within(limit);
     let is_behind = |seen: &Result<Vec<ShardProgress>>| {
-        let runs = services.cluster.state().replications.get(index).is_some_and(|entry| entry.is_running());
-        let lacks = seen.as_ref().is_ok_and(|shards| shards.iter().any(|shard| !shard.is_drained && !shard.is_cut_off()));
+        let runs = services
+            .cluster
+            .state()
+            .replications
+            .get(index)
+            .is_some_and(|entry| entry.is_running());
+        let lacks = seen.as_ref().is_ok_and(|shards| {
+            shards
+                .iter()
+                .any(|shard| !shard.is_drained && !shard.is_cut_off())
+        });
         // A shard reads its leader only for the time that is left after the pause.
         runs && lacks && drain.left() > LOOK_INTERVAL
     };
-    let mut shards = drain.run(|| collect(services, context, index, drain.left()), is_behind).await?;
+    let mut shards = drain
+        .run(
+            || collect(services, context, index, drain.left()),
+            is_behind,
+        )
+        .await?;
     let state = services.cluster.state();
     tandem_following::api::entry_of(&state, index)?;
     let mapping = Arc::clone(&state.index(index)?.mapping);
@@ -261,14 +382,21 @@ pub async fn drain(services: &CcrServices, context: &Context, index: &str, limit
         let ours = shard.copied_documents;
         if lacks_documents(&mapping, (theirs, ours), 0) {
             (shard.is_drained, shard.lacks_documents) = (false, true);
-            shard.failure = Some(format!("[docs.count] is [{theirs}] there and [{ours}] here"));
+            shard.failure = Some(format!(
+                "[docs.count] is [{theirs}] there and [{ours}] here"
+            ));
         }
     }
     Ok(shards)
 }
 
 #[tandem_common::boxed]
-async fn ask_shards(services: &CcrServices, context: &Context, index: &str, limit: Duration) -> Result<Vec<ShardProgress>> {
+async fn ask_shards(
+    services: &CcrServices,
+    context: &Context,
+    index: &str,
+    limit: Duration,
+) -> Result<Vec<ShardProgress>> {
     let state = services.cluster.state();
     tandem_following::api::entry_of(&state, index)?;
     let follower = state.index(index)?;
@@ -290,7 +418,12 @@ async fn ask_shards(services: &CcrServices, context: &Context, index: &str, limi
 }
 
 #[tandem_common::boxed]
-async fn collect(services: &CcrServices, context: &Context, index: &str, limit: Duration) -> Result<Vec<ShardProgress>> {
+async fn collect(
+    services: &CcrServices,
+    context: &Context,
+    index: &str,
+    limit: Duration,
+) -> Result<Vec<ShardProgress>> {
     let state = services.cluster.state();
     let entry = tandem_following::api::entry_of(&state, index)?;
     let mut shards = ask_shards(services, context, index, limit).await?;
@@ -304,12 +437,28 @@ async fn collect(services: &CcrServices, context: &Context, index: &str, limit: 
 }
 
 /// Asks the leader for the `max_seq_no` of each shard. That of another history says nothing.
-pub(crate) async fn leader_ends(services: &CcrServices, entry: &ReplicationEntry, shards: usize) -> Vec<Option<i64>> {
-    let polled = async { poller::poll_index(&Connection::get(services, &entry.leader_alias)?, &entry.leader_index).await };
-    let stats = clock::timeout(ASK_LIMIT, polled).await.and_then(Result::ok).unwrap_or_default();
+pub(crate) async fn leader_ends(
+    services: &CcrServices,
+    entry: &ReplicationEntry,
+    shards: usize,
+) -> Vec<Option<i64>> {
+    let polled = async {
+        poller::poll_index(
+            &Connection::get(services, &entry.leader_alias)?,
+            &entry.leader_index,
+        )
+        .await
+    };
+    let stats = clock::timeout(ASK_LIMIT, polled)
+        .await
+        .and_then(Result::ok)
+        .unwrap_or_default();
     let end = |number: usize| {
-        let poll = stats.shard(&entry.leader_index, &entry.leader_uuid, number as u32).ok()?;
-        (entry.rest.as_ref()?.histories.get(number) == Some(&poll.history)).then_some(poll.max_seq_no)
+        let poll = stats
+            .shard(&entry.leader_index, &entry.leader_uuid, number as u32)
+            .ok()?;
+        (entry.rest.as_ref()?.histories.get(number) == Some(&poll.history))
+            .then_some(poll.max_seq_no)
     };
     (0..shards).map(end).collect()
 }

@@ -1,4 +1,5 @@
-//! What a round needs of the leader shard and of the follower's own. The tests put a model in the place of both.
+//! What a round needs of the leader shard and of the follower's own. The tests put a model in the
+//! place of both.
 
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
@@ -53,7 +54,8 @@ pub(super) type Buckets = BTreeMap<i64, Tally>;
 #[derive(Debug)]
 pub(super) struct Answer<T> {
     pub(super) value: T,
-    /// Whether exactly one shard answered, and in full. A search that reaches none succeeds with no hits.
+    /// Whether exactly one shard answered, and in full. A search that reaches none succeeds with no
+    /// hits.
     pub(super) is_complete: bool,
     pub(super) took: Duration,
 }
@@ -65,7 +67,9 @@ impl<T> Answer<T> {
         if self.is_complete {
             Ok(self.value)
         } else {
-            Err(Error::NoShardAvailable { reason: "the leader answered a search in part".into() })
+            Err(Error::NoShardAvailable {
+                reason: "the leader answered a search in part".into(),
+            })
         }
     }
 }
@@ -86,14 +90,25 @@ pub(super) trait Leader {
     /// The barrier: refreshes the copy on `node`.
     async fn refresh(&self, node: &str) -> Result<()>;
     /// Returns the first `size` documents in `ranges`, in ascending order.
-    async fn read(&self, node: Option<&str>, ranges: &[Range], size: usize) -> Result<Answer<Vec<Hit>>>;
+    async fn read(
+        &self,
+        node: Option<&str>,
+        ranges: &[Range],
+        size: usize,
+    ) -> Result<Answer<Vec<Hit>>>;
     async fn count(&self, node: Option<&str>, range: Range) -> Result<Answer<u64>>;
-    async fn histogram(&self, node: Option<&str>, ranges: &[Range], interval: i64) -> Result<Answer<Buckets>>;
+    async fn histogram(
+        &self,
+        node: Option<&str>,
+        ranges: &[Range],
+        interval: i64,
+    ) -> Result<Answer<Buckets>>;
     /// Waits before the global checkpoint is polled again.
     async fn pause(&self, attempt: u32);
 }
 
-/// The follower's shard. Each call sees the effects of those before it. A write that fails may have stored the first of its documents.
+/// The follower's shard. Each call sees the effects of those before it. A write that fails may have
+/// stored the first of its documents.
 pub(super) trait Store {
     /// Counts the documents whose origins are in the ascending `ranges`.
     async fn histogram(&self, ranges: &[Range], interval: i64) -> Result<Buckets>;
@@ -103,7 +118,9 @@ pub(super) trait Store {
 
 /// Whether `number` is in one of the ascending `ranges`.
 pub(super) fn covers(ranges: &[Range], number: i64) -> bool {
-    ranges.get(ranges.partition_point(|range| *range.end() < number)).is_some_and(|range| range.contains(&number))
+    ranges
+        .get(ranges.partition_point(|range| *range.end() < number))
+        .is_some_and(|range| range.contains(&number))
 }
 
 /// Counts `number` in its bucket.

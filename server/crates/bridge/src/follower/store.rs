@@ -1,8 +1,9 @@
 //! The follower's own shard, as a round sees it.
 //!
-//! The leader's deletes have no known sequence number and the translog has no gaps, so the follower numbers its operations itself, under
-//! its own history. Each document keeps the leader's version, and the leader's number as its *origin*. Replicas and further followers see
-//! an ordinary translog.
+//! The leader's deletes have no known sequence number and the translog has no gaps, so the follower
+//! numbers its operations itself, under its own history. Each document keeps the leader's version,
+//! and the leader's number as its *origin*. Replicas and further followers see an ordinary
+//! translog.
 
 use super::describe;
 use super::leader::{LeaderShard, Versions};
@@ -45,10 +46,19 @@ pub(super) struct LocalShard {
 impl LocalShard {
     pub(super) fn open(services: &CcrServices, name: &str, number: u32) -> Result<Self> {
         let state = services.cluster.state();
-        let entry = state.replications.get(name).cloned().ok_or_else(|| super::not_here(name))?;
+        let entry = state
+            .replications
+            .get(name)
+            .cloned()
+            .ok_or_else(|| super::not_here(name))?;
         let key = (entry.follower_uuid.clone(), number);
-        let follower = state.index_by_uuid(&key.0).ok_or_else(|| super::not_here(name))?;
-        let (shard, ..) = services.indices.active(&key).ok_or_else(|| super::not_here(name))?;
+        let follower = state
+            .index_by_uuid(&key.0)
+            .ok_or_else(|| super::not_here(name))?;
+        let (shard, ..) = services
+            .indices
+            .active(&key)
+            .ok_or_else(|| super::not_here(name))?;
         Ok(Self {
             services: services.clone(),
             name: name.to_owned(),
@@ -71,7 +81,9 @@ impl LocalShard {
         let end = self.shard.max_seq_no();
         if self.shard.searcher().checkpoint < end {
             self.shard.request_sync();
-            self.shard.refresh_at(end, clock::now() + APPLY_LIMIT).await?;
+            self.shard
+                .refresh_at(end, clock::now() + APPLY_LIMIT)
+                .await?;
         }
         Ok(self.shard.searcher())
     }
@@ -83,7 +95,9 @@ impl LocalShard {
             let mut top = -1;
             let mut origins = BTreeSet::new();
             searcher.visit_origins(&(0..=i64::MAX), &mut |origin| top = origin.seq_no.max(top))?;
-            searcher.visit_origins(&(top - LIMITS.window..=top), &mut |origin| _ = origins.insert(origin.seq_no))?;
+            searcher.visit_origins(&(top - LIMITS.window..=top), &mut |origin| {
+                _ = origins.insert(origin.seq_no)
+            })?;
             Ok(origins)
         })
         .await
@@ -93,7 +107,13 @@ impl LocalShard {
     pub(super) async fn sync_metadata(&self, versions: Versions) -> Result<()> {
         let synced = *self.synced.lock();
         if versions.is_none() || versions != synced {
-            let versions = describe::sync(&self.services, &self.leader.connection, &self.name, &self.entry).await?;
+            let versions = describe::sync(
+                &self.services,
+                &self.leader.connection,
+                &self.name,
+                &self.entry,
+            )
+            .await?;
             *self.synced.lock() = versions;
         }
         Ok(())
@@ -102,9 +122,15 @@ impl LocalShard {
     /// Numbers `operations` and stores them on all in-sync copies.
     async fn append(&self, mut operations: Vec<LoggedOperation>) -> Result<()> {
         let state = self.services.cluster.state();
-        let index = state.index_by_uuid(&self.entry.follower_uuid).ok_or_else(|| super::not_here(&self.name))?;
+        let index = state
+            .index_by_uuid(&self.entry.follower_uuid)
+            .ok_or_else(|| super::not_here(&self.name))?;
         roles::require_changes(&self.services, self.entry.roles.as_ref(), &self.name)?;
-        let blocks = state.global_blocks().into_iter().chain(state.write_blocks(index)).filter(|block| block.id != REPLICATION_BLOCK);
+        let blocks = state
+            .global_blocks()
+            .into_iter()
+            .chain(state.write_blocks(index))
+            .filter(|block| block.id != REPLICATION_BLOCK);
         resolve::refuse_blocked(&self.name, blocks.collect())?;
         self.shard.set_mapping(Arc::clone(&index.mapping));
         let began = clock::now();
@@ -115,20 +141,44 @@ impl LocalShard {
         }
         let append = || async {
             match self.is_current() {
-                true => self.shard.append_replicated(operations.clone(), began + APPLY_LIMIT).await,
+                true => {
+                    self.shard
+                        .append_replicated(operations.clone(), began + APPLY_LIMIT)
+                        .await
+                }
                 false => Err(super::not_here(&self.name)),
             }
         };
-        let has_backlog = |error: &Error| matches!(error, Error::Rejected { .. }) && clock::now() < began + APPLY_LIMIT;
-        retry(Backoff::constant(BACKLOG_PAUSE), append, has_backlog).await.inspect_err(|_| self.progress.count_failed_write())?;
-        self.progress.count_written(count, clock::now().saturating_duration_since(began));
+        let has_backlog = |error: &Error| {
+            matches!(error, Error::Rejected { .. }) && clock::now() < began + APPLY_LIMIT
+        };
+        retry(Backoff::constant(BACKLOG_PAUSE), append, has_backlog)
+            .await
+            .inspect_err(|_| self.progress.count_failed_write())?;
+        self.progress
+            .count_written(count, clock::now().saturating_duration_since(began));
         Ok(())
     }
 }
 
 /// An operation that is not numbered yet.
-fn operation(op_term: PrimaryTerm, (id, routing): (String, Option<String>), version: i64, kind: LoggedKind) -> LoggedOperation {
-    LoggedOperation { seq_no: SeqNo::NONE, op_term, mapping_version: 0, operation_id: 0, version, id, routing, fresh: false, kind }
+fn operation(
+    op_term: PrimaryTerm,
+    (id, routing): (String, Option<String>),
+    version: i64,
+    kind: LoggedKind,
+) -> LoggedOperation {
+    LoggedOperation {
+        seq_no: SeqNo::NONE,
+        op_term,
+        mapping_version: 0,
+        operation_id: 0,
+        version,
+        id,
+        routing,
+        fresh: false,
+        kind,
+    }
 }
 
 fn hull(ranges: &[Range]) -> Option<Range> {
@@ -137,7 +187,9 @@ fn hull(ranges: &[Range]) -> Option<Range> {
 
 impl Store for LocalShard {
     async fn histogram(&self, ranges: &[Range], interval: i64) -> Result<Buckets> {
-        let Some(hull) = hull(ranges) else { return Ok(Buckets::new()) };
+        let Some(hull) = hull(ranges) else {
+            return Ok(Buckets::new());
+        };
         let searcher = self.searcher().await?;
         let ranges = ranges.to_vec();
         blocking::run(move || {
@@ -161,29 +213,56 @@ impl Store for LocalShard {
         self.progress.count_read(hits.len());
         let state = self.services.cluster.state();
         let number = self.shard.shard_id().shard;
-        let index = state.index_by_uuid(&self.entry.follower_uuid).ok_or_else(|| super::not_here(&self.name))?;
-        if let Some(hit) = hits.iter().find(|hit| shard_of(index, &hit.id, hit.routing.as_deref()) != number) {
+        let index = state
+            .index_by_uuid(&self.entry.follower_uuid)
+            .ok_or_else(|| super::not_here(&self.name))?;
+        if let Some(hit) = hits
+            .iter()
+            .find(|hit| shard_of(index, &hit.id, hit.routing.as_deref()) != number)
+        {
             return Err(cannot_follow(format!(
                 "the leader has document [{}] in shard [{number}], to which its routing does not lead",
                 hit.id
             )));
         }
         let mut operations = Vec::with_capacity(hits.len());
-        for Hit { seq_no, id, routing, version, source } in hits.iter().cloned() {
+        for Hit {
+            seq_no,
+            id,
+            routing,
+            version,
+            source,
+        } in hits.iter().cloned()
+        {
             // A document that is deleted and written again may have a lower version than before.
             planted!(VersionCompared, {
-                if self.searcher().await?.find(&id)?.is_some_and(|found| found.version >= version) {
+                if self
+                    .searcher()
+                    .await?
+                    .find(&id)?
+                    .is_some_and(|found| found.version >= version)
+                {
                     continue;
                 }
             });
-            let write = operation(self.term, (id, routing), version, LoggedKind::Index { source });
-            operations.push(LoggedOperation { operation_id: LoggedOperation::id_of_origin(seq_no), ..write });
+            let write = operation(
+                self.term,
+                (id, routing),
+                version,
+                LoggedKind::Index { source },
+            );
+            operations.push(LoggedOperation {
+                operation_id: LoggedOperation::id_of_origin(seq_no),
+                ..write
+            });
         }
         self.append(operations).await
     }
 
     async fn delete(&self, missing: &Missing) -> Result<()> {
-        let Some(hull) = hull(&missing.ranges) else { return Ok(()) };
+        let Some(hull) = hull(&missing.ranges) else {
+            return Ok(());
+        };
         let searcher = self.searcher().await?;
         let ranges = missing.ranges.clone();
         let term = self.term;
@@ -209,7 +288,12 @@ impl Store for LocalShard {
                     if let Some(document) = searcher.get(&id)?
                         && !except.contains(&id)
                     {
-                        deletes.push(operation(term, (id, document.routing), document.version.saturating_add(1), LoggedKind::Delete));
+                        deletes.push(operation(
+                            term,
+                            (id, document.routing),
+                            document.version.saturating_add(1),
+                            LoggedKind::Delete,
+                        ));
                     }
                 }
                 Ok(deletes)

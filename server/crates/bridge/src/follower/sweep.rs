@@ -1,7 +1,9 @@
-//! Finds the documents that have left the sealed numbers of a leader shard, by comparing histograms. Pure.
+//! Finds the documents that have left the sealed numbers of a leader shard, by comparing
+//! histograms. Pure.
 //!
-//! Documents only ever leave these numbers, so the leader has a subset of the follower's. In a bucket that lacks one document, the
-//! difference of the sums is its number. A bucket that lacks more is divided.
+//! Documents only ever leave these numbers, so the leader has a subset of the follower's. In a
+//! bucket that lacks one document, the difference of the sums is its number. A bucket that lacks
+//! more is divided.
 
 use super::sides::{Buckets, Range};
 
@@ -29,8 +31,20 @@ impl Sweep {
     /// Begins to look for `lacking` documents, with histograms of at most `buckets_max` buckets.
     pub(super) fn new(sealed: i64, lacking: u64, buckets_max: usize) -> Self {
         let buckets = lacking.saturating_mul(4).min(buckets_max as u64).max(1);
-        let interval = (sealed + 1).cast_unsigned().div_ceil(buckets).next_power_of_two().cast_signed();
-        Self { sealed, interval, pending: vec![0..=sealed], divided: Vec::new(), buckets_max, emptied: Vec::new(), numbers: Vec::new() }
+        let interval = (sealed + 1)
+            .cast_unsigned()
+            .div_ceil(buckets)
+            .next_power_of_two()
+            .cast_signed();
+        Self {
+            sealed,
+            interval,
+            pending: vec![0..=sealed],
+            divided: Vec::new(),
+            buckets_max,
+            emptied: Vec::new(),
+            numbers: Vec::new(),
+        }
     }
 
     /// Returns the ranges and the interval of the next histogram; `None` at the end.
@@ -39,7 +53,10 @@ impl Sweep {
             self.pending = std::mem::take(&mut self.divided);
             self.interval = (self.interval / PARTS).max(1);
         }
-        let count = self.pending.len().min((self.buckets_max / PARTS as usize).max(1));
+        let count = self
+            .pending
+            .len()
+            .min((self.buckets_max / PARTS as usize).max(1));
         (count > 0).then(|| (self.pending.drain(..count).collect(), self.interval))
     }
 
@@ -56,13 +73,16 @@ impl Sweep {
         }
         for (&key, our) in ours {
             let their = theirs.get(&key).copied().unwrap_or_default();
-            let difference = (our.sum < EXACT_SUM_MAX).then(|| i64::try_from(our.sum - their.sum).unwrap_or(-1));
+            let difference =
+                (our.sum < EXACT_SUM_MAX).then(|| i64::try_from(our.sum - their.sum).unwrap_or(-1));
             match (our.count.checked_sub(their.count), difference) {
                 (Some(0), None | Some(0)) => {}
                 (None | Some(0), _) => return Err(bucket(key)),
                 _ if their.count == 0 => self.emptied.push(bucket(key)),
                 _ if interval == 1 => self.numbers.push(key),
-                (Some(1), Some(number)) if bucket(key).contains(&number) => self.numbers.push(number),
+                (Some(1), Some(number)) if bucket(key).contains(&number) => {
+                    self.numbers.push(number)
+                }
                 (Some(1), Some(_)) => return Err(bucket(key)),
                 _ => self.divided.push(bucket(key)),
             }

@@ -1,4 +1,5 @@
-//! The task that follows one shard of a REST leader: it decides when a round runs, and publishes how far it has come.
+//! The task that follows one shard of a REST leader: it decides when a round runs, and publishes
+//! how far it has come.
 
 use super::Memory;
 use super::cursor::Cursor;
@@ -24,12 +25,13 @@ const SWEEP_SHARE: u32 = 20;
 const SWEEP_SAVINGS: Duration = Duration::from_secs(60);
 /// The most that one sweep is charged.
 const SWEEP_CHARGE_MAX: Duration = Duration::from_secs(360);
-/// A sweep is followed by a pause of this many times its `took`, but of at most so many poll intervals. Deletes may lag that much, and
-/// one sweep for all of them costs hardly more than one for each.
+/// A sweep is followed by a pause of this many times its `took`, but of at most so many poll
+/// intervals. Deletes may lag that much, and one sweep for all of them costs hardly more than one
+/// for each.
 const SWEEP_PAUSE_FACTOR: u32 = 400;
 const SWEEP_PAUSE_POLLS_MAX: u32 = 10;
-/// The shards of an index read at the same tick, and end a little apart. For one request to hold the hits of all, it waits for one part in
-/// this many of the poll interval.
+/// The shards of an index read at the same tick, and end a little apart. For one request to hold
+/// the hits of all, it waits for one part in this many of the poll interval.
 const GATHER_SHARE: u32 = 20;
 const GATHER_MAX: Duration = Duration::from_millis(50);
 /// The pause between the rounds of a drain that wait for the leader's global checkpoint.
@@ -45,7 +47,12 @@ pub(crate) struct ShardTask {
 
 impl ShardTask {
     pub(crate) fn new(services: CcrServices, index: String, number: u32) -> Self {
-        Self { services, index, number, copy: None }
+        Self {
+            services,
+            index,
+            number,
+            copy: None,
+        }
     }
 }
 
@@ -57,7 +64,12 @@ impl ShardWork for ShardTask {
 
     async fn attempt(&mut self, backoff: &mut Backoff) -> Result<ControlFlow<()>> {
         match &mut self.copy {
-            None => self.copy = Some(CopyTask::begin(LocalShard::open(&self.services, &self.index, self.number)?).await?),
+            None => {
+                self.copy = Some(
+                    CopyTask::begin(LocalShard::open(&self.services, &self.index, self.number)?)
+                        .await?,
+                )
+            }
             Some(copy) if copy.local.is_current() => {
                 let outcome = copy.step().await;
                 if let Err(error) = &outcome
@@ -116,7 +128,13 @@ impl CopyTask {
         let poller = memory.poller(&local.entry.leader_alias);
         // The task of an earlier epoch may not have been dropped yet.
         let _writer = Arc::clone(&position.writer).lock_owned().await;
-        let history = local.entry.rest.as_ref().and_then(|rest| rest.histories.get(number as usize)).cloned().unwrap_or_default();
+        let history = local
+            .entry
+            .rest
+            .as_ref()
+            .and_then(|rest| rest.histories.get(number as usize))
+            .cloned()
+            .unwrap_or_default();
         let rounds = Rounds::new(history, Cursor::resume(local.last_origins().await?, LIMITS));
         position.publish(&rounds);
         let drains = position.drains.subscribe();
@@ -169,9 +187,22 @@ impl CopyTask {
         let leader = &self.local.leader;
         match &tick.stats {
             _ if tick.began < self.round_ended => Ok(None),
-            Ok(stats) => Ok(stats.shard(&leader.index, &leader.uuid, self.local.shard.shard_id().shard).ok()),
+            Ok(stats) => Ok(stats
+                .shard(
+                    &leader.index,
+                    &leader.uuid,
+                    self.local.shard.shard_id().shard,
+                )
+                .ok()),
             // The refusal may be about another index.
-            Err(error) if matches!(error.class(), ErrorClass::Invalid | ErrorClass::Forbidden | ErrorClass::NotFound) => Ok(None),
+            Err(error)
+                if matches!(
+                    error.class(),
+                    ErrorClass::Invalid | ErrorClass::Forbidden | ErrorClass::NotFound
+                ) =>
+            {
+                Ok(None)
+            }
             Err(error) => Err(error.clone()),
         }
     }
@@ -198,19 +229,45 @@ impl CopyTask {
     async fn round(&mut self, shared: Option<Poll>, occasion: Occasion) -> Result<bool> {
         let local = &self.local;
         let _turn = self.poller.turns.acquire().await;
-        let has_siblings = local.entry.rest.as_ref().is_some_and(|rest| rest.histories.len() > 1);
+        let has_siblings = local
+            .entry
+            .rest
+            .as_ref()
+            .is_some_and(|rest| rest.histories.len() > 1);
         let has_time = occasion == Occasion::Tick && self.poller.turns.available_permits() > 0;
         let gather = (local.leader.connection.poll_interval() / GATHER_SHARE).min(GATHER_MAX);
-        *local.leader.gather.lock() = if has_siblings && has_time { gather } else { Duration::ZERO };
-        let may_sweep = clock::now() + SWEEP_SAVINGS >= self.sweeps_paid && clock::now() >= self.next_sweep;
-        let sweeping = if may_sweep { Sweeping::Allowed } else { Sweeping::Deferred };
-        let outcome = self.rounds.run((&local.leader, local), shared, (occasion, sweeping)).await;
+        *local.leader.gather.lock() = if has_siblings && has_time {
+            gather
+        } else {
+            Duration::ZERO
+        };
+        let may_sweep =
+            clock::now() + SWEEP_SAVINGS >= self.sweeps_paid && clock::now() >= self.next_sweep;
+        let sweeping = if may_sweep {
+            Sweeping::Allowed
+        } else {
+            Sweeping::Deferred
+        };
+        let outcome = self
+            .rounds
+            .run((&local.leader, local), shared, (occasion, sweeping))
+            .await;
         self.round_ended = clock::now();
         self.position.publish(&self.rounds);
         let outcome = outcome?;
-        self.sweeps_paid = self.sweeps_paid.max(self.round_ended) + outcome.sweep_took.saturating_mul(SWEEP_SHARE).min(SWEEP_CHARGE_MAX);
+        self.sweeps_paid = self.sweeps_paid.max(self.round_ended)
+            + outcome
+                .sweep_took
+                .saturating_mul(SWEEP_SHARE)
+                .min(SWEEP_CHARGE_MAX);
         let pause = outcome.sweep_took.saturating_mul(SWEEP_PAUSE_FACTOR);
-        let pause = pause.min(local.leader.connection.poll_interval().saturating_mul(SWEEP_PAUSE_POLLS_MAX));
+        let pause = pause.min(
+            local
+                .leader
+                .connection
+                .poll_interval()
+                .saturating_mul(SWEEP_PAUSE_POLLS_MAX),
+        );
         self.next_sweep = self.next_sweep.max(self.round_ended + pause);
         local.progress.note_answer(0);
         Ok(outcome.has_more)

@@ -1,8 +1,9 @@
 //! Compares a follower with its REST leader while both take traffic.
 //!
-//! Only sealed numbers are compared, which documents can leave but never enter. So the follower's count after a drain must lie between the
-//! leader's counts before and after it, and whatever the leader shows later must be in a searcher of the follower from that time.
-//! Those are searches, like the copy itself, so a `second_source` must agree too.
+//! Only sealed numbers are compared, which documents can leave but never enter. So the follower's
+//! count after a drain must lie between the leader's counts before and after it, and whatever the
+//! leader shows later must be in a searcher of the follower from that time. Those are searches,
+//! like the copy itself, so a `second_source` must agree too.
 
 use super::cursor::Cursor;
 use super::limits::LIMITS;
@@ -29,7 +30,12 @@ const REFUSALS_MAX: u32 = 12;
 /// # Errors
 /// The follower is paused or does not catch up; the leader does not answer, or its primary changes.
 #[tandem_common::boxed]
-pub(crate) async fn verify_shard(services: &CcrServices, index: &str, number: u32, depth: Depth) -> Result<VerifiedShard> {
+pub(crate) async fn verify_shard(
+    services: &CcrServices,
+    index: &str,
+    number: u32,
+    depth: Depth,
+) -> Result<VerifiedShard> {
     let local = LocalShard::open(services, index, number)?;
     let leader = &local.leader;
     let checkpoint = drain(&local).await?;
@@ -42,31 +48,56 @@ pub(crate) async fn verify_shard(services: &CcrServices, index: &str, number: u3
     let follower_documents = count(&local, 0..=checkpoint).await?;
     let after = leader.count(node, 0..=checkpoint).await?.complete()?;
     let leader_documents = follower_documents.min(before).max(after);
-    let mut difference =
-        (leader_documents != follower_documents).then_some(Difference { from: 0, to: checkpoint, leader_documents, follower_documents });
+    let mut difference = (leader_documents != follower_documents).then_some(Difference {
+        from: 0,
+        to: checkpoint,
+        leader_documents,
+        follower_documents,
+    });
     if depth == Depth::Full {
-        difference = first_difference(leader, node, searcher.clone(), checkpoint).await?.or(difference);
+        difference = first_difference(leader, node, searcher.clone(), checkpoint)
+            .await?
+            .or(difference);
     }
     if difference.is_none() {
         difference = second_source::difference(&local, &primary.node, searcher, checkpoint).await?;
     }
     if leader.primary().await? != primary {
-        return Err(Error::UnavailableShards { reason: "the primary of the leader's shard has changed during the comparison".into() });
+        return Err(Error::UnavailableShards {
+            reason: "the primary of the leader's shard has changed during the comparison".into(),
+        });
     }
-    Ok(VerifiedShard { shard: number, checkpoint, leader_documents, follower_documents, difference })
+    Ok(VerifiedShard {
+        shard: number,
+        checkpoint,
+        leader_documents,
+        follower_documents,
+        difference,
+    })
 }
 
 /// Returns the number up to which the follower has everything.
 async fn drain(local: &LocalShard) -> Result<i64> {
     let LocalShard { name, entry, .. } = local;
     if !entry.is_running() {
-        return Err(Error::illegal_argument(format!("index [{name}] cannot be verified while it is paused: {}", entry.reason)));
+        return Err(Error::illegal_argument(format!(
+            "index [{name}] cannot be verified while it is paused: {}",
+            entry.reason
+        )));
     }
-    let position = local.services.memory::<Memory>().position(&(entry.follower_uuid.clone(), local.shard.shard_id().shard));
+    let position = local
+        .services
+        .memory::<Memory>()
+        .position(&(entry.follower_uuid.clone(), local.shard.shard_id().shard));
     if !position.drain(DRAIN_LIMIT).await {
-        return Err(Error::Timeout { reason: format!("index [{name}] has not caught up with its leader") });
+        return Err(Error::Timeout {
+            reason: format!("index [{name}] has not caught up with its leader"),
+        });
     }
-    local.progress.failure().map_or_else(|| Ok(position.get().swept), |(error, _)| Err(error))
+    local
+        .progress
+        .failure()
+        .map_or_else(|| Ok(position.get().swept), |(error, _)| Err(error))
 }
 
 /// Looks up each document of the leader up to `checkpoint`.
@@ -83,7 +114,10 @@ async fn first_difference(
     while cursor.sealed() < checkpoint {
         let sealed = cursor.sealed();
         let batch = match pager.read(leader, node, &mut cursor, checkpoint).await {
-            Err(error) if matches!(error.class(), ErrorClass::Invalid | ErrorClass::Overloaded) && refusals < REFUSALS_MAX => {
+            Err(error)
+                if matches!(error.class(), ErrorClass::Invalid | ErrorClass::Overloaded)
+                    && refusals < REFUSALS_MAX =>
+            {
                 refusals += 1;
                 continue;
             }
@@ -95,11 +129,28 @@ async fn first_difference(
         }
         let searcher = searcher.clone();
         let differing = blocking::run(move || {
-            for Hit { seq_no, id, routing, version, source } in batch.hits.into_iter().filter(|hit| hit.seq_no <= checkpoint) {
+            for Hit {
+                seq_no,
+                id,
+                routing,
+                version,
+                source,
+            } in batch
+                .hits
+                .into_iter()
+                .filter(|hit| hit.seq_no <= checkpoint)
+            {
                 let ours = searcher.get(&id)?;
-                if ours.as_ref().is_none_or(|ours| (&ours.routing, ours.version, &ours.source) != (&routing, version, &source)) {
+                if ours.as_ref().is_none_or(|ours| {
+                    (&ours.routing, ours.version, &ours.source) != (&routing, version, &source)
+                }) {
                     let follower_documents = ours.is_some().into();
-                    return Ok(Some(Difference { from: seq_no, to: seq_no, leader_documents: 1, follower_documents }));
+                    return Ok(Some(Difference {
+                        from: seq_no,
+                        to: seq_no,
+                        leader_documents: 1,
+                        follower_documents,
+                    }));
                 }
             }
             Ok(None)

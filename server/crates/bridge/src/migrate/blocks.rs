@@ -1,6 +1,7 @@
 //! The write blocks that a migration puts on the indices here.
 //!
-//! They go past the blocks of a user that forbid changes of settings: none of those may keep both clusters open, or both closed.
+//! They go past the blocks of a user that forbid changes of settings: none of those may keep both
+//! clusters open, or both closed.
 
 use super::phases::Work;
 use super::way_back::is_led_here;
@@ -25,13 +26,27 @@ pub(super) fn is_stale(state: &ClusterState, migration: &Migration, index: &Inde
 
 /// Returns all such indices. Pure.
 pub(super) fn stale_copies(state: &ClusterState, migration: &Migration) -> Vec<Arc<IndexMetadata>> {
-    state.indices.values().filter(|index| is_stale(state, migration, index)).cloned().collect()
+    state
+        .indices
+        .values()
+        .filter(|index| is_stale(state, migration, index))
+        .cloned()
+        .collect()
 }
 
 fn update(work: &Work<'_>, names: &[String], changes: Settings) -> UpdateIndexSettings {
     let state = work.services.cluster.state();
-    let uuids = names.iter().filter_map(|name| state.indices.get(name)).map(|index| index.uuid.clone()).collect();
-    UpdateIndexSettings { uuids, changes, preserve_existing: false, release: None }
+    let uuids = names
+        .iter()
+        .filter_map(|name| state.indices.get(name))
+        .map(|index| index.uuid.clone())
+        .collect();
+    UpdateIndexSettings {
+        uuids,
+        changes,
+        preserve_existing: false,
+        release: None,
+    }
 }
 
 /// Blocks writes. Those that were admitted before may still be under way.
@@ -39,14 +54,22 @@ fn update(work: &Work<'_>, names: &[String], changes: Settings) -> UpdateIndexSe
 pub(super) async fn put(work: &Work<'_>, names: &[String]) -> Result<()> {
     let mut changes = Settings::new();
     changes.set(BLOCKS_WRITE.key, "true");
-    work.services.cluster.submit(&work.context, Command::UpdateIndexSettings(update(work, names, changes))).await?;
+    work.services
+        .cluster
+        .submit(
+            &work.context,
+            Command::UpdateIndexSettings(update(work, names, changes)),
+        )
+        .await?;
     Ok(())
 }
 
 /// Lifts the write block.
 #[tandem_common::boxed]
 pub(super) async fn lift(work: &Work<'_>, names: &[String]) -> Result<()> {
-    let changes: Settings = [(BLOCKS_WRITE.key.to_owned(), SettingValue::Null)].into_iter().collect();
+    let changes: Settings = [(BLOCKS_WRITE.key.to_owned(), SettingValue::Null)]
+        .into_iter()
+        .collect();
     put_settings::commit(work.services, &work.context, update(work, names, changes)).await?;
     Ok(())
 }

@@ -1,7 +1,8 @@
 //! Takes back the indices that are closed here.
 //!
-//! A closed index cannot be pushed, nor tell whether it has been. So a rollback opens it under a write block, and closes its counterpart
-//! before that could take a write. One that retreats closes it again.
+//! A closed index cannot be pushed, nor tell whether it has been. So a rollback opens it under a
+//! write block, and closes its counterpart before that could take a write. One that retreats closes
+//! it again.
 
 use super::phases::{Work, is_refusal};
 use super::survey::{self, Survey, counterpart};
@@ -22,18 +23,29 @@ pub(super) fn waits(work: &Work<'_>, index: &IndexMetadata) -> bool {
 }
 
 fn named(names: Vec<String>) -> IndexNames {
-    IndexNames { names, ..IndexNames::default() }
+    IndexNames {
+        names,
+        ..IndexNames::default()
+    }
 }
 
 #[tandem_common::boxed]
 async fn put_block(work: &Work<'_>, names: Vec<String>, block: Value) -> Result<()> {
     if !names.is_empty() {
-        put_settings::execute(work.services, &work.context, named(names), Value::from_iter([(BLOCKS_WRITE.key, block)]), false).await?;
+        put_settings::execute(
+            work.services,
+            &work.context,
+            named(names),
+            Value::from_iter([(BLOCKS_WRITE.key, block)]),
+            false,
+        )
+        .await?;
     }
     Ok(())
 }
 
-/// Opens the closed indices under a write block. Returns `false` if it has only noted some, which must be committed first.
+/// Opens the closed indices under a write block. Returns `false` if it has only noted some, which
+/// must be committed first.
 #[tandem_common::boxed]
 pub(super) async fn open_here(work: &mut Work<'_>) -> Result<bool> {
     let mut closed = selected(&work.services.cluster.state(), work.migration);
@@ -43,7 +55,11 @@ pub(super) async fn open_here(work: &mut Work<'_>) -> Result<bool> {
     }
     let noted = work.migration.ledger.reopened.len();
     for index in &closed {
-        work.migration.ledger.reopened.entry(index.name.clone()).or_insert(BLOCKS_WRITE.get(&index.settings));
+        work.migration
+            .ledger
+            .reopened
+            .entry(index.name.clone())
+            .or_insert(BLOCKS_WRITE.get(&index.settings));
     }
     if work.migration.ledger.reopened.len() > noted {
         return Ok(false);
@@ -61,7 +77,9 @@ pub(super) async fn close_here(work: &mut Work<'_>) -> Result<()> {
     let mut open = Vec::new();
     let mut to_unblock = Vec::new();
     for (name, had_block) in &work.migration.ledger.reopened {
-        let Some(index) = state.indices.get(name) else { continue };
+        let Some(index) = state.indices.get(name) else {
+            continue;
+        };
         if index.state == IndexState::Open {
             open.push(name.clone());
         }
@@ -77,7 +95,8 @@ pub(super) async fn close_here(work: &mut Work<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Closes the counterparts of the reopened indices. A block replaces their fence first, under which a closing would wait for ever.
+/// Closes the counterparts of the reopened indices. A block replaces their fence first, under which
+/// a closing would wait for ever.
 #[tandem_common::boxed]
 pub(super) async fn close_counterparts(work: &mut Work<'_>) -> Result<()> {
     if work.migration.ledger.reopened.is_empty() {
@@ -87,7 +106,9 @@ pub(super) async fn close_counterparts(work: &mut Work<'_>) -> Result<()> {
     let mut updates = Vec::new();
     let mut open = BTreeSet::new();
     for name in work.migration.ledger.reopened.keys() {
-        if let Some(there) = counterpart(&old, work.migration, name).filter(|there| !there.is_closed()) {
+        if let Some(there) =
+            counterpart(&old, work.migration, name).filter(|there| !there.is_closed())
+        {
             updates.push(blocked(work.migration, name, there));
             open.insert(there.name.clone());
         }
@@ -96,25 +117,49 @@ pub(super) async fn close_counterparts(work: &mut Work<'_>) -> Result<()> {
     close_there(work, &open, "closing the indices that are closed here").await
 }
 
-/// Closes old indices. Amazon's service may not allow it. That must not close the way back, so a refusal is only noted, under `subject`.
+/// Closes old indices. Amazon's service may not allow it. That must not close the way back, so a
+/// refusal is only noted, under `subject`.
 #[tandem_common::boxed]
-pub(super) async fn close_there(work: &mut Work<'_>, names: &BTreeSet<String>, subject: &str) -> Result<()> {
+pub(super) async fn close_there(
+    work: &mut Work<'_>,
+    names: &BTreeSet<String>,
+    subject: &str,
+) -> Result<()> {
     for list in lists(names) {
         match require_acknowledged(&work.connection, &format!("/{list}/_close"), None).await {
-            Err(error) if is_refusal(&error) => _ = work.migration.ledger.refused.insert(subject.to_owned(), error.to_string()),
+            Err(error) if is_refusal(&error) => {
+                _ = work
+                    .migration
+                    .ledger
+                    .refused
+                    .insert(subject.to_owned(), error.to_string())
+            }
             done => done?,
         }
     }
     Ok(())
 }
 
-/// Opens the counterparts of these indices, which an overridden rollback has closed. Their fence lets no shard have all its copies.
+/// Opens the counterparts of these indices, which an overridden rollback has closed. Their fence
+/// lets no shard have all its copies.
 #[tandem_common::boxed]
-pub(super) async fn open_counterparts(work: &Work<'_>, old: &Survey, names: &[String]) -> Result<()> {
-    let closed = names.iter().filter_map(|name| old.get(name)).filter(|there| there.is_closed());
+pub(super) async fn open_counterparts(
+    work: &Work<'_>,
+    old: &Survey,
+    names: &[String],
+) -> Result<()> {
+    let closed = names
+        .iter()
+        .filter_map(|name| old.get(name))
+        .filter(|there| there.is_closed());
     let closed: BTreeSet<String> = closed.map(|there| there.name.clone()).collect();
     for list in lists(&closed) {
-        require_acknowledged(&work.connection, &format!("/{list}/_open?wait_for_active_shards=1"), None).await?;
+        require_acknowledged(
+            &work.connection,
+            &format!("/{list}/_open?wait_for_active_shards=1"),
+            None,
+        )
+        .await?;
     }
     Ok(())
 }

@@ -34,7 +34,8 @@ pub struct Compared {
     pub difference: Option<String>,
     /// If there is none: the first estimate, such as a percentile, that is close but not the same.
     pub unequal_estimate: Option<String>,
-    /// For a ranking by score, or a page that ends in a tie: the share of the old cluster's hits that are among ours.
+    /// For a ranking by score, or a page that ends in a tie: the share of the old cluster's hits
+    /// that are among ours.
     pub overlap: Option<f64>,
     /// The error of the old cluster, if both refuse the search.
     pub refused_by_both: Option<String>,
@@ -57,12 +58,24 @@ pub async fn compare<F: Future<Output = Result<Value>>>(
 ) -> Result<Vec<Compared>> {
     require_administrator(services, context)?;
     if searches.len() > SEARCHES_MAX {
-        return Err(Error::illegal_argument(format!("at most [{SEARCHES_MAX}] searches are compared at once, not [{}]", searches.len())));
+        return Err(Error::illegal_argument(format!(
+            "at most [{SEARCHES_MAX}] searches are compared at once, not [{}]",
+            searches.len()
+        )));
     }
     // This cluster would agree with itself.
-    Connection::guarded(services, alias)?.patient().verify().await?;
+    Connection::guarded(services, alias)?
+        .patient()
+        .verify()
+        .await?;
     let connection = Connection::get(services, alias)?;
-    let followers: BTreeSet<String> = services.cluster.state().replications.keys().cloned().collect();
+    let followers: BTreeSet<String> = services
+        .cluster
+        .state()
+        .replications
+        .keys()
+        .cloned()
+        .collect();
     let mut outcomes = vec![Compared::default(); searches.len()];
     for attempt in 1..=ATTEMPTS {
         for (search, outcome) in searches.iter().zip(&mut outcomes) {
@@ -73,7 +86,8 @@ pub async fn compare<F: Future<Output = Result<Value>>>(
                     && total(old).zip(total(new)).is_none()
                     && search.body.is_object()
                 {
-                    // Counting stops at 10,000 by default. The times stay those of the search as it was given.
+                    // Counting stops at 10,000 by default. The times stay those of the search as it
+                    // was given.
                     let mut counting = search.clone();
                     counting.body["track_total_hits"] = true.into();
                     set_total(old, search_there(&connection, &counting).await?);
@@ -92,7 +106,14 @@ pub async fn compare<F: Future<Output = Result<Value>>>(
 
 /// The inner error is the old cluster's refusal.
 async fn search_there(connection: &Connection, search: &Search) -> Result<Result<Value>> {
-    match connection.json(Method::POST, &format!("/{}/_search", encode(&search.index)), Some(&search.body)).await {
+    match connection
+        .json(
+            Method::POST,
+            &format!("/{}/_search", encode(&search.index)),
+            Some(&search.body),
+        )
+        .await
+    {
         Err(error) if !error.is_status() && !error.is_missing_index() => Err(error),
         answer => Ok(answer),
     }
@@ -104,7 +125,11 @@ fn total(response: &Value) -> Option<u64> {
 
 /// Gives a response the total of another, if that is complete.
 fn set_total(response: &mut Value, counted: Result<Value>) {
-    let counted = counted.ok().filter(|counted| !is_partial(counted)).as_ref().and_then(total);
+    let counted = counted
+        .ok()
+        .filter(|counted| !is_partial(counted))
+        .as_ref()
+        .and_then(total);
     if let Some(hits) = response.get_mut("hits").and_then(Value::as_object_mut) {
         hits.insert("total".into(), counted.into());
     }
@@ -112,20 +137,41 @@ fn set_total(response: &mut Value, counted: Result<Value>) {
 
 fn is_partial(response: &Value) -> bool {
     let shards = |key: &str| response["_shards"][key].as_u64();
-    response["timed_out"] == true || shards("successful") < shards("total") || shards("failed") > Some(0)
+    response["timed_out"] == true
+        || shards("successful") < shards("total")
+        || shards("failed") > Some(0)
 }
 
 /// Pure.
-fn judge(body: &Value, followers: &BTreeSet<String>, old: Result<Value>, new: Result<Value>) -> Compared {
-    let differing = |difference| Compared { difference: Some(difference), ..Compared::default() };
+fn judge(
+    body: &Value,
+    followers: &BTreeSet<String>,
+    old: Result<Value>,
+    new: Result<Value>,
+) -> Compared {
+    let differing = |difference| Compared {
+        difference: Some(difference),
+        ..Compared::default()
+    };
     let (old, new) = match (old, new) {
         (Ok(old), Ok(new)) => (old, new),
         (Err(old), Err(new)) if old.status() != new.status() => {
-            return differing(format!("the old cluster refuses it with [{}], and this one with [{}]: {new}", old.status(), new.status()));
+            return differing(format!(
+                "the old cluster refuses it with [{}], and this one with [{}]: {new}",
+                old.status(),
+                new.status()
+            ));
         }
-        (Err(error), Err(_)) => return Compared { refused_by_both: Some(error.to_string()), ..Compared::default() },
+        (Err(error), Err(_)) => {
+            return Compared {
+                refused_by_both: Some(error.to_string()),
+                ..Compared::default()
+            };
+        }
         (Ok(_), Err(error)) => return differing(format!("only this cluster refuses it: {error}")),
-        (Err(error), Ok(_)) => return differing(format!("only the old cluster refuses it: {error}")),
+        (Err(error), Ok(_)) => {
+            return differing(format!("only the old cluster refuses it: {error}"));
+        }
     };
     let difference = if old["_shards"]["total"] == 0 {
         Some("no index of the old cluster matches, so nothing was compared".to_owned())
@@ -140,7 +186,11 @@ fn judge(body: &Value, followers: &BTreeSet<String>, old: Result<Value>, new: Re
     } else {
         first_difference(body, followers, &old, &new)
     };
-    let unequal_estimate = if difference.is_none() { first_unequal_estimate(body, followers, &old, &new) } else { None };
+    let unequal_estimate = if difference.is_none() {
+        first_unequal_estimate(body, followers, &old, &new)
+    } else {
+        None
+    };
     Compared {
         difference,
         unequal_estimate,
@@ -157,7 +207,10 @@ mod tests {
     use serde_json::json;
 
     fn page(hits: &[(&str, i64)]) -> Result<Value> {
-        let hits: Vec<Value> = hits.iter().map(|(id, score)| json!({"_id": id, "_score": score})).collect();
+        let hits: Vec<Value> = hits
+            .iter()
+            .map(|(id, score)| json!({"_id": id, "_score": score}))
+            .collect();
         Ok(json!({"hits": {"total": {"value": 9, "relation": "eq"}, "hits": hits}}))
     }
 
@@ -165,7 +218,12 @@ mod tests {
     fn a_ranking_or_a_tie_that_is_cut_has_an_overlap_and_no_difference() {
         let search = json!({"size": 2, "query": {"match": {"t": "x"}}});
         for best in [1, 2] {
-            let compared = judge(&search, &BTreeSet::new(), page(&[("a", best), ("b", 1)]), page(&[("a", 3), ("c", 1)]));
+            let compared = judge(
+                &search,
+                &BTreeSet::new(),
+                page(&[("a", best), ("b", 1)]),
+                page(&[("a", 3), ("c", 1)]),
+            );
             assert_eq!((compared.difference, compared.overlap), (None, Some(0.5)));
         }
     }
@@ -181,13 +239,29 @@ mod tests {
         let refusal = |status| Err(Error::named("status_exception", status, ""));
         for (old, new) in [
             (with("timed_out", json!(true)), whole()),
-            (whole(), with("_shards", json!({"total": 2, "successful": 1}))),
-            (whole(), with("_shards", json!({"total": 2, "successful": 2, "failed": 1}))),
-            (with("hits", json!({"total": {"value": 9, "relation": "gte"}})), whole()),
-            (with("_shards", json!({"total": 0, "successful": 0})), with("_shards", json!({"total": 0, "successful": 0}))),
+            (
+                whole(),
+                with("_shards", json!({"total": 2, "successful": 1})),
+            ),
+            (
+                whole(),
+                with("_shards", json!({"total": 2, "successful": 2, "failed": 1})),
+            ),
+            (
+                with("hits", json!({"total": {"value": 9, "relation": "gte"}})),
+                whole(),
+            ),
+            (
+                with("_shards", json!({"total": 0, "successful": 0})),
+                with("_shards", json!({"total": 0, "successful": 0})),
+            ),
             (refusal(429), refusal(400)),
         ] {
-            assert!(judge(&json!({}), &BTreeSet::new(), old, new).difference.is_some());
+            assert!(
+                judge(&json!({}), &BTreeSet::new(), old, new)
+                    .difference
+                    .is_some()
+            );
         }
     }
 }

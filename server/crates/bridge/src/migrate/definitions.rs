@@ -1,4 +1,5 @@
-//! The scripts, pipelines, templates and policies of an old cluster: reading, judging and storing them.
+//! The scripts, pipelines, templates and policies of an old cluster: reading, judging and storing
+//! them.
 
 use super::plan::{Item, Plan, PolicyCheck};
 use super::{cluster_settings, in_use, priorities};
@@ -30,7 +31,10 @@ const ILM_POLICY: &str = "ilm_policy";
 
 /// Each kind with the request that lists it, in an order in which nothing needs what comes later.
 const KINDS: [(&str, &str); 8] = [
-    (SCRIPT, "/_cluster/state/metadata?filter_path=metadata.stored_scripts"),
+    (
+        SCRIPT,
+        "/_cluster/state/metadata?filter_path=metadata.stored_scripts",
+    ),
     (INGEST_PIPELINE, "/_ingest/pipeline"),
     (SEARCH_PIPELINE, "/_search/pipeline"),
     (COMPONENT_TEMPLATE, "/_component_template"),
@@ -55,9 +59,20 @@ const ONLY_THERE: [(&str, &str); 9] = [
 
 /// Returns the definitions in the answer for a kind, by name. Pure.
 fn named(kind: &str, answer: &Value) -> BTreeMap<String, Value> {
-    let of_map = |map: &Value| map.as_object().into_iter().flatten().map(|(name, body)| (name.clone(), body.clone())).collect();
+    let of_map = |map: &Value| {
+        map.as_object()
+            .into_iter()
+            .flatten()
+            .map(|(name, body)| (name.clone(), body.clone()))
+            .collect()
+    };
     let of_list = |list: &str, name: &str, body: &str| {
-        answer[list].as_array().into_iter().flatten().filter_map(|one| Some((one[name].as_str()?.to_owned(), one[body].clone()))).collect()
+        answer[list]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(|one| Some((one[name].as_str()?.to_owned(), one[body].clone())))
+            .collect()
     };
     match kind {
         SCRIPT => of_map(&answer["metadata"]["stored_scripts"]),
@@ -75,17 +90,33 @@ pub(super) type Found = (&'static str, String, Value);
 ///
 /// # Errors
 /// The old cluster does not answer.
-pub(super) async fn judge(services: &CcrServices, connection: &Connection, patterns: &[String], check: PolicyCheck) -> Result<Vec<Item>> {
+pub(super) async fn judge(
+    services: &CcrServices,
+    connection: &Connection,
+    patterns: &[String],
+    check: PolicyCheck,
+) -> Result<Vec<Item>> {
     let version = connection.version().await?;
     let may_be_opensearch = version.product == Product::OpenSearch || version.may_be_disguised();
-    let is_asked = |kind: &str| !patterns.is_empty() && (kind != SEARCH_PIPELINE || may_be_opensearch);
+    let is_asked =
+        |kind: &str| !patterns.is_empty() && (kind != SEARCH_PIPELINE || may_be_opensearch);
     let (found, mut items) = list(connection, is_asked).await?;
-    items.extend(judge_found(services, version, found, |_, name| selects(patterns, name), check));
+    items.extend(judge_found(
+        services,
+        version,
+        found,
+        |_, name| selects(patterns, name),
+        check,
+    ));
     Ok(items)
 }
 
-/// Returns the definitions of some kinds, and a refusal for each kind that the connection's user may not list.
-pub(super) async fn list(connection: &Connection, is_asked: impl Fn(&str) -> bool) -> Result<(Vec<Found>, Vec<Item>)> {
+/// Returns the definitions of some kinds, and a refusal for each kind that the connection's user
+/// may not list.
+pub(super) async fn list(
+    connection: &Connection,
+    is_asked: impl Fn(&str) -> bool,
+) -> Result<(Vec<Found>, Vec<Item>)> {
     let version = connection.version().await?;
     let mut found = Vec::new();
     let mut refused = Vec::new();
@@ -94,16 +125,36 @@ pub(super) async fn list(connection: &Connection, is_asked: impl Fn(&str) -> boo
             continue;
         }
         match connection.fetch(target).await {
-            Ok(answer) => found.extend(named(kind, &answer).into_iter().map(|(name, body)| (kind, name, body))),
-            // Amazon's service answers 401 for an API that it lacks. ILM policies are not moved, so no right to read them is needed.
+            Ok(answer) => found.extend(
+                named(kind, &answer)
+                    .into_iter()
+                    .map(|(name, body)| (kind, name, body)),
+            ),
+            // Amazon's service answers 401 for an API that it lacks. ILM policies are not moved, so
+            // no right to read them is needed.
             Err(error)
-                if (error.class() == ErrorClass::Unauthenticated && in_use::may_lack(version, Kind::named(kind)))
+                if (error.class() == ErrorClass::Unauthenticated
+                    && in_use::may_lack(version, Kind::named(kind)))
                     || (error.class() == ErrorClass::Forbidden && kind == ILM_POLICY) => {}
-            Err(error) if matches!(error.class(), ErrorClass::Unauthenticated | ErrorClass::Forbidden) => {
-                refused.push(Item::new(kind, "*", vec![Note::refused("listing", &error)], Value::Null));
+            Err(error)
+                if matches!(
+                    error.class(),
+                    ErrorClass::Unauthenticated | ErrorClass::Forbidden
+                ) =>
+            {
+                refused.push(Item::new(
+                    kind,
+                    "*",
+                    vec![Note::refused("listing", &error)],
+                    Value::Null,
+                ));
             }
             // There are none, or the server does not have the kind.
-            Err(error) if matches!(error.class(), ErrorClass::Invalid | ErrorClass::NotFound | ErrorClass::Unsupported) => {}
+            Err(error)
+                if matches!(
+                    error.class(),
+                    ErrorClass::Invalid | ErrorClass::NotFound | ErrorClass::Unsupported
+                ) => {}
             Err(error) => return Err(error),
         }
     }
@@ -115,7 +166,8 @@ pub(super) fn is_managed(body: &Value) -> bool {
     body["_meta"]["managed"] == true || body["policy"]["_meta"]["managed"] == true
 }
 
-/// Returns a verdict on the definitions that are wanted by their kind and name, and on the components of those.
+/// Returns a verdict on the definitions that are wanted by their kind and name, and on the
+/// components of those.
 pub(super) fn judge_found(
     services: &CcrServices,
     version: ServerVersion,
@@ -125,54 +177,94 @@ pub(super) fn judge_found(
 ) -> Vec<Item> {
     let mut items = Vec::new();
     let is_built_in = |name: &str, body: &Value| name.starts_with(FENCE) || is_managed(body);
-    let is_selected = |kind: &str, name: &str, body: &Value| is_wanted(kind, name) && !is_built_in(name, body);
-    let composed = found.iter().filter(|(kind, name, body)| *kind == INDEX_TEMPLATE && is_selected(kind, name, body));
-    let components = composed.filter_map(|(.., body)| body["composed_of"].as_array()).flatten();
-    let parts: BTreeSet<String> = components.filter_map(Value::as_str).map(str::to_owned).collect();
+    let is_selected =
+        |kind: &str, name: &str, body: &Value| is_wanted(kind, name) && !is_built_in(name, body);
+    let composed = found
+        .iter()
+        .filter(|(kind, name, body)| *kind == INDEX_TEMPLATE && is_selected(kind, name, body));
+    let components = composed
+        .filter_map(|(.., body)| body["composed_of"].as_array())
+        .flatten();
+    let parts: BTreeSet<String> = components
+        .filter_map(Value::as_str)
+        .map(str::to_owned)
+        .collect();
     let mut scripts = StoredScripts::clone(&services.cluster.state().scripts);
     for (kind, name, mut body) in found {
         budget::tick();
-        if is_selected(kind, &name, &body) || (kind == COMPONENT_TEMPLATE && parts.contains(&name)) {
+        if is_selected(kind, &name, &body) || (kind == COMPONENT_TEMPLATE && parts.contains(&name))
+        {
             let mut notes = translate_definition(version, kind, &mut body, &items);
             let checked = match kind {
                 POLICY => check(services, &name, &body).map(|stored| body = stored),
                 _ => validate(services, kind, &name, &body, &mut scripts),
             };
-            notes.extend(checked.err().map(|error| Note::refused("definition", &error)));
+            notes.extend(
+                checked
+                    .err()
+                    .map(|error| Note::refused("definition", &error)),
+            );
             items.push(Item::new(kind, &name, notes, body));
         }
     }
     items
 }
 
-/// Turns a definition into one that this cluster reads. `earlier` has the components that a template is composed of. Pure.
-fn translate_definition(version: ServerVersion, kind: &str, body: &mut Value, earlier: &[Item]) -> Vec<Note> {
+/// Turns a definition into one that this cluster reads. `earlier` has the components that a
+/// template is composed of. Pure.
+fn translate_definition(
+    version: ServerVersion,
+    kind: &str,
+    body: &mut Value,
+    earlier: &[Item],
+) -> Vec<Note> {
     let mut notes = Vec::new();
     let place = match kind {
         COMPONENT_TEMPLATE | INDEX_TEMPLATE => "/template",
         LEGACY_TEMPLATE => "",
         ILM_POLICY => {
-            return vec![Note::new(Verdict::WithoutEffect, "definition", "ILM is not moved; write a policy of index state management")];
+            return vec![Note::new(
+                Verdict::WithoutEffect,
+                "definition",
+                "ILM is not moved; write a policy of index state management",
+            )];
         }
         _ => return notes,
     };
     for (parent, key) in ONLY_THERE {
-        let removed = body.pointer_mut(parent).and_then(Value::as_object_mut).and_then(|parent| parent.shift_remove(key));
+        let removed = body
+            .pointer_mut(parent)
+            .and_then(Value::as_object_mut)
+            .and_then(|parent| parent.shift_remove(key));
         if removed.is_some_and(|was| was != false) {
-            notes.push(Note::new(Verdict::WithoutEffect, format!("option [{key}]"), "there is no such option"));
+            notes.push(Note::new(
+                Verdict::WithoutEffect,
+                format!("option [{key}]"),
+                "there is no such option",
+            ));
         }
     }
     let mut inherited = Settings::new();
     for name in body["composed_of"].as_array().into_iter().flatten() {
-        if let Some(component) = earlier.iter().find(|item| item.kind == COMPONENT_TEMPLATE && *name == item.name) {
-            inherited.apply(&Settings::from_json(&component.body["template"]["settings"]).unwrap_or_default());
+        if let Some(component) = earlier
+            .iter()
+            .find(|item| item.kind == COMPONENT_TEMPLATE && *name == item.name)
+        {
+            inherited.apply(
+                &Settings::from_json(&component.body["template"]["settings"]).unwrap_or_default(),
+            );
             if component.verdict == Verdict::Refused {
-                notes.push(Note::new(Verdict::Refused, format!("component [{}]", component.name), "it is refused"));
+                notes.push(Note::new(
+                    Verdict::Refused,
+                    format!("component [{}]", component.name),
+                    "it is refused",
+                ));
             }
         }
     }
     if let Some(part) = body.pointer_mut(place).filter(|part| part.is_object()) {
-        let translated = translate::template(version, &part["settings"], &part["mappings"], inherited);
+        let translated =
+            translate::template(version, &part["settings"], &part["mappings"], inherited);
         if part.get("mappings").is_some() {
             part["mappings"] = translated.mappings;
         }
@@ -196,16 +288,32 @@ pub(super) fn stored_form(kind: &str, body: &Value) -> Result<Value> {
     Ok(stored.unwrap_or_default())
 }
 
-/// Validates a definition as far as that is possible without storing it. A script is added to `known`, for the pipelines that run it.
-fn validate(services: &CcrServices, kind: &str, name: &str, body: &Value, known: &mut StoredScripts) -> Result<()> {
+/// Validates a definition as far as that is possible without storing it. A script is added to
+/// `known`, for the pipelines that run it.
+fn validate(
+    services: &CcrServices,
+    kind: &str,
+    name: &str,
+    body: &Value,
+    known: &mut StoredScripts,
+) -> Result<()> {
     match kind {
         SCRIPT => {
-            let request = PutScriptRequest { id: name.to_owned(), script: script_of(body)?, context: None };
+            let request = PutScriptRequest {
+                id: name.to_owned(),
+                script: script_of(body)?,
+                context: None,
+            };
             scripts::check(services, &request)?;
             known.insert(request.id, request.script);
             Ok(())
         }
-        INGEST_PIPELINE => tandem_ingest::validate(name, body, known, MAX_INGEST_PROCESSORS.get(&services.cluster_settings())),
+        INGEST_PIPELINE => tandem_ingest::validate(
+            name,
+            body,
+            known,
+            MAX_INGEST_PROCESSORS.get(&services.cluster_settings()),
+        ),
         SEARCH_PIPELINE => {
             SearchPipeline::compile(name, body, Some(known))?;
             Ok(())
@@ -217,7 +325,8 @@ fn validate(services: &CcrServices, kind: &str, name: &str, body: &Value, known:
     }
 }
 
-/// Stores the definitions that the plan accepts, but for the policies. One that fails after all becomes refused.
+/// Stores the definitions that the plan accepts, but for the policies. One that fails after all
+/// becomes refused.
 pub(super) async fn copy(services: &CcrServices, context: &Context, plan: &mut Plan) {
     cluster_settings::copy(services, context, plan).await;
     let aside = priorities::make_way_here(&services.cluster.state().templates, plan.items.iter());
@@ -238,7 +347,12 @@ pub(super) async fn copy(services: &CcrServices, context: &Context, plan: &mut P
 
 /// Stores an item, if it is a definition. A policy runs as `user`.
 #[tandem_common::boxed]
-pub(super) async fn put(services: &CcrServices, context: &Context, item: &Item, user: Option<User>) -> Result<()> {
+pub(super) async fn put(
+    services: &CcrServices,
+    context: &Context,
+    item: &Item,
+    user: Option<User>,
+) -> Result<()> {
     let name = &item.name;
     let body = &item.body;
     let text = item.body.to_string();
@@ -252,18 +366,32 @@ pub(super) async fn put(services: &CcrServices, context: &Context, item: &Item, 
             Ok(())
         }
         Some(Kind::LegacyTemplate) => {
-            templates::put_legacy(services, context, name, template_body::legacy(body, 0)?, false).await?;
+            templates::put_legacy(
+                services,
+                context,
+                name,
+                template_body::legacy(body, 0)?,
+                false,
+            )
+            .await?;
             Ok(())
         }
-        Some(kind) => definitions::put(services, context, (kind, name.clone()), body.clone(), user).await,
+        Some(kind) => {
+            definitions::put(services, context, (kind, name.clone()), body.clone(), user).await
+        }
         None => Ok(()),
     }
 }
 
 /// Returns the policies that the plan accepts, as they are to be stored.
 pub(super) fn policies(plan: &Plan) -> BTreeMap<String, Value> {
-    let accepted = plan.items.iter().filter(|item| item.kind == POLICY && item.verdict != Verdict::Refused);
-    accepted.map(|item| (item.name.clone(), item.body.clone())).collect()
+    let accepted = plan
+        .items
+        .iter()
+        .filter(|item| item.kind == POLICY && item.verdict != Verdict::Refused);
+    accepted
+        .map(|item| (item.name.clone(), item.body.clone()))
+        .collect()
 }
 
 #[cfg(test)]
@@ -276,11 +404,29 @@ mod tests {
         let template = json!({"index_patterns": ["a*"], "data_stream": {"hidden": false}, "template": {
             "settings": {"index": {"lifecycle": {"name": "p"}}}, "mappings": {"properties": {"l": {"type": "flattened"}}},
         }});
-        let mut found = named(INDEX_TEMPLATE, &json!({"index_templates": [{"name": "a", "index_template": template}]}));
+        let mut found = named(
+            INDEX_TEMPLATE,
+            &json!({"index_templates": [{"name": "a", "index_template": template}]}),
+        );
         let body = found.get_mut("a").unwrap();
-        let notes = translate_definition(ServerVersion { product: Product::Elasticsearch, major: 7, minor: 17 }, INDEX_TEMPLATE, body, &[]);
-        assert_eq!(notes.iter().map(|note| note.verdict).collect::<Vec<_>>(), [Verdict::Translated, Verdict::WithoutEffect]);
-        assert_eq!(body["template"], json!({"settings": {}, "mappings": {"properties": {"l": {"type": "flat_object"}}}}));
+        let notes = translate_definition(
+            ServerVersion {
+                product: Product::Elasticsearch,
+                major: 7,
+                minor: 17,
+            },
+            INDEX_TEMPLATE,
+            body,
+            &[],
+        );
+        assert_eq!(
+            notes.iter().map(|note| note.verdict).collect::<Vec<_>>(),
+            [Verdict::Translated, Verdict::WithoutEffect]
+        );
+        assert_eq!(
+            body["template"],
+            json!({"settings": {}, "mappings": {"properties": {"l": {"type": "flat_object"}}}})
+        );
         assert!(template_body::composable(body.to_string().as_bytes()).is_ok());
     }
 }

@@ -1,4 +1,5 @@
-//! Verifies every copy before a cut-over stops the writes, so that writers do not wait for it and a wrong copy blocks nobody.
+//! Verifies every copy before a cut-over stops the writes, so that writers do not wait for it and a
+//! wrong copy blocks nobody.
 
 use super::cutover::{self, for_each};
 use super::inventory;
@@ -13,7 +14,8 @@ use tandem_common::units::format_time;
 use tandem_common::{IndexUuid, Result};
 use tandem_following::verify::Difference;
 
-/// How long the verification of one index may take. That of many shards outlasts an attempt of the migration.
+/// How long the verification of one index may take. That of many shards outlasts an attempt of the
+/// migration.
 const VERIFY_TIMEOUT: Duration = Duration::from_secs(3_600);
 
 /// How long the attempts may fail under the shortest `drain_timeout`.
@@ -23,11 +25,13 @@ const FAILING_MIN: Duration = Duration::from_secs(5);
 #[derive(Default)]
 struct Failing(Mutex<BTreeMap<String, (i64, Instant)>>);
 
-/// The copies that were found equal, each with the beginning of that cut-over. All of them may take longer than one attempt.
+/// The copies that were found equal, each with the beginning of that cut-over. All of them may take
+/// longer than one attempt.
 #[derive(Default)]
 struct Verified(Mutex<BTreeMap<IndexUuid, i64>>);
 
-/// Waits for a copy as long as that takes, but gives up when every attempt has failed for the `drain_timeout`.
+/// Waits for a copy as long as that takes, but gives up when every attempt has failed for the
+/// `drain_timeout`.
 #[tandem_common::boxed]
 pub(super) async fn catch_up(work: &mut Work<'_>) -> Result<Attempt> {
     let attempted = catch_up_and_verify(work).await;
@@ -39,16 +43,22 @@ pub(super) async fn catch_up(work: &mut Work<'_>) -> Result<Attempt> {
         Err(error) if !is_refusal(&error) => error,
         other => return other,
     };
-    let since = earlier.filter(|(cutover, _)| *cutover == began).map_or_else(clock::now, |(_, since)| since);
+    let since = earlier
+        .filter(|(cutover, _)| *cutover == began)
+        .map_or_else(clock::now, |(_, since)| since);
     let limit = work.migration.drain_timeout;
     if since.elapsed() >= limit.max(FAILING_MIN) {
-        return Err(failed(format!("[drain_timeout] of [{}] has passed: {error}", format_time(limit))));
+        return Err(failed(format!(
+            "[drain_timeout] of [{}] has passed: {error}",
+            format_time(limit)
+        )));
     }
     failing.lock().insert(alias.to_owned(), (began, since));
     Err(error)
 }
 
-/// As [`cutover::catch_up`], but it is done only when every copy is verified and no data stream lacks an index.
+/// As [`cutover::catch_up`], but it is done only when every copy is verified and no data stream
+/// lacks an index.
 #[tandem_common::boxed]
 async fn catch_up_and_verify(work: &mut Work<'_>) -> Result<Attempt> {
     let attempt = cutover::catch_up(work).await?;
@@ -56,23 +66,48 @@ async fn catch_up_and_verify(work: &mut Work<'_>) -> Result<Attempt> {
         return Ok(attempt);
     }
     let work = &*work;
-    let verified_now = for_each(work.names(), |name| async move { verify_once(work, &name).await }).await?;
+    let verified_now = for_each(work.names(), |name| async move {
+        verify_once(work, &name).await
+    })
+    .await?;
     if verified_now.contains(&true) {
         // What the attempt has noted about the old cluster may be out of date by now.
         return Ok(Attempt::Waiting(String::new()));
     }
     let state = work.services.cluster.state();
-    // A stream may have got an index since the start that cannot move, and nobody has agreed to that.
-    let mut listed = inventory::list(work.services, &work.connection, &work.migration.patterns).await?;
-    listed.retain(|name, one| !work.migration.ledger.skipped.contains(&Item::subject_of_index(name, &one.uuid)));
-    if let Some((name, reason)) = listed.iter().find_map(|(name, listed)| Some((name, listed.misfit.as_ref()?))) {
+    // A stream may have got an index since the start that cannot move, and nobody has agreed to
+    // that.
+    let mut listed =
+        inventory::list(work.services, &work.connection, &work.migration.patterns).await?;
+    listed.retain(|name, one| {
+        !work
+            .migration
+            .ledger
+            .skipped
+            .contains(&Item::subject_of_index(name, &one.uuid))
+    });
+    if let Some((name, reason)) = listed
+        .iter()
+        .find_map(|(name, listed)| Some((name, listed.misfit.as_ref()?)))
+    {
         return Err(failed(format!("index [{name}]: {reason}")));
     }
-    listed.retain(|name, _| work.migration.indices.contains_key(name) && state.data_stream_of(name).is_none());
-    if let Some((name, stream)) = listed.iter().find_map(|(name, listed)| Some((name, listed.stream.as_ref()?))) {
-        return Err(failed(format!("[{name}] backs the data stream [{stream}] there, but not here; reindex it, or exclude it")));
+    listed.retain(|name, _| {
+        work.migration.indices.contains_key(name) && state.data_stream_of(name).is_none()
+    });
+    if let Some((name, stream)) = listed
+        .iter()
+        .find_map(|(name, listed)| Some((name, listed.stream.as_ref()?)))
+    {
+        return Err(failed(format!(
+            "[{name}] backs the data stream [{stream}] there, but not here; reindex it, or exclude it"
+        )));
     }
-    work.services.memory::<Verified>().0.lock().retain(|uuid, _| state.index_by_uuid(uuid).is_some());
+    work.services
+        .memory::<Verified>()
+        .0
+        .lock()
+        .retain(|uuid, _| state.index_by_uuid(uuid).is_some());
     Ok(attempt)
 }
 
@@ -86,9 +121,21 @@ async fn verify_once(work: &Work<'_>, name: &str) -> Result<bool> {
     if is_verified {
         return Ok(false);
     }
-    let options = follower::VerifyOptions { depth: Depth::Counts, task: None };
-    let shards = follower::verify(work.services, &work.context.within(VERIFY_TIMEOUT), name, &options).await?;
-    if let Some((shard, difference)) = shards.iter().find_map(|shard| Some((shard.shard, shard.difference?))) {
+    let options = follower::VerifyOptions {
+        depth: Depth::Counts,
+        task: None,
+    };
+    let shards = follower::verify(
+        work.services,
+        &work.context.within(VERIFY_TIMEOUT),
+        name,
+        &options,
+    )
+    .await?;
+    if let Some((shard, difference)) = shards
+        .iter()
+        .find_map(|shard| Some((shard.shard, shard.difference?)))
+    {
         return Err(failed(format!(
             "[{name}][{shard}] {}; mend what hides it from searches there, then stop and delete the index here to copy it again",
             in_words(difference)
@@ -98,7 +145,14 @@ async fn verify_once(work: &Work<'_>, name: &str) -> Result<bool> {
     Ok(true)
 }
 
-fn in_words(Difference { from, leader_documents, follower_documents, .. }: Difference) -> String {
+fn in_words(
+    Difference {
+        from,
+        leader_documents,
+        follower_documents,
+        ..
+    }: Difference,
+) -> String {
     if leader_documents == follower_documents {
         format!("differs from what a get shows there, in the document with the [_seq_no] [{from}]")
     } else {

@@ -1,6 +1,7 @@
 //! The step that closes the way back.
 //!
-//! Afterwards nothing can tell that an old index has taken the write of another client. So the pushes end only without `doubts`.
+//! Afterwards nothing can tell that an old index has taken the write of another client. So the
+//! pushes end only without `doubts`.
 
 use super::phases::{Attempt, Work, failed};
 use super::rollback::COURTESY_LIMIT;
@@ -16,23 +17,37 @@ use tandem_state::migration::Phase;
 /// How long the last look may take.
 const LOOK_LIMIT: Duration = Duration::from_secs(60);
 
-/// Ends the pushes, and leaves the old cluster blocked. It may be gone already, so a failure of that is only noted.
+/// Ends the pushes, and leaves the old cluster blocked. It may be gone already, so a failure of
+/// that is only noted.
 #[tandem_common::boxed]
 pub(super) async fn attempt(work: &mut Work<'_>) -> Result<Attempt> {
-    let is_lifted = matches!(clock::timeout(COURTESY_LIMIT, fence::is_lifted(work)).await, Some(Ok(true)));
+    let is_lifted = matches!(
+        clock::timeout(COURTESY_LIMIT, fence::is_lifted(work)).await,
+        Some(Ok(true))
+    );
     if is_lifted {
         return way_back::give_way(work).await;
     }
     let mut problems = Vec::new();
     if !work.migration.ledger.is_ready_to_finish {
-        let looked = clock::timeout(LOOK_LIMIT, look(work)).await.unwrap_or_else(|| Err(failed("it is slow to answer".to_owned())));
-        let doubts = looked.unwrap_or_else(|error| vec![error.to_string()]).join("; ");
-        let doubt = (!doubts.is_empty()).then(|| format!("the old cluster may have writes that this one lacks: {doubts}"));
+        let looked = clock::timeout(LOOK_LIMIT, look(work))
+            .await
+            .unwrap_or_else(|| Err(failed("it is slow to answer".to_owned())));
+        let doubts = looked
+            .unwrap_or_else(|error| vec![error.to_string()])
+            .join("; ");
+        let doubt = (!doubts.is_empty())
+            .then(|| format!("the old cluster may have writes that this one lacks: {doubts}"));
         let written = written_by_others(work);
         work.migration.failure = if written.is_empty() {
-            doubt.as_ref().map(|doubt| format!("{doubt}; mend that and finish again, or finish with [force]"))
+            doubt
+                .as_ref()
+                .map(|doubt| format!("{doubt}; mend that and finish again, or finish with [force]"))
         } else {
-            Some(format!("{}; repeat them here, resume the push, and finish again", written.join("; ")))
+            Some(format!(
+                "{}; repeat them here, resume the push, and finish again",
+                written.join("; ")
+            ))
         };
         if work.migration.failure.is_some() {
             return Ok(Attempt::Done(Phase::Moved));
@@ -43,7 +58,11 @@ pub(super) async fn attempt(work: &mut Work<'_>) -> Result<Attempt> {
         work.commit_now().await?;
     }
     way_back::remove_pushes(work).await?;
-    problems.extend(block_for_good(work).await.unwrap_or_else(|error| vec![format!("not every old index is blocked for writes: {error}")]));
+    problems.extend(block_for_good(work).await.unwrap_or_else(|error| {
+        vec![format!(
+            "not every old index is blocked for writes: {error}"
+        )]
+    }));
     work.migration.failure = (!problems.is_empty()).then(|| problems.join("; "));
     Ok(Attempt::Done(Phase::Finished))
 }
@@ -52,7 +71,11 @@ pub(super) async fn attempt(work: &mut Work<'_>) -> Result<Attempt> {
 fn written_by_others(work: &Work<'_>) -> Vec<String> {
     let state = work.services.cluster.state();
     let indices = present(&state, work.migration);
-    indices.iter().filter_map(|index| other_writers::found(state.pushes.get(&index.uuid)?)).map(str::to_owned).collect()
+    indices
+        .iter()
+        .filter_map(|index| other_writers::found(state.pushes.get(&index.uuid)?))
+        .map(str::to_owned)
+        .collect()
 }
 
 /// Puts the fence back, and then returns the doubts.
@@ -73,7 +96,10 @@ async fn block_for_good(work: &mut Work<'_>) -> Result<Vec<String>> {
     let migration = &*work.migration;
     let mut updates = Vec::new();
     for name in migration.indices.keys() {
-        updates.extend(counterpart(&old, migration, name).map(|there| way_back::blocked(migration, name, there)));
+        updates.extend(
+            counterpart(&old, migration, name)
+                .map(|there| way_back::blocked(migration, name, there)),
+        );
     }
     survey::put_settings(&work.connection, updates).await?;
     let problems = fence::raise(work, &old).await?;

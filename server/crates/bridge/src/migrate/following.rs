@@ -1,7 +1,9 @@
-//! Keeps the selected indices here as the old cluster has them: their creations, deletions and aliases.
+//! Keeps the selected indices here as the old cluster has them: their creations, deletions and
+//! aliases.
 //!
-//! An alias that leaves an index moves in one command with the definitions, once the indices that get it are copied. A deleted index stays
-//! until its aliases have moved, and can be restored afterwards.
+//! An alias that leaves an index moves in one command with the definitions, once the indices that
+//! get it are copied. A deleted index stays until its aliases have moved, and can be restored
+//! afterwards.
 
 use super::phases::{Attempt, Work, failed};
 use super::step::Step;
@@ -32,9 +34,17 @@ pub(super) struct Lacking {
 pub(super) async fn keep_up(work: &mut Work<'_>) -> Result<Attempt> {
     let old = survey::take(work).await?;
     let of_fence = fence::keep_down(work, &old).await;
-    let Lacking { mut problems, definitions, .. } = follow_all(work, &old).await?;
+    let Lacking {
+        mut problems,
+        definitions,
+        ..
+    } = follow_all(work, &old).await?;
     problems.extend(definitions.into_iter().chain(of_fence));
-    Ok(if problems.is_empty() { Attempt::Settled } else { Attempt::Waiting(problems.join("; ")) })
+    Ok(if problems.is_empty() {
+        Attempt::Settled
+    } else {
+        Attempt::Waiting(problems.join("; "))
+    })
 }
 
 /// Makes the indices here as they are in `old`.
@@ -43,18 +53,35 @@ pub(super) async fn follow_all(work: &mut Work<'_>, old: &Survey) -> Result<Lack
     let gone = gone_copies(work, old).await?;
     let before = copies(&work.services.cluster.state(), work);
     staying_aliases::note(work.migration, &before, old);
-    work.migration.indices.retain(|name, _| old.contains_key(name));
+    work.migration
+        .indices
+        .retain(|name, _| old.contains_key(name));
     super::deleted::forget_gone(&mut work.migration.ledger, old);
-    let (made_anew, mut deleted): (Vec<_>, Vec<_>) = gone.into_iter().partition(|index| is_in_the_way(index, old));
+    let (made_anew, mut deleted): (Vec<_>, Vec<_>) = gone
+        .into_iter()
+        .partition(|index| is_in_the_way(index, old));
     planted!(MigrationKeepsDeleted, deleted.clear());
-    work.submit(Step { aliases: aliases_in_the_way(&before, &made_anew, old), ..Step::deleting(&made_anew) }).await?;
+    work.submit(Step {
+        aliases: aliases_in_the_way(&before, &made_anew, old),
+        ..Step::deleting(&made_anew)
+    })
+    .await?;
     let mut problems = start_missing(work, old).await?;
     problems.extend(staying_aliases::find(work, old).await?);
     let held_aliases = held_aliases(work, old).await?;
-    let is_held = |index: &IndexMetadata| index.aliases.keys().chain([&index.name]).any(|name| held_aliases.contains(name));
+    let is_held = |index: &IndexMetadata| {
+        index
+            .aliases
+            .keys()
+            .chain([&index.name])
+            .any(|name| held_aliases.contains(name))
+    };
     deleted.retain(|index| !is_held(index));
     let state = work.services.cluster.state();
-    let step = Step { aliases: alias_changes(&state, &copies(&state, work), old, &deleted, &held_aliases), ..Step::deleting(&deleted) };
+    let step = Step {
+        aliases: alias_changes(&state, &copies(&state, work), old, &deleted, &held_aliases),
+        ..Step::deleting(&deleted)
+    };
     let definitions = if held_aliases.is_empty() {
         definition_sync::take_when_due(work, old, step).await?
     } else {
@@ -62,25 +89,45 @@ pub(super) async fn follow_all(work: &mut Work<'_>, old: &Survey) -> Result<Lack
         work.submit(step).await?;
         Vec::new()
     };
-    Ok(Lacking { problems, definitions, held_aliases })
+    Ok(Lacking {
+        problems,
+        definitions,
+        held_aliases,
+    })
 }
 
 /// Whether an index or a data stream of the old cluster has this name. Pure.
 fn is_needed(name: &str, old: &Survey) -> bool {
-    old.contains_key(name) || old.values().any(|there| there.target.stream.as_deref() == Some(name))
+    old.contains_key(name)
+        || old
+            .values()
+            .any(|there| there.target.stream.as_deref() == Some(name))
 }
 
-/// Whether the copy of a deleted index holds a name that a new copy needs: its own, or that of its data stream. Pure.
+/// Whether the copy of a deleted index holds a name that a new copy needs: its own, or that of its
+/// data stream. Pure.
 fn is_in_the_way(index: &IndexMetadata, old: &Survey) -> bool {
-    is_needed(&index.name, old) || split_backing_name(&index.name).is_some_and(|(stream, _)| old.contains_key(stream))
+    is_needed(&index.name, old)
+        || split_backing_name(&index.name).is_some_and(|(stream, _)| old.contains_key(stream))
 }
 
-/// Returns what takes the aliases whose names new copies need from the copies that are not `dropped`. Pure.
-fn aliases_in_the_way(copies: &[Arc<IndexMetadata>], dropped: &[Arc<IndexMetadata>], old: &Survey) -> Vec<AliasChange> {
+/// Returns what takes the aliases whose names new copies need from the copies that are not
+/// `dropped`. Pure.
+fn aliases_in_the_way(
+    copies: &[Arc<IndexMetadata>],
+    dropped: &[Arc<IndexMetadata>],
+    old: &Survey,
+) -> Vec<AliasChange> {
     let mut changes = Vec::new();
-    for index in copies.iter().filter(|index| dropped.iter().all(|other| other.uuid != index.uuid)) {
+    for index in copies
+        .iter()
+        .filter(|index| dropped.iter().all(|other| other.uuid != index.uuid))
+    {
         let needed = index.aliases.keys().filter(|alias| is_needed(alias, old));
-        changes.extend(needed.map(|alias| AliasChange::Remove { uuid: index.uuid.clone(), alias: alias.clone() }));
+        changes.extend(needed.map(|alias| AliasChange::Remove {
+            uuid: index.uuid.clone(),
+            alias: alias.clone(),
+        }));
     }
     changes
 }
@@ -96,24 +143,40 @@ fn copies(state: &ClusterState, work: &Work<'_>) -> Vec<Arc<IndexMetadata>> {
     state.indices.values().filter(is_copy).cloned().collect()
 }
 
-/// Returns the copies of the indices that the old cluster has deleted, or has put into or taken out of a data stream. It must say so twice,
-/// and be the cluster that they were copied from.
+/// Returns the copies of the indices that the old cluster has deleted, or has put into or taken out
+/// of a data stream. It must say so twice, and be the cluster that they were copied from.
 #[tandem_common::boxed]
 async fn gone_copies(work: &Work<'_>, old: &Survey) -> Result<Vec<Arc<IndexMetadata>>> {
     let state = work.services.cluster.state();
     let mut gone = Vec::new();
     for index in copies(&state, work) {
-        let Some(entry) = state.replications.get(&index.name) else { continue };
-        if old.get(&index.name).is_some_and(|there| there.target.uuid == entry.leader_uuid.as_str()) {
+        let Some(entry) = state.replications.get(&index.name) else {
+            continue;
+        };
+        if old
+            .get(&index.name)
+            .is_some_and(|there| there.target.uuid == entry.leader_uuid.as_str())
+        {
             continue;
         }
         if work.connection.fetch("/").await?["cluster_uuid"] != entry.leader_cluster.as_str() {
-            return Err(failed(format!("[{}] is not the cluster that [{}] was copied from", entry.leader_alias, index.name)));
+            return Err(failed(format!(
+                "[{}] is not the cluster that [{}] was copied from",
+                entry.leader_alias, index.name
+            )));
         }
-        if !survey::is_gone(&work.connection, &entry.leader_index, entry.leader_uuid.as_str()).await?
+        if !survey::is_gone(
+            &work.connection,
+            &entry.leader_index,
+            entry.leader_uuid.as_str(),
+        )
+        .await?
             && keeps_its_name(work, &entry.leader_index, &index.name).await?
         {
-            return Err(failed(format!("the old cluster neither lists [{}] nor says that it is deleted", index.name)));
+            return Err(failed(format!(
+                "the old cluster neither lists [{}] nor says that it is deleted",
+                index.name
+            )));
         }
         gone.push(index);
     }
@@ -127,7 +190,10 @@ async fn keeps_its_name(work: &Work<'_>, name_there: &str, name: &str) -> Result
     let version = work.connection.version().await?;
     let state = work.services.cluster.state();
     let renamed = streams.renamed(version, &work.migration.patterns);
-    Ok(renamed.name_here(&state, work.connection.alias(), version, name_there).as_deref() == Some(name))
+    Ok(renamed
+        .name_here(&state, work.connection.alias(), version, name_there)
+        .as_deref()
+        == Some(name))
 }
 
 /// Starts the followers that are missing. Returns why indices that are not to be skipped have none.
@@ -139,14 +205,20 @@ async fn start_missing(work: &mut Work<'_>, old: &Survey) -> Result<Vec<String>>
     let moving = moving_aliases(&copies(&state, work), old);
     let mut problems = Vec::new();
     let is_missing = |name: &&String| {
-        !inventory::is_followed(&state, connection.alias(), name) && !is_left_behind(work.migration, name, &old[name.as_str()])
+        !inventory::is_followed(&state, connection.alias(), name)
+            && !is_left_behind(work.migration, name, &old[name.as_str()])
     };
     let missing: Vec<&String> = old.keys().filter(is_missing).collect();
-    let listed =
-        if missing.is_empty() { BTreeMap::new() } else { inventory::list(services, &connection, &work.migration.patterns).await? };
+    let listed = if missing.is_empty() {
+        BTreeMap::new()
+    } else {
+        inventory::list(services, &connection, &work.migration.patterns).await?
+    };
     let accepts_filtered_source = work.migration.accepts_filtered_source;
     for name in missing {
-        let Some(listed) = listed.get(name) else { continue };
+        let Some(listed) = listed.get(name) else {
+            continue;
+        };
         let item = inventory::judge(services, &connection, accepts_filtered_source, listed).await?;
         if item.refusal().is_some() {
             problems.extend(item.unskipped_refusal(work.migration));
@@ -155,23 +227,38 @@ async fn start_missing(work: &mut Work<'_>, old: &Survey) -> Result<Vec<String>>
         }
     }
     let state = services.cluster.state();
-    for name in old.keys().filter(|name| inventory::is_followed(&state, connection.alias(), name)) {
-        work.migration.indices.entry(name.clone()).or_default().uuid =
-            state.replications.get(name).map(|entry| entry.follower_uuid.clone());
+    for name in old
+        .keys()
+        .filter(|name| inventory::is_followed(&state, connection.alias(), name))
+    {
+        work.migration.indices.entry(name.clone()).or_default().uuid = state
+            .replications
+            .get(name)
+            .map(|entry| entry.follower_uuid.clone());
         work.migration.ledger.closed.remove(name);
     }
     Ok(problems)
 }
 
-/// Whether the cut-over has decided to leave an index behind. Writers would wait while it is judged again.
+/// Whether the cut-over has decided to leave an index behind. Writers would wait while it is judged
+/// again.
 fn is_left_behind(migration: &Migration, name: &str, there: &OldIndex) -> bool {
     migration.phase == Phase::Draining
-        && migration.ledger.left_behind.as_ref().is_some_and(|left| left.get(name) == Some(&there.target.uuid))
+        && migration
+            .ledger
+            .left_behind
+            .as_ref()
+            .is_some_and(|left| left.get(name) == Some(&there.target.uuid))
 }
 
 /// Starts a follower without the aliases that are `moving`.
 #[tandem_common::boxed]
-async fn start(work: &Work<'_>, name: &str, there: &OldIndex, moving: &BTreeSet<String>) -> Result<()> {
+async fn start(
+    work: &Work<'_>,
+    name: &str,
+    there: &OldIndex,
+    moving: &BTreeSet<String>,
+) -> Result<()> {
     let request = StartRequest {
         follower_index: name.to_owned(),
         leader_alias: Some(work.connection.alias().to_owned()),
@@ -183,17 +270,30 @@ async fn start(work: &Work<'_>, name: &str, there: &OldIndex, moving: &BTreeSet<
     if let Some(rest) = &mut command.rest {
         rest.undated_name = (command.leader_index != name).then(|| name.to_owned());
     }
-    command.index.aliases.retain(|alias, _| there.aliases.contains_key(alias) && !moving.contains(alias));
-    work.services.cluster.submit(&work.context, Command::StartReplication(Box::new(command))).await?;
+    command
+        .index
+        .aliases
+        .retain(|alias, _| there.aliases.contains_key(alias) && !moving.contains(alias));
+    work.services
+        .cluster
+        .submit(&work.context, Command::StartReplication(Box::new(command)))
+        .await?;
     Ok(())
 }
 
-/// Returns the aliases that leave a copy, and the names of the deleted indices, which an alias may take. Pure.
+/// Returns the aliases that leave a copy, and the names of the deleted indices, which an alias may
+/// take. Pure.
 fn moving_aliases(copies: &[Arc<IndexMetadata>], old: &Survey) -> BTreeSet<String> {
     let mut moving = BTreeSet::new();
     for index in copies {
         let there = old.get(&index.name);
-        moving.extend(index.aliases.keys().filter(|alias| there.is_none_or(|there| !there.aliases.contains_key(*alias))).cloned());
+        moving.extend(
+            index
+                .aliases
+                .keys()
+                .filter(|alias| there.is_none_or(|there| !there.aliases.contains_key(*alias)))
+                .cloned(),
+        );
         if there.is_none() {
             moving.insert(index.name.clone());
         }
@@ -208,10 +308,20 @@ async fn held_aliases(work: &Work<'_>, old: &Survey) -> Result<BTreeSet<String>>
     let moving = moving_aliases(&copies, old);
     let mut held = BTreeSet::new();
     for index in &copies {
-        let Some(there) = old.get(&index.name) else { continue };
-        let gained: Vec<String> =
-            there.aliases.keys().filter(|alias| moving.contains(*alias) && !index.aliases.contains_key(*alias)).cloned().collect();
-        if !gained.is_empty() && follower::known_progress(work.services, &work.context, &index.name).await?.iter().any(|one| one.is_copying)
+        let Some(there) = old.get(&index.name) else {
+            continue;
+        };
+        let gained: Vec<String> = there
+            .aliases
+            .keys()
+            .filter(|alias| moving.contains(*alias) && !index.aliases.contains_key(*alias))
+            .cloned()
+            .collect();
+        if !gained.is_empty()
+            && follower::known_progress(work.services, &work.context, &index.name)
+                .await?
+                .iter()
+                .any(|one| one.is_copying)
         {
             held.extend(gained);
         }
@@ -219,7 +329,8 @@ async fn held_aliases(work: &Work<'_>, old: &Survey) -> Result<BTreeSet<String>>
     Ok(held)
 }
 
-/// Returns what gives the copies that stay the aliases of the old indices, but for those that are `held`. Pure.
+/// Returns what gives the copies that stay the aliases of the old indices, but for those that are
+/// `held`. Pure.
 fn alias_changes(
     state: &ClusterState,
     copies: &[Arc<IndexMetadata>],
@@ -228,19 +339,39 @@ fn alias_changes(
     held: &BTreeSet<String>,
 ) -> Vec<AliasChange> {
     let is_deleted = |name: &String| deleted.iter().any(|index| index.name == *name);
-    let is_taken = |name: &String| (state.indices.contains_key(name) && !is_deleted(name)) || state.data_streams.contains_key(name);
+    let is_taken = |name: &String| {
+        (state.indices.contains_key(name) && !is_deleted(name))
+            || state.data_streams.contains_key(name)
+    };
     let none = BTreeMap::new();
     let mut changes = Vec::new();
     for index in copies.iter().filter(|index| !is_deleted(&index.name)) {
         let wanted = old.get(&index.name).map_or(&none, |there| &there.aliases);
-        for alias in index.aliases.keys().filter(|alias| !wanted.contains_key(*alias) && !held.contains(*alias)) {
-            changes.push(AliasChange::Remove { uuid: index.uuid.clone(), alias: alias.clone() });
+        for alias in index
+            .aliases
+            .keys()
+            .filter(|alias| !wanted.contains_key(*alias) && !held.contains(*alias))
+        {
+            changes.push(AliasChange::Remove {
+                uuid: index.uuid.clone(),
+                alias: alias.clone(),
+            });
         }
-        for (alias, theirs) in wanted.iter().filter(|(alias, _)| !held.contains(*alias) && !is_taken(alias)) {
+        for (alias, theirs) in wanted
+            .iter()
+            .filter(|(alias, _)| !held.contains(*alias) && !is_taken(alias))
+        {
             // A follower is never a write index.
-            let metadata = AliasMetadata { is_write_index: theirs.is_write_index.map(|_| false), ..theirs.clone() };
+            let metadata = AliasMetadata {
+                is_write_index: theirs.is_write_index.map(|_| false),
+                ..theirs.clone()
+            };
             if index.aliases.get(alias) != Some(&metadata) {
-                changes.push(AliasChange::Add { uuid: index.uuid.clone(), alias: alias.clone(), metadata });
+                changes.push(AliasChange::Add {
+                    uuid: index.uuid.clone(),
+                    alias: alias.clone(),
+                    metadata,
+                });
             }
         }
     }

@@ -1,4 +1,5 @@
-//! What an old cluster has besides indices, definitions and settings: the catalogue of the requests that list it.
+//! What an old cluster has besides indices, definitions and settings: the catalogue of the requests
+//! that list it.
 
 use super::left_behind::LeftBehind;
 use crate::translate::{Product, ServerVersion};
@@ -14,7 +15,8 @@ const AT_ONCE: usize = 8;
 /// The search for the objects of a plugin. Those beyond its size are only counted.
 const SEARCH: &str = r#"{"size": 1000, "query": {"match_all": {}}}"#;
 
-/// The kind of the policies below `/_opendistro`. They move if the server shows them below `/_plugins` too.
+/// The kind of the policies below `/_opendistro`. They move if the server shows them below
+/// `/_plugins` too.
 pub(super) const OPEN_DISTRO_POLICIES: &str = "open_distro_policies";
 
 const LACKING: &str = "Tandem lacks the feature; they go on in the old cluster, whose indices get no new documents after [finish]";
@@ -38,7 +40,8 @@ enum Offered {
 enum Answer {
     /// An object by name.
     Keys,
-    /// An array, the name in one of its items, and the number of all items; the last is empty if the array has them all.
+    /// An array, the name in one of its items, and the number of all items; the last is empty if
+    /// the array has them all.
     List(&'static str, &'static str, &'static str),
     /// The answer to [`SEARCH`].
     Hits,
@@ -80,12 +83,15 @@ const CATALOGUE: [Listing; 26] = [
     ("anomaly_detectors", Elasticsearch, "/_ml/anomaly_detectors", List("/jobs", "/job_id", "/count"), LACKING),
 ];
 
-/// Whether a server may be without the API that lists a kind of definition; `None` stands for ILM policies. Pure.
+/// Whether a server may be without the API that lists a kind of definition; `None` stands for ILM
+/// policies. Pure.
 pub(super) fn may_lack(version: ServerVersion, kind: Option<Kind>) -> bool {
     let is_elasticsearch = version.product == Product::Elasticsearch;
     match kind {
         Some(Kind::SearchPipeline) => !version.is_at_least(Product::OpenSearch, (2, 9)),
-        Some(Kind::ComponentTemplate | Kind::IndexTemplate) => is_elasticsearch && (version.major, version.minor) < (7, 8),
+        Some(Kind::ComponentTemplate | Kind::IndexTemplate) => {
+            is_elasticsearch && (version.major, version.minor) < (7, 8)
+        }
         Some(Kind::Policy) => is_elasticsearch,
         other => other.is_none(),
     }
@@ -104,25 +110,57 @@ pub(super) async fn list(connection: &Connection, version: ServerVersion) -> Vec
             (OpenSearch, _) if (version.major, version.minor) == (7, 10) => "/_plugins",
             (OpenSearch, Product::Elasticsearch) | (Elasticsearch, Product::OpenSearch) => continue,
         };
-        asked.push(ask(connection, kind, format!("{prefix}{path}"), answer, advice));
+        asked.push(ask(
+            connection,
+            kind,
+            format!("{prefix}{path}"),
+            answer,
+            advice,
+        ));
     }
-    join_in_batches(AT_ONCE, asked).await.into_iter().flatten().collect()
+    join_in_batches(AT_ONCE, asked)
+        .await
+        .into_iter()
+        .flatten()
+        .collect()
 }
 
 #[tandem_common::boxed]
-async fn ask(connection: &Connection, kind: &'static str, path: String, shape: Answer, advice: &'static str) -> Option<LeftBehind> {
-    let body: Option<Value> = if matches!(shape, Hits) { serde_json::from_str(SEARCH).ok() } else { None };
-    let method = if body.is_some() { Method::POST } else { Method::GET };
+async fn ask(
+    connection: &Connection,
+    kind: &'static str,
+    path: String,
+    shape: Answer,
+    advice: &'static str,
+) -> Option<LeftBehind> {
+    let body: Option<Value> = if matches!(shape, Hits) {
+        serde_json::from_str(SEARCH).ok()
+    } else {
+        None
+    };
+    let method = if body.is_some() {
+        Method::POST
+    } else {
+        Method::GET
+    };
     match connection.json(method, &path, body.as_ref()).await {
         Ok(answer) => {
             let (names, count) = read(shape, &answer);
-            (count > 0).then(|| LeftBehind { kind, count: Some(count), names, advice: advice.to_owned() })
+            (count > 0).then(|| LeftBehind {
+                kind,
+                count: Some(count),
+                names,
+                advice: advice.to_owned(),
+            })
         }
         // There are none, or the server lacks the API. Amazon's service says so with 401.
         Err(error)
             if matches!(
                 error.class(),
-                ErrorClass::Invalid | ErrorClass::Unauthenticated | ErrorClass::NotFound | ErrorClass::Unsupported
+                ErrorClass::Invalid
+                    | ErrorClass::Unauthenticated
+                    | ErrorClass::NotFound
+                    | ErrorClass::Unsupported
             ) =>
         {
             None
@@ -131,23 +169,62 @@ async fn ask(connection: &Connection, kind: &'static str, path: String, shape: A
     }
 }
 
-/// Returns the names in an answer, but for those that come with the server, and the number of all. Pure.
+/// Returns the names in an answer, but for those that come with the server, and the number of all.
+/// Pure.
 fn read(shape: Answer, answer: &Value) -> (Vec<String>, u64) {
     let items = |list: &str, name: &[&str]| -> Vec<String> {
-        let named = |item: &Value| name.iter().find_map(|name| item.pointer(name)?.as_str().map(str::to_owned));
-        answer.pointer(list).and_then(Value::as_array).into_iter().flatten().map(|item| named(item).unwrap_or_default()).collect()
+        let named = |item: &Value| {
+            name.iter()
+                .find_map(|name| item.pointer(name)?.as_str().map(str::to_owned))
+        };
+        answer
+            .pointer(list)
+            .and_then(Value::as_array)
+            .into_iter()
+            .flatten()
+            .map(|item| named(item).unwrap_or_default())
+            .collect()
     };
     let (names, total) = match shape {
         Keys => {
-            let flags = ["/reserved", "/static", "/metadata/_reserved", "/policy/_meta/managed"];
-            let is_own = |body: &Value| body.is_object() && !flags.iter().any(|flag| body.pointer(flag) == Some(&Value::Bool(true)));
-            (answer.as_object().into_iter().flatten().filter(|(_, body)| is_own(body)).map(|(name, _)| name.clone()).collect(), "")
+            let flags = [
+                "/reserved",
+                "/static",
+                "/metadata/_reserved",
+                "/policy/_meta/managed",
+            ];
+            let is_own = |body: &Value| {
+                body.is_object()
+                    && !flags
+                        .iter()
+                        .any(|flag| body.pointer(flag) == Some(&Value::Bool(true)))
+            };
+            (
+                answer
+                    .as_object()
+                    .into_iter()
+                    .flatten()
+                    .filter(|(_, body)| is_own(body))
+                    .map(|(name, _)| name.clone())
+                    .collect(),
+                "",
+            )
         }
         List(list, name, total) => (items(list, &[name]), total),
-        Hits => (items("/hits/hits", &["/_source/name", "/_source/monitor/name", "/_id"]), "/hits/total/value"),
+        Hits => (
+            items(
+                "/hits/hits",
+                &["/_source/name", "/_source/monitor/name", "/_id"],
+            ),
+            "/hits/total/value",
+        ),
         Counter(total) => (Vec::new(), total),
     };
-    let count = answer.pointer(total).and_then(Value::as_u64).unwrap_or(0).max(names.len() as u64);
+    let count = answer
+        .pointer(total)
+        .and_then(Value::as_u64)
+        .unwrap_or(0)
+        .max(names.len() as u64);
     (names, count)
 }
 
@@ -160,10 +237,25 @@ mod tests {
     fn each_shape_gives_its_names_and_counts_those_beyond_its_page() {
         let hits = json!({"hits": {"total": {"value": 300}, "hits": [{"_id": "1", "_source": {"name": "disk"}}, {"_id": "2"}]}});
         for (shape, answer, names, count) in [
-            (Keys, json!({"admin": {"reserved": true}, "ann": {"reserved": false}}), &["ann"][..], 1),
-            (List("/jobs", "/config/id", ""), json!({"jobs": [{"config": {"id": "daily"}}]}), &["daily"][..], 1),
+            (
+                Keys,
+                json!({"admin": {"reserved": true}, "ann": {"reserved": false}}),
+                &["ann"][..],
+                1,
+            ),
+            (
+                List("/jobs", "/config/id", ""),
+                json!({"jobs": [{"config": {"id": "daily"}}]}),
+                &["daily"][..],
+                1,
+            ),
             (Hits, hits, &["disk", "2"][..], 300),
-            (Counter("/request_total"), json!({"request_total": 7}), &[][..], 7),
+            (
+                Counter("/request_total"),
+                json!({"request_total": 7}),
+                &[][..],
+                7,
+            ),
             (Hits, Value::Null, &[][..], 0),
         ] {
             let found = read(shape, &answer);

@@ -1,6 +1,8 @@
-//! Remembers the old indices that were deleted here and cannot be closed there, such as backing indices, so that no later start copies them.
+//! Remembers the old indices that were deleted here and cannot be closed there, such as backing
+//! indices, so that no later start copies them.
 //!
-//! A person can lift the block of one. So it counts as deleted only while it is the same index, and has taken no write.
+//! A person can lift the block of one. So it counts as deleted only while it is the same index, and
+//! has taken no write.
 
 use super::deleted::is_noted;
 use super::phases::Work;
@@ -13,14 +15,27 @@ use tandem_state::migration::{Ledger, WriteMark};
 
 /// Returns the marks of those of the old indices that have an active shard, by their names there.
 #[tandem_common::boxed]
-pub(super) async fn marks(connection: &Connection, names: &BTreeSet<String>) -> Result<BTreeMap<String, WriteMark>> {
+pub(super) async fn marks(
+    connection: &Connection,
+    names: &BTreeSet<String>,
+) -> Result<BTreeMap<String, WriteMark>> {
     let mut marks = BTreeMap::new();
     for list in lists(names) {
-        let stats = connection.fetch(&format!("/{list}/_stats/docs?level=shards&ignore_unavailable=true")).await?;
+        let stats = connection
+            .fetch(&format!(
+                "/{list}/_stats/docs?level=shards&ignore_unavailable=true"
+            ))
+            .await?;
         for (name, index) in stats["indices"].as_object().into_iter().flatten() {
             let uuid = index["uuid"].as_str().unwrap_or_default();
             if let Ok(shards) = max_seq_nos_in(index, name, uuid) {
-                marks.insert(name.clone(), WriteMark { uuid: uuid.to_owned(), max_seq_nos: shards.into_iter().collect() });
+                marks.insert(
+                    name.clone(),
+                    WriteMark {
+                        uuid: uuid.to_owned(),
+                        max_seq_nos: shards.into_iter().collect(),
+                    },
+                );
             }
         }
     }
@@ -37,20 +52,34 @@ pub(super) async fn note(work: &mut Work<'_>, indices: Vec<(String, String)>) ->
     kept.retain(|name, mark| is_noted(ledger, name, &mark.uuid));
     ledger.only_blocked = kept;
     for (name, there) in indices {
-        ledger.only_blocked.extend(found.remove(&there).map(|mark| (name, mark)));
+        ledger
+            .only_blocked
+            .extend(found.remove(&there).map(|mark| (name, mark)));
     }
     Ok(())
 }
 
-/// Returns the mark of an index that was deleted here, and has been neither followed nor pushed to since. Pure.
+/// Returns the mark of an index that was deleted here, and has been neither followed nor pushed to
+/// since. Pure.
 pub(super) fn mark_of<'a>(ledger: &'a Ledger, name: &str) -> Option<&'a WriteMark> {
-    ledger.only_blocked.get(name).filter(|mark| is_noted(ledger, name, &mark.uuid))
+    ledger
+        .only_blocked
+        .get(name)
+        .filter(|mark| is_noted(ledger, name, &mark.uuid))
 }
 
-/// Takes the marks of indices by their names there, and returns the names of those that are still as marked.
+/// Takes the marks of indices by their names there, and returns the names of those that are still
+/// as marked.
 #[tandem_common::boxed]
-pub(super) async fn unchanged(connection: &Connection, marked: BTreeMap<String, WriteMark>) -> Result<BTreeSet<String>> {
+pub(super) async fn unchanged(
+    connection: &Connection,
+    marked: BTreeMap<String, WriteMark>,
+) -> Result<BTreeSet<String>> {
     let names: BTreeSet<String> = marked.keys().cloned().collect();
     let now = marks(connection, &names).await?;
-    Ok(marked.into_iter().filter(|(name, mark)| now.get(name) == Some(mark)).map(|(name, _)| name).collect())
+    Ok(marked
+        .into_iter()
+        .filter(|(name, mark)| now.get(name) == Some(mark))
+        .map(|(name, _)| name)
+        .collect())
 }

@@ -7,7 +7,9 @@ use futures::future::BoxFuture;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::Services;
-use tandem_action::workflow::{self, ATTEMPT_LIMIT, OnError, Position, Progress, Timeout, Workflow};
+use tandem_action::workflow::{
+    self, ATTEMPT_LIMIT, OnError, Position, Progress, Timeout, Workflow,
+};
 use tandem_common::{Action, Context, Error, ErrorClass, ErrorKind, Result, Subject, log};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
@@ -36,16 +38,32 @@ impl Work<'_> {
 
     /// Takes a step, unless the migration has gone on.
     pub(super) async fn submit(&self, step: Step) -> Result<()> {
-        step::submit(self.services, &self.context, self.connection.alias(), self.migration.phase, step).await
+        step::submit(
+            self.services,
+            &self.context,
+            self.connection.alias(),
+            self.migration.phase,
+            step,
+        )
+        .await
     }
 
-    /// Stores what the attempt has changed so far, so that it outlasts a kill during the next request to the old cluster.
+    /// Stores what the attempt has changed so far, so that it outlasts a kill during the next
+    /// request to the old cluster.
     ///
     /// # Errors
-    /// A request has changed the migration meanwhile, or this node is no longer the cluster manager.
+    /// A request has changed the migration meanwhile, or this node is no longer the cluster
+    /// manager.
     pub(super) async fn commit_now(&mut self) -> Result<()> {
         let migration = self.migration.clone();
-        store(self.services, &self.context, self.connection.alias(), Some(migration.revision), Some(migration)).await?;
+        store(
+            self.services,
+            &self.context,
+            self.connection.alias(),
+            Some(migration.revision),
+            Some(migration),
+        )
+        .await?;
         self.migration.revision += 1;
         Ok(())
     }
@@ -61,7 +79,8 @@ impl Workflow for Migrations {
 
     const NAME: &'static str = "migration";
     const PAUSES: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(1));
-    /// A block that is on its way to the old cluster could otherwise arrive after the retreat has lifted it.
+    /// A block that is on its way to the old cluster could otherwise arrive after the retreat has
+    /// lifted it.
     const INTERRUPTS: bool = false;
 
     fn node(&self) -> &Services {
@@ -69,17 +88,38 @@ impl Workflow for Migrations {
     }
 
     fn running(state: &ClusterState) -> Vec<(&String, &Arc<Migration>)> {
-        state.migrations.iter().filter(|(_, migration)| migration.phase != Phase::Finished).collect()
+        state
+            .migrations
+            .iter()
+            .filter(|(_, migration)| migration.phase != Phase::Finished)
+            .collect()
     }
 
     fn position(migration: &Migration) -> Position<Phase> {
-        let stops_writes = matches!(migration.phase, Phase::StoppingWrites | Phase::Draining | Phase::DrainingPush);
-        let timeout = stops_writes.then_some(Timeout { name: "drain_timeout", limit: migration.drain_timeout, margin: Duration::ZERO });
+        let stops_writes = matches!(
+            migration.phase,
+            Phase::StoppingWrites | Phase::Draining | Phase::DrainingPush
+        );
+        let timeout = stops_writes.then_some(Timeout {
+            name: "drain_timeout",
+            limit: migration.drain_timeout,
+            margin: Duration::ZERO,
+        });
         let detail = migration.detail.clone().unwrap_or_default();
-        Position { step: migration.phase, detail, since_millis: Some(migration.since_millis), timeout }
+        Position {
+            step: migration.phase,
+            detail,
+            since_millis: Some(migration.since_millis),
+            timeout,
+        }
     }
 
-    fn attempt<'a>(&'a self, alias: &'a str, migration: &'a mut Migration, waited: Duration) -> BoxFuture<'a, Result<Attempt>> {
+    fn attempt<'a>(
+        &'a self,
+        alias: &'a str,
+        migration: &'a mut Migration,
+        waited: Duration,
+    ) -> BoxFuture<'a, Result<Attempt>> {
         attempt_phase(&self.0, alias, migration, waited)
     }
 
@@ -87,27 +127,65 @@ impl Workflow for Migrations {
         decide_on_error(migration.phase, error)
     }
 
-    fn commit<'a>(&'a self, alias: &'a str, migration: Migration, progress: Progress<Phase>) -> BoxFuture<'a, Result<()>> {
+    fn commit<'a>(
+        &'a self,
+        alias: &'a str,
+        migration: Migration,
+        progress: Progress<Phase>,
+    ) -> BoxFuture<'a, Result<()>> {
         let phase = migration.phase;
         let revision = migration.revision;
         let next = match progress {
             Progress::Advance(next) => entering(&migration, next),
-            Progress::Wait(detail) => Migration { detail: (!detail.is_empty()).then_some(detail), ..migration },
+            Progress::Wait(detail) => Migration {
+                detail: (!detail.is_empty()).then_some(detail),
+                ..migration
+            },
             Progress::Retreat(cause) => {
                 log::info!(alias, ?phase, error = %cause, "a migration gives a phase up");
-                Migration { failure: Some(cause.to_string()), ..entering(&migration, retreat(phase).unwrap_or(phase)) }
+                Migration {
+                    failure: Some(cause.to_string()),
+                    ..entering(&migration, retreat(phase).unwrap_or(phase))
+                }
             }
         };
-        Box::pin(async move { store(&self.0, &Context::background(ACTION), alias, Some(revision), Some(next)).await })
+        Box::pin(async move {
+            store(
+                &self.0,
+                &Context::background(ACTION),
+                alias,
+                Some(revision),
+                Some(next),
+            )
+            .await
+        })
     }
 
-    /// A change here may have to be sent to the old cluster, and a request may have selected other indices.
+    /// A change here may have to be sent to the old cluster, and a request may have selected other
+    /// indices.
     fn has_news(alias: &str, before: &ClusterState, now: &ClusterState) -> bool {
-        let Some((old, new)) = before.migrations.get(alias).zip(now.migrations.get(alias)) else { return true };
-        let differs = || Migration { revision: old.revision, detail: old.detail.clone(), ..Migration::clone(new) } != **old;
+        let Some((old, new)) = before.migrations.get(alias).zip(now.migrations.get(alias)) else {
+            return true;
+        };
+        let differs = || {
+            Migration {
+                revision: old.revision,
+                detail: old.detail.clone(),
+                ..Migration::clone(new)
+            } != **old
+        };
         // A follower pauses when its old index is deleted.
-        let halted = |state: &ClusterState| state.replications.values().filter(|entry| !entry.is_running()).count();
-        let has_changes = || new.phase == Phase::Moved && (Definitions::may_differ(before, now) || !has_same_metadata(before, now));
+        let halted = |state: &ClusterState| {
+            state
+                .replications
+                .values()
+                .filter(|entry| !entry.is_running())
+                .count()
+        };
+        let has_changes = || {
+            new.phase == Phase::Moved
+                && (Definitions::may_differ(before, now) || !has_same_metadata(before, now))
+        };
         now.indices.len() != before.indices.len()
             || (new.revision != old.revision && differs())
             || has_changes()
@@ -117,27 +195,52 @@ impl Workflow for Migrations {
 
 /// Whether two states with as many indices have the same ones, with the same settings and aliases.
 fn has_same_metadata(one: &ClusterState, other: &ClusterState) -> bool {
-    one.indices.values().zip(other.indices.values()).all(|(one, other)| one.uuid == other.uuid && one.versions() == other.versions())
+    one.indices
+        .values()
+        .zip(other.indices.values())
+        .all(|(one, other)| one.uuid == other.uuid && one.versions() == other.versions())
 }
 
 /// A push knows its target, also where the ledger does not.
 fn note_targets(state: &ClusterState, alias: &str, migration: &mut Migration) {
     for (name, noted) in &migration.indices {
-        if let Some(push) = noted.uuid.as_ref().and_then(|uuid| state.pushes.get(uuid)).filter(|push| push.alias == alias) {
-            migration.ledger.old_uuids.insert(name.clone(), push.target_uuid.clone());
+        if let Some(push) = noted
+            .uuid
+            .as_ref()
+            .and_then(|uuid| state.pushes.get(uuid))
+            .filter(|push| push.alias == alias)
+        {
+            migration
+                .ledger
+                .old_uuids
+                .insert(name.clone(), push.target_uuid.clone());
         }
     }
 }
 
 #[tandem_common::boxed]
-async fn attempt_phase(services: &CcrServices, alias: &str, migration: &mut Migration, waited: Duration) -> Result<Attempt> {
+async fn attempt_phase(
+    services: &CcrServices,
+    alias: &str,
+    migration: &mut Migration,
+    waited: Duration,
+) -> Result<Attempt> {
     let connection = match Connection::guarded(services, alias) {
         Ok(connection) => connection,
-        Err(error) => return Ok(Attempt::Impossible(format!("on the cluster manager: {error}"))),
+        Err(error) => {
+            return Ok(Attempt::Impossible(format!(
+                "on the cluster manager: {error}"
+            )));
+        }
     };
     let context = Context::with_timeout(Subject::Node, ACTION, ATTEMPT_LIMIT);
     note_targets(&services.cluster.state(), alias, migration);
-    let mut work = Work { services, context, connection, migration };
+    let mut work = Work {
+        services,
+        context,
+        connection,
+        migration,
+    };
     match work.migration.phase {
         Phase::Following => following::keep_up(&mut work).await,
         Phase::CatchingUp => super::evidence::catch_up(&mut work).await,
@@ -171,18 +274,26 @@ pub(super) fn failed(reason: String) -> Error {
     ErrorKind::MigrationFailed.because(reason)
 }
 
-/// Whether a retry cannot help. Unlike [`Error::is_permanent`], this excludes a conflict, which the next attempt reads anew, and a request
-/// that is too large.
+/// Whether a retry cannot help. Unlike [`Error::is_permanent`], this excludes a conflict, which the
+/// next attempt reads anew, and a request that is too large.
 pub(super) fn is_refusal(error: &Error) -> bool {
     matches!(
         error.class(),
-        ErrorClass::Invalid | ErrorClass::Unauthenticated | ErrorClass::Forbidden | ErrorClass::NotFound | ErrorClass::Unsupported
+        ErrorClass::Invalid
+            | ErrorClass::Unauthenticated
+            | ErrorClass::Forbidden
+            | ErrorClass::NotFound
+            | ErrorClass::Unsupported
     )
 }
 
 /// Only a phase that can be undone is aborted. Pure.
 fn decide_on_error(phase: Phase, error: &Error) -> OnError {
-    if retreat(phase).is_some() && is_refusal(error) { OnError::Abort } else { OnError::Retry }
+    if retreat(phase).is_some() && is_refusal(error) {
+        OnError::Abort
+    } else {
+        OnError::Retry
+    }
 }
 
 #[cfg(test)]
@@ -200,7 +311,11 @@ mod tests {
             (Phase::Draining, Error::unreachable(""), OnError::Retry),
             (Phase::Promoting, failed(String::new()), OnError::Retry),
         ] {
-            assert_eq!(decide_on_error(phase, &error), expected, "{phase:?} {error:?}");
+            assert_eq!(
+                decide_on_error(phase, &error),
+                expected,
+                "{phase:?} {error:?}"
+            );
         }
     }
 }

@@ -12,11 +12,17 @@ use tandem_common::{Error, Result};
 use tandem_following::CcrServices;
 use tandem_state::migration::{Migration, selects, selects_index};
 
-/// Validates a lifecycle policy, given its id, and returns it as it would be stored. Policies are read by a crate above this one.
+/// Validates a lifecycle policy, given its id, and returns it as it would be stored. Policies are
+/// read by a crate above this one.
 pub type PolicyCheck = fn(&Services, &str, &Value) -> Result<Value>;
 
 /// The plugins that decide what a user sees.
-const SECURITY_PLUGINS: [&str; 4] = ["opensearch-security", "opendistro_security", "opendistro-security", "search-guard"];
+const SECURITY_PLUGINS: [&str; 4] = [
+    "opensearch-security",
+    "opendistro_security",
+    "opendistro-security",
+    "search-guard",
+];
 
 /// What a migration moves.
 #[derive(Clone, Debug)]
@@ -41,7 +47,8 @@ impl Selection {
         }
     }
 
-    /// Returns what a request for this selection moves: without what earlier waves have moved, and with the objects of Dashboards.
+    /// Returns what a request for this selection moves: without what earlier waves have moved, and
+    /// with the objects of Dashboards.
     #[tandem_common::boxed]
     pub(super) async fn completed(&self, services: &CcrServices, alias: &str) -> Result<Selection> {
         let connection = Connection::get(services, alias)?.patient();
@@ -96,12 +103,17 @@ impl Item {
     /// Names the item with every reason for its refusal.
     pub(super) fn refusal(&self) -> Option<String> {
         let reasons = refusals(&self.notes);
-        (!reasons.is_empty()).then(|| format!("{} [{}]: {}", self.kind, self.name, reasons.join(", ")))
+        (!reasons.is_empty())
+            .then(|| format!("{} [{}]: {}", self.kind, self.name, reasons.join(", ")))
     }
 
     /// Returns what the ledger calls it when it is skipped.
     pub(super) fn subject(&self) -> String {
-        if self.kind == Self::INDEX { Self::subject_of_index(&self.name, &self.uuid) } else { format!("{} [{}]", self.kind, self.name) }
+        if self.kind == Self::INDEX {
+            Self::subject_of_index(&self.name, &self.uuid)
+        } else {
+            format!("{} [{}]", self.kind, self.name)
+        }
     }
 
     /// The same for an old index. Nobody has agreed to go on without the next one of its name.
@@ -109,12 +121,17 @@ impl Item {
         format!("{name}/{uuid}")
     }
 
-    /// Returns its refusal, unless the last start has skipped it. An index that was accepted since is not skipped either.
+    /// Returns its refusal, unless the last start has skipped it. An index that was accepted since
+    /// is not skipped either.
     pub(super) fn unskipped_refusal(&self, migration: &Migration) -> Option<String> {
         let refusal = self.refusal()?;
         let is_accepted = self.kind == Self::INDEX && migration.indices.contains_key(&self.name);
         let is_skipped = migration.skips(&self.subject()) && !is_accepted;
-        let advice = if migration.skips_refused { " (the last start has not skipped it; repeat that to go on without it)" } else { "" };
+        let advice = if migration.skips_refused {
+            " (the last start has not skipped it; repeat that to go on without it)"
+        } else {
+            ""
+        };
         (!is_skipped).then(|| format!("{refusal}{advice}"))
     }
 }
@@ -124,7 +141,8 @@ impl Item {
 pub struct Plan {
     /// The product and the release of the old cluster.
     pub server: String,
-    /// The indices, the cluster settings, and then the definitions in the order in which they are stored.
+    /// The indices, the cluster settings, and then the definitions in the order in which they are
+    /// stored.
     pub items: Vec<Item>,
     /// What has no item, and stays in the old cluster. A cut-over does not look for it.
     pub left_behind: Vec<LeftBehind>,
@@ -134,52 +152,101 @@ pub struct Plan {
 
 impl Plan {
     pub(super) fn accepted_indices(&self) -> impl Iterator<Item = &String> {
-        self.items.iter().filter(|item| item.kind == Item::INDEX && item.verdict != Verdict::Refused).map(|item| &item.name)
+        self.items
+            .iter()
+            .filter(|item| item.kind == Item::INDEX && item.verdict != Verdict::Refused)
+            .map(|item| &item.name)
     }
 
-    /// Refuses each exact name that selects no index. One that the `last` start had may have been deleted since.
+    /// Refuses each exact name that selects no index. One that the `last` start had may have been
+    /// deleted since.
     pub(super) fn refuse_missing(&mut self, selection: &Selection, last: Option<&Migration>) {
-        for name in
-            selection.indices.iter().filter(|name| !name.contains('*') && !name.starts_with('-') && selects(&selection.indices, name))
-        {
-            let is_found = |item: &Item| item.kind == Item::INDEX && selects_index(std::slice::from_ref(name), &item.name);
-            if !self.items.iter().any(is_found) && last.is_none_or(|last| !last.patterns.contains(name)) {
+        for name in selection.indices.iter().filter(|name| {
+            !name.contains('*') && !name.starts_with('-') && selects(&selection.indices, name)
+        }) {
+            let is_found = |item: &Item| {
+                item.kind == Item::INDEX && selects_index(std::slice::from_ref(name), &item.name)
+            };
+            if !self.items.iter().any(is_found)
+                && last.is_none_or(|last| !last.patterns.contains(name))
+            {
                 let reason = "the old cluster has no index or data stream of this name to move";
-                let note = Note { verdict: Verdict::Refused, subject: "name".into(), reason: reason.into() };
-                self.items.insert(0, Item::new(Item::INDEX, name, vec![note], Value::Null));
+                let note = Note {
+                    verdict: Verdict::Refused,
+                    subject: "name".into(),
+                    reason: reason.into(),
+                };
+                self.items
+                    .insert(0, Item::new(Item::INDEX, name, vec![note], Value::Null));
             }
         }
     }
 
     pub(super) fn refused_subjects(&self) -> BTreeSet<String> {
-        self.items.iter().filter(|item| item.verdict == Verdict::Refused).map(Item::subject).collect()
+        self.items
+            .iter()
+            .filter(|item| item.verdict == Verdict::Refused)
+            .map(Item::subject)
+            .collect()
     }
 
     pub(super) fn require_accepted(&self, selection: &Selection) -> Result<()> {
         let reasons: Vec<String> = self.items.iter().filter_map(Item::refusal).collect();
-        if reasons.is_empty() || selection.skips_refused { Ok(()) } else { Err(Error::Validation { reasons }) }
+        if reasons.is_empty() || selection.skips_refused {
+            Ok(())
+        } else {
+            Err(Error::Validation { reasons })
+        }
     }
 
     /// Fails if anything is refused that the last start has not skipped.
     pub(super) fn require_movable(&self, migration: &Migration) -> Result<()> {
-        let reasons: Vec<String> = self.items.iter().filter_map(|item| item.unskipped_refusal(migration)).collect();
-        if reasons.is_empty() { Ok(()) } else { Err(Error::Validation { reasons }) }
+        let reasons: Vec<String> = self
+            .items
+            .iter()
+            .filter_map(|item| item.unskipped_refusal(migration))
+            .collect();
+        if reasons.is_empty() {
+            Ok(())
+        } else {
+            Err(Error::Validation { reasons })
+        }
     }
 }
 
 #[tandem_common::boxed]
-pub(super) async fn make(services: &CcrServices, alias: &str, selection: &Selection, check: PolicyCheck) -> Result<Plan> {
+pub(super) async fn make(
+    services: &CcrServices,
+    alias: &str,
+    selection: &Selection,
+    check: PolicyCheck,
+) -> Result<Plan> {
     let connection = &Connection::guarded(services, alias)?.patient();
     connection.verify().await?;
     let server = connection.version().await?.to_string();
     let mut items = Vec::new();
-    for listed in inventory::list(services, connection, &selection.indices).await?.values() {
-        items.push(inventory::judge(services, connection, selection.accepts_filtered_source, listed).await?);
+    for listed in inventory::list(services, connection, &selection.indices)
+        .await?
+        .values()
+    {
+        items.push(
+            inventory::judge(
+                services,
+                connection,
+                selection.accepts_filtered_source,
+                listed,
+            )
+            .await?,
+        );
     }
     // Settings that cannot be read are named among what stays behind.
     let settings = cluster_settings::read(connection).await.unwrap_or_default();
     let state = services.cluster.state();
-    items.extend(cluster_settings::items(&state, settings, &selection.definitions));
+    items.extend(cluster_settings::items(
+        &state,
+        settings,
+        &selection.definitions,
+    ));
     items.extend(definitions::judge(services, connection, &selection.definitions, check).await?);
     let mut all: Vec<String> = items.iter().filter_map(without_way_back).collect();
     if let Some(last) = state.migrations.get(alias) {
@@ -187,28 +254,58 @@ pub(super) async fn make(services: &CcrServices, alias: &str, selection: &Select
         all.extend(waves::warnings(last, &selection.indices));
     }
     all.extend(warnings(connection).await);
-    Ok(Plan { server, items, left_behind: Vec::new(), warnings: all })
+    Ok(Plan {
+        server,
+        items,
+        left_behind: Vec::new(),
+        warnings: all,
+    })
 }
 
 fn without_way_back(item: &Item) -> Option<String> {
     let note = item.notes.iter().find(|note| note.subject == NO_WAY_BACK)?;
-    Some(format!("A rollback is impossible once [{}] has taken a write here: {}. Move it in a wave of its own.", item.name, note.reason))
+    Some(format!(
+        "A rollback is impossible once [{}] has taken a write here: {}. Move it in a wave of its own.",
+        item.name, note.reason
+    ))
 }
 
 async fn warnings(connection: &Connection) -> Vec<String> {
-    let rows = connection.fetch("/_cat/plugins?format=json&h=component").await.unwrap_or_default();
-    let plugins: BTreeSet<&str> = rows.as_array().into_iter().flatten().filter_map(|row| row["component"].as_str()).collect();
+    let rows = connection
+        .fetch("/_cat/plugins?format=json&h=component")
+        .await
+        .unwrap_or_default();
+    let plugins: BTreeSet<&str> = rows
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(|row| row["component"].as_str())
+        .collect();
     let mut warnings = Vec::new();
     if !plugins.is_empty() {
         let names: Vec<&str> = plugins.iter().copied().collect();
-        warnings.push(format!("Plugins and their own data are not moved: {}.", names.join(", ")));
+        warnings.push(format!(
+            "Plugins and their own data are not moved: {}.",
+            names.join(", ")
+        ));
     }
-    let has_plugin = plugins.iter().any(|name| SECURITY_PLUGINS.iter().any(|security| name.starts_with(security)));
+    let has_plugin = plugins.iter().any(|name| {
+        SECURITY_PLUGINS
+            .iter()
+            .any(|security| name.starts_with(security))
+    });
     if has_plugin || connection.fetch("/_security/_authenticate").await.is_ok() {
         warnings.push("Users and roles are not moved.".to_owned());
-        warnings.push("A field that a role masks for the connection's user is copied as it is shown.".to_owned());
+        warnings.push(
+            "A field that a role masks for the connection's user is copied as it is shown."
+                .to_owned(),
+        );
     }
-    if connection.version().await.is_ok_and(|version| version.product == Product::Elasticsearch) {
+    if connection
+        .version()
+        .await
+        .is_ok_and(|version| version.product == Product::Elasticsearch)
+    {
         warnings.push("Elasticsearch's own clients refuse other servers from 7.14 on; use those of OpenSearch.".to_owned());
     }
     warnings

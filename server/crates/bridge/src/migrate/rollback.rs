@@ -1,7 +1,8 @@
 //! The steps that take the way back.
 //!
-//! All that can be refused or can fail comes before the first request that opens the old cluster. Until then a rollback retreats. From
-//! then on it keeps trying, because this cluster cannot know whether the other takes writes.
+//! All that can be refused or can fail comes before the first request that opens the old cluster.
+//! Until then a rollback retreats. From then on it keeps trying, because this cluster cannot know
+//! whether the other takes writes.
 
 use super::blocks::{self, is_blocked};
 use super::cutover::{for_each, was_blocked};
@@ -10,7 +11,10 @@ use super::phases::{Attempt, Work, failed, is_refusal};
 use super::step::{self, Step};
 use super::survey::{self, Survey, Update, counterpart};
 use super::way_back::{self, present};
-use super::{Plan, Selection, closed, counts, deleted, inventory, peculiar, policies, restored_there, rival_aliases, set_aside};
+use super::{
+    Plan, Selection, closed, counts, deleted, inventory, peculiar, policies, restored_there,
+    rival_aliases, set_aside,
+};
 use crate::Connection;
 use crate::push::{self, ShardPush};
 use std::collections::BTreeMap;
@@ -54,7 +58,10 @@ tandem_action::requests! {
 }
 
 fn present_names(state: &ClusterState, migration: &Migration) -> Vec<String> {
-    present(state, migration).iter().map(|index| index.name.clone()).collect()
+    present(state, migration)
+        .iter()
+        .map(|index| index.name.clone())
+        .collect()
 }
 
 /// Returns what the pushes still wait for, if an index has more than `allowed` operations left.
@@ -66,22 +73,41 @@ async fn behind(work: &Work<'_>, names: &[String], allowed: u64) -> Result<Optio
     let waits = for_each(names.to_vec(), |name| async move {
         let (push, shards) = push::status(services, context, &name).await?;
         let pending: u64 = shards.iter().map(|shard| shard.pending).sum();
-        let why = shards.iter().find_map(|shard| shard.failure.as_ref()).map(|failure| format!(": {failure}")).unwrap_or_default();
+        let why = shards
+            .iter()
+            .find_map(|shard| shard.failure.as_ref())
+            .map(|failure| format!(": {failure}"))
+            .unwrap_or_default();
         match &push.paused {
             Some(_) if pending == 0 && peculiar::stays_blocked(migration, &name, &push) => Ok(None),
             // Also with nothing pending: the reason may be that the two indices differ.
-            Some(reason) => Err(failed(format!("the push of [{name}] is paused: {reason}; mend that, and resume it"))),
-            None => Ok((pending > allowed).then(|| format!("the old cluster lacks up to [{pending}] operations of [{name}]{why}"))),
+            Some(reason) => Err(failed(format!(
+                "the push of [{name}] is paused: {reason}; mend that, and resume it"
+            ))),
+            None => Ok((pending > allowed).then(|| {
+                format!("the old cluster lacks up to [{pending}] operations of [{name}]{why}")
+            })),
         }
     });
     Ok(waits.await?.into_iter().flatten().next())
 }
 
-/// Does all of a rollback but open the old cluster. One that does not answer cannot hold the retreat up.
+/// Does all of a rollback but open the old cluster. One that does not answer cannot hold the
+/// retreat up.
 #[tandem_common::boxed]
 pub(super) async fn drain(work: &mut Work<'_>, waited: Duration) -> Result<Attempt> {
-    let limit = work.migration.drain_timeout.saturating_sub(waited).max(ATTEMPT_MIN);
-    clock::timeout(limit, prepare(work)).await.unwrap_or_else(|| Ok(Attempt::Waiting("the old cluster is slow to answer".to_owned())))
+    let limit = work
+        .migration
+        .drain_timeout
+        .saturating_sub(waited)
+        .max(ATTEMPT_MIN);
+    clock::timeout(limit, prepare(work))
+        .await
+        .unwrap_or_else(|| {
+            Ok(Attempt::Waiting(
+                "the old cluster is slow to answer".to_owned(),
+            ))
+        })
 }
 
 #[tandem_common::boxed]
@@ -98,8 +124,11 @@ async fn prepare(work: &mut Work<'_>) -> Result<Attempt> {
     refuse_unnamed(work, &named)?;
     // Lifting needs the record, which a person may have deleted.
     fence::raise(work, &old).await?;
-    if present_names(&work.services.cluster.state(), work.migration) != known || !work.migration.ledger.creating.is_empty() {
-        // Whether a new index has a block of its own is committed before it gets that of the rollback.
+    if present_names(&work.services.cluster.state(), work.migration) != known
+        || !work.migration.ledger.creating.is_empty()
+    {
+        // Whether a new index has a block of its own is committed before it gets that of the
+        // rollback.
         return Ok(Attempt::Waiting(String::new()));
     }
     require_writable(work).await?;
@@ -116,7 +145,9 @@ async fn prepare(work: &mut Work<'_>) -> Result<Attempt> {
         return Ok(Attempt::Waiting(detail));
     }
     if !has_aliases {
-        return Ok(Attempt::Waiting("the aliases have not moved yet".to_owned()));
+        return Ok(Attempt::Waiting(
+            "the aliases have not moved yet".to_owned(),
+        ));
     }
     counts::require_equal(work, &old).await?;
     // Only what has changed since is left, and a `dynamic` that a push may have loosened again.
@@ -136,26 +167,38 @@ async fn prepare(work: &mut Work<'_>) -> Result<Attempt> {
     Ok(Attempt::Done(Phase::Restoring))
 }
 
-/// Makes the old cluster as this one is, and fails if an index cannot go back. Also returns whether the aliases have moved.
+/// Makes the old cluster as this one is, and fails if an index cannot go back. Also returns whether
+/// the aliases have moved.
 #[tandem_common::boxed]
 async fn check(work: &mut Work<'_>) -> Result<(Survey, bool)> {
     let mut old = survey::take(work).await?;
     rival_aliases::refuse(work, &old).await?;
     let mirrored = way_back::mirror(work, &mut old).await?;
-    if mirrored.obstacles.is_empty() { Ok((old, mirrored.has_aliases)) } else { Err(failed(mirrored.obstacles.join("; "))) }
+    if mirrored.obstacles.is_empty() {
+        Ok((old, mirrored.has_aliases))
+    } else {
+        Err(failed(mirrored.obstacles.join("; ")))
+    }
 }
 
-/// Fails if an old index that is to take writes is closed or red. A push that has nothing to send does not notice that.
+/// Fails if an old index that is to take writes is closed or red. A push that has nothing to send
+/// does not notice that.
 #[tandem_common::boxed]
 async fn require_writable(work: &Work<'_>) -> Result<()> {
-    let listed = inventory::list_with_closed(work.services, &work.connection, &work.migration.patterns).await?;
+    let listed =
+        inventory::list_with_closed(work.services, &work.connection, &work.migration.patterns)
+            .await?;
     let state = work.services.cluster.state();
     let migration = &*work.migration;
     let mut obstacles = Vec::new();
     for index in present(&state, migration) {
         let name = &index.name;
-        let (Some(found), Some(there)) = (state.pushes.get(&index.uuid), listed.get(name)) else { continue };
-        if migration.ledger.reopened.contains_key(name) || peculiar::stays_blocked(migration, name, found) {
+        let (Some(found), Some(there)) = (state.pushes.get(&index.uuid), listed.get(name)) else {
+            continue;
+        };
+        if migration.ledger.reopened.contains_key(name)
+            || peculiar::stays_blocked(migration, name, found)
+        {
             continue;
         }
         let target = &found.target;
@@ -168,15 +211,25 @@ async fn require_writable(work: &Work<'_>) -> Result<()> {
             obstacles.push(format!("[{target}] is red in the old cluster; bring its primary shards back, and repeat the rollback"));
         }
     }
-    if obstacles.is_empty() { Ok(()) } else { Err(failed(obstacles.join("; "))) }
+    if obstacles.is_empty() {
+        Ok(())
+    } else {
+        Err(failed(obstacles.join("; ")))
+    }
 }
 
-/// Sends the mappings of `state` and the policies before anything is blocked. Returns what that waits for.
+/// Sends the mappings of `state` and the policies before anything is blocked. Returns what that
+/// waits for.
 ///
 /// # Errors
-/// The old cluster refuses something that the status has not named yet. So a person decides whether to go back without it.
+/// The old cluster refuses something that the status has not named yet. So a person decides whether
+/// to go back without it.
 #[tandem_common::boxed]
-async fn send_ahead(work: &mut Work<'_>, state: &ClusterState, names: &[String]) -> Result<Option<String>> {
+async fn send_ahead(
+    work: &mut Work<'_>,
+    state: &ClusterState,
+    names: &[String],
+) -> Result<Option<String>> {
     if let Some(detail) = behind(work, names, PENDING_MAX).await? {
         return Ok(Some(detail));
     }
@@ -195,15 +248,26 @@ async fn send_ahead(work: &mut Work<'_>, state: &ClusterState, names: &[String])
 
 /// Fails if the old cluster has refused more than what was `named` before.
 fn refuse_unnamed(work: &Work<'_>, named: &BTreeMap<String, String>) -> Result<()> {
-    let unnamed = work.migration.ledger.refused.iter().filter(|(subject, _)| !named.contains_key(*subject));
-    let reasons: Vec<String> = unnamed.map(|(subject, reason)| format!("{subject}: {reason}")).collect();
+    let unnamed = work
+        .migration
+        .ledger
+        .refused
+        .iter()
+        .filter(|(subject, _)| !named.contains_key(*subject));
+    let reasons: Vec<String> = unnamed
+        .map(|(subject, reason)| format!("{subject}: {reason}"))
+        .collect();
     if reasons.is_empty() {
         return Ok(());
     }
-    Err(failed(format!("the old cluster refuses {}; repeat the rollback with [skip_refused] to go back without that", reasons.join("; "))))
+    Err(failed(format!(
+        "the old cluster refuses {}; repeat the rollback with [skip_refused] to go back without that",
+        reasons.join("; ")
+    )))
 }
 
-/// Waits briefly for the old cluster to have the writes that were made until now, and returns whether it has.
+/// Waits briefly for the old cluster to have the writes that were made until now, and returns
+/// whether it has.
 #[tandem_common::boxed]
 async fn has_earlier_writes(work: &Work<'_>, names: &[String]) -> Result<bool> {
     let services = work.services;
@@ -213,14 +277,18 @@ async fn has_earlier_writes(work: &Work<'_>, names: &[String]) -> Result<bool> {
         let look = || push::status(services, context, &name);
         let (_, first) = look().await?;
         let has_all = |now: &[ShardPush]| {
-            now.iter()
-                .zip(&first)
-                .all(|(now, first)| now.pending == 0 || reached(now) >= reached(first).saturating_add_unsigned(first.pending))
+            now.iter().zip(&first).all(|(now, first)| {
+                now.pending == 0
+                    || reached(now) >= reached(first).saturating_add_unsigned(first.pending)
+            })
         };
         if has_all(&first) {
             return Ok(true);
         }
-        let (_, last) = poll_until(LOOK_INTERVAL, time.left(), look, |seen| seen.as_ref().is_ok_and(|(_, now)| has_all(now))).await?;
+        let (_, last) = poll_until(LOOK_INTERVAL, time.left(), look, |seen| {
+            seen.as_ref().is_ok_and(|(_, now)| has_all(now))
+        })
+        .await?;
         Ok(has_all(&last))
     });
     Ok(!outcomes.await?.contains(&false))
@@ -237,7 +305,10 @@ async fn send_mappings(work: &mut Work<'_>, state: &ClusterState, names: &[Strin
     let connection = &work.connection;
     let sent = for_each(names.to_vec(), |name| async move {
         let index = state.index(&name)?;
-        let found = state.pushes.get(&index.uuid).ok_or_else(|| failed(format!("[{name}] has no push")))?;
+        let found = state
+            .pushes
+            .get(&index.uuid)
+            .ok_or_else(|| failed(format!("[{name}] has no push")))?;
         match push::mapping::send_all(connection, found, &index.mapping).await {
             Err(error) if !is_refusal(&error) => Err(error),
             sent => Ok((format!("the mapping of [{name}]"), sent.err())),
@@ -246,7 +317,11 @@ async fn send_mappings(work: &mut Work<'_>, state: &ClusterState, names: &[Strin
     let outcomes: Vec<(String, Option<Error>)> = sent.await?;
     for (subject, refusal) in outcomes {
         match refusal {
-            Some(error) => work.migration.ledger.refused.insert(subject, error.to_string()),
+            Some(error) => work
+                .migration
+                .ledger
+                .refused
+                .insert(subject, error.to_string()),
             None => work.migration.ledger.refused.remove(&subject),
         };
     }
@@ -255,21 +330,31 @@ async fn send_mappings(work: &mut Work<'_>, state: &ClusterState, names: &[Strin
 
 /// Blocks writes here once the old cluster has them all. Returns what that waits for.
 ///
-/// A client that is refused here turns to the old cluster, which cannot be blocked while it is pushed to. So writes first wait, and are
-/// refused only when nothing is left that could overwrite what they then do there.
+/// A client that is refused here turns to the old cluster, which cannot be blocked while it is
+/// pushed to. So writes first wait, and are refused only when nothing is left that could overwrite
+/// what they then do there.
 #[tandem_common::boxed]
 async fn stop_writes(work: &Work<'_>, names: &[String]) -> Result<Option<String>> {
     let services = work.services;
     let context = &work.context;
     let state = &*work.services.cluster.state();
-    let open: Vec<String> =
-        present(state, work.migration).iter().filter(|index| !is_blocked(index)).map(|index| index.name.clone()).collect();
+    let open: Vec<String> = present(state, work.migration)
+        .iter()
+        .filter(|index| !is_blocked(index))
+        .map(|index| index.name.clone())
+        .collect();
     if !open.is_empty() {
         if let Some(detail) = behind(work, names, PENDING_MAX).await? {
             return Ok(Some(detail));
         }
-        for_each(open.clone(), |name| async move { ask_primaries(services, context, &state.indices[&name], HoldWrites).await }).await?;
-        let drained = Drain::of_held_writes(DRAIN_SLICE).run(|| behind(work, names, 0), |seen| matches!(seen, Ok(Some(_))));
+        for_each(open.clone(), |name| async move {
+            ask_primaries(services, context, &state.indices[&name], HoldWrites).await
+        })
+        .await?;
+        let drained = Drain::of_held_writes(DRAIN_SLICE).run(
+            || behind(work, names, 0),
+            |seen| matches!(seen, Ok(Some(_))),
+        );
         if let Some(detail) = drained.await? {
             return Ok(Some(detail));
         }
@@ -282,16 +367,19 @@ async fn stop_writes(work: &Work<'_>, names: &[String]) -> Result<Option<String>
     Ok(None)
 }
 
-/// Refuses the writes that wait at the fence, with a block that the former settings lift again. They could otherwise be carried out long
-/// after their clients have given up.
+/// Refuses the writes that wait at the fence, with a block that the former settings lift again.
+/// They could otherwise be carried out long after their clients have given up.
 #[tandem_common::boxed]
 async fn refuse_stalled(work: &Work<'_>, old: &Survey) -> Result<()> {
     let state = work.services.cluster.state();
     let mut updates = Vec::new();
     for index in present(&state, work.migration) {
-        let stalls = state.pushes.get(&index.uuid).is_some_and(|found| push::stops_other_writers(found));
-        let there =
-            counterpart(old, work.migration, &index.name).filter(|there| there.target.settings[WAIT_FOR_ACTIVE_SHARDS.key] == "all");
+        let stalls = state
+            .pushes
+            .get(&index.uuid)
+            .is_some_and(|found| push::stops_other_writers(found));
+        let there = counterpart(old, work.migration, &index.name)
+            .filter(|there| there.target.settings[WAIT_FOR_ACTIVE_SHARDS.key] == "all");
         if stalls {
             updates.extend(there.map(|there| there.lacking(&write_block())));
         }
@@ -299,7 +387,8 @@ async fn refuse_stalled(work: &Work<'_>, old: &Survey) -> Result<()> {
     survey::put_settings(&work.connection, updates).await
 }
 
-/// Lifts the blocks of a rollback that was given up. An old cluster that does not answer now is fenced again when it does.
+/// Lifts the blocks of a rollback that was given up. An old cluster that does not answer now is
+/// fenced again when it does.
 #[tandem_common::boxed]
 pub(super) async fn reopen(work: &mut Work<'_>) -> Result<Attempt> {
     unblock(work).await?;
@@ -320,7 +409,10 @@ async fn unblock(work: &Work<'_>) -> Result<()> {
     let _ = clock::timeout(COURTESY_LIMIT, fenced).await;
     let state = work.services.cluster.state();
     let mut names = present_names(&state, work.migration);
-    names.retain(|name| BLOCKS_WRITE.get(&state.indices[name].settings) && !was_blocked(&work.migration.indices[name]));
+    names.retain(|name| {
+        BLOCKS_WRITE.get(&state.indices[name].settings)
+            && !was_blocked(&work.migration.indices[name])
+    });
     names.retain(|name| !work.migration.ledger.reopened.contains_key(name));
     if !names.is_empty() {
         blocks::lift(work, &names).await?;
@@ -328,7 +420,8 @@ async fn unblock(work: &Work<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Opens the old cluster, and ends the pushes. They stay until then, so that a person can call the rollback off.
+/// Opens the old cluster, and ends the pushes. They stay until then, so that a person can call the
+/// rollback off.
 #[tandem_common::boxed]
 pub(super) async fn restore(work: &mut Work<'_>) -> Result<Attempt> {
     if let Err(error) = open(work).await {
@@ -341,8 +434,15 @@ pub(super) async fn restore(work: &mut Work<'_>) -> Result<Attempt> {
     set_aside::note_clones(work).await;
     way_back::remove_pushes(work).await?;
     deleted::note_versions(work).await;
-    // The mark would overrule a person who calls the rollback off, so it comes last. If it fails, the next phase puts it.
-    let is_current = work.services.cluster.state().migrations.get(work.connection.alias()).is_some_and(|now| now.phase == Phase::Restoring);
+    // The mark would overrule a person who calls the rollback off, so it comes last. If it fails,
+    // the next phase puts it.
+    let is_current = work
+        .services
+        .cluster
+        .state()
+        .migrations
+        .get(work.connection.alias())
+        .is_some_and(|now| now.phase == Phase::Restoring);
     if is_current {
         let _ = clock::timeout(COURTESY_LIMIT, fence::mark_lifted(work)).await;
     }
@@ -355,7 +455,11 @@ pub(super) async fn watch(work: &Work<'_>) -> Result<Attempt> {
     fence::mark_lifted(work).await?;
     let old = survey::take(work).await?;
     let problems = fence::keep_down(work, &old).await;
-    Ok(if problems.is_empty() { Attempt::Settled } else { Attempt::Waiting(problems.join("; ")) })
+    Ok(if problems.is_empty() {
+        Attempt::Settled
+    } else {
+        Attempt::Waiting(problems.join("; "))
+    })
 }
 
 #[tandem_common::boxed]
@@ -368,8 +472,10 @@ async fn open(work: &mut Work<'_>) -> Result<()> {
         for (name, noted) in &work.migration.indices {
             let is_open = !work.migration.ledger.reopened.contains_key(name);
             let found = noted.uuid.as_ref().and_then(|uuid| state.pushes.get(uuid));
-            let found = found.filter(|found| is_open && !peculiar::stays_blocked(work.migration, name, found));
-            updates.extend(found.map(|found| (found.target.clone(), noted.former_settings.clone())));
+            let found = found
+                .filter(|found| is_open && !peculiar::stays_blocked(work.migration, name, found));
+            updates
+                .extend(found.map(|found| (found.target.clone(), noted.former_settings.clone())));
         }
         match survey::put_settings(&work.connection, updates).await {
             Err(error) if !error.is_missing_index() => return Err(error),
@@ -385,8 +491,9 @@ async fn open(work: &mut Work<'_>) -> Result<()> {
     fence::lift(work, &old).await
 }
 
-/// Frees the names of the copies that a rollback has left, for a new start. None is destroyed. One that is not known to have gone back to
-/// the index that now has its name may be all that is left of its documents, so it does not expire either.
+/// Frees the names of the copies that a rollback has left, for a new start. None is destroyed. One
+/// that is not known to have gone back to the index that now has its name may be all that is left
+/// of its documents, so it does not expire either.
 #[tandem_common::boxed]
 pub(super) async fn drop_copies(
     services: &CcrServices,
@@ -410,19 +517,36 @@ pub(super) async fn drop_copies(
             None if !selects_index(&selection.indices, name) => Some(RetiredReason::LeftBehind),
             None => Some(RetiredReason::NotOnLeader),
             // One that is closed there is followed when it is opened, and needs the name then.
-            Some(there) if !there.is_closed() && plan.accepted_indices().all(|accepted| accepted != name) => {
+            Some(there)
+                if !there.is_closed()
+                    && plan.accepted_indices().all(|accepted| accepted != name) =>
+            {
                 Some(RetiredReason::LeftBehind)
             }
-            Some(there) if restored_there::was_restored(&migration.ledger, there) => Some(RetiredReason::OtherHistory),
+            Some(there) if restored_there::was_restored(&migration.ledger, there) => {
+                Some(RetiredReason::OtherHistory)
+            }
             Some(there) if migration.ledger.old_uuids.get(name) == Some(&there.target.uuid) => None,
             Some(_) => Some(RetiredReason::OtherHistory),
         };
         if matches!(reason, Some(RetiredReason::LeftBehind)) {
-            plan.warnings.push(format!("[{name}] stays in the old cluster, and its copy is kept as a retired index."));
+            plan.warnings.push(format!(
+                "[{name}] stays in the old cluster, and its copy is kept as a retired index."
+            ));
         } else if reason.is_some() {
             plan.warnings.push(format!("The old cluster may lack documents of [{name}], so its copy is kept as a retired index."));
         }
         dropped.insert(index.uuid.clone(), reason);
     }
-    step::submit(services, context, alias, Phase::RolledBack, Step { dropped, ..Step::default() }).await
+    step::submit(
+        services,
+        context,
+        alias,
+        Phase::RolledBack,
+        Step {
+            dropped,
+            ..Step::default()
+        },
+    )
+    .await
 }

@@ -20,14 +20,30 @@ pub(super) struct Step {
 
 impl Step {
     pub(super) fn deleting(copies: &[Arc<IndexMetadata>]) -> Self {
-        Self { dropped: copies.iter().map(|index| (index.uuid.clone(), None)).collect(), ..Self::default() }
+        Self {
+            dropped: copies
+                .iter()
+                .map(|index| (index.uuid.clone(), None))
+                .collect(),
+            ..Self::default()
+        }
     }
 }
 
 /// Takes a step, if the migration from the connection `alias` is still in this `phase`.
 #[tandem_common::boxed]
-pub(super) async fn submit(services: &CcrServices, context: &Context, alias: &str, phase: Phase, step: Step) -> Result<()> {
-    let Step { dropped, aliases, definitions } = step;
+pub(super) async fn submit(
+    services: &CcrServices,
+    context: &Context,
+    alias: &str,
+    phase: Phase,
+    step: Step,
+) -> Result<()> {
+    let Step {
+        dropped,
+        aliases,
+        definitions,
+    } = step;
     if dropped.is_empty() && aliases.is_empty() && definitions.is_empty() {
         return Ok(());
     }
@@ -38,8 +54,17 @@ pub(super) async fn submit(services: &CcrServices, context: &Context, alias: &st
         uuid,
         highest_op_term,
     };
-    let step = MigrationStep { alias: alias.to_owned(), phase, dropped: terms.into_iter().map(copy).collect(), aliases, definitions };
-    services.cluster.submit(context, Command::MigrationStep(Box::new(step))).await?;
+    let step = MigrationStep {
+        alias: alias.to_owned(),
+        phase,
+        dropped: terms.into_iter().map(copy).collect(),
+        aliases,
+        definitions,
+    };
+    services
+        .cluster
+        .submit(context, Command::MigrationStep(Box::new(step)))
+        .await?;
     services.ingest.forget_deleted(&services.cluster.state());
     Ok(())
 }

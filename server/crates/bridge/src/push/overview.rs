@@ -25,7 +25,8 @@ pub struct Overview {
 }
 
 impl Overview {
-    /// The states. A push is `waiting` until its index is promoted, and `retrying` after an attempt that has failed.
+    /// The states. A push is `waiting` until its index is promoted, and `retrying` after an attempt
+    /// that has failed.
     pub const STATES: [&'static str; 4] = ["waiting", "syncing", "retrying", "paused"];
 }
 
@@ -33,10 +34,16 @@ impl Overview {
 #[tandem_common::boxed]
 pub async fn overview(services: &CcrServices, context: &Context) -> Vec<Overview> {
     let state = services.cluster.state();
-    let context = Context { deadline: clock::now() + ASK_LIMIT, ..context.clone() };
+    let context = Context {
+        deadline: clock::now() + ASK_LIMIT,
+        ..context.clone()
+    };
     let mut asked = Vec::new();
     for (uuid, push) in &state.pushes {
-        if let Some(index) = state.index_by_uuid(uuid).filter(|index| roles::shown(services, &context)(&index.name)) {
+        if let Some(index) = state
+            .index_by_uuid(uuid)
+            .filter(|index| roles::shown(services, &context)(&index.name))
+        {
             asked.push(of_one(services, &context, index, push));
         }
     }
@@ -44,14 +51,29 @@ pub async fn overview(services: &CcrServices, context: &Context) -> Vec<Overview
 }
 
 #[tandem_common::boxed]
-async fn of_one(services: &CcrServices, context: &Context, index: &IndexMetadata, push: &Push) -> Overview {
+async fn of_one(
+    services: &CcrServices,
+    context: &Context,
+    index: &IndexMetadata,
+    push: &Push,
+) -> Overview {
     let shards = progress(services, context, index, push).await.ok();
     let state = match &push.paused {
         Some(_) if has_not_begun(push) => "waiting",
         Some(_) => "paused",
-        None if shards.as_ref().is_some_and(|shards| shards.iter().all(|shard| shard.failure.is_none())) => "syncing",
+        None if shards
+            .as_ref()
+            .is_some_and(|shards| shards.iter().all(|shard| shard.failure.is_none())) =>
+        {
+            "syncing"
+        }
         None => "retrying",
     };
     let pending = shards.map(|shards| shards.iter().map(|shard| shard.pending).sum());
-    Overview { index: index.name.clone(), alias: push.alias.clone(), state, pending }
+    Overview {
+        index: index.name.clone(),
+        alias: push.alias.clone(),
+        state,
+        pending,
+    }
 }

@@ -1,4 +1,5 @@
-//! Why a push is paused. The cluster state holds only the reason, so its beginning is a stored word, which only this file reads.
+//! Why a push is paused. The cluster state holds only the reason, so its beginning is a stored
+//! word, which only this file reads.
 
 use tandem_state::push::Push;
 
@@ -14,12 +15,14 @@ pub(super) enum PushPause {
 }
 
 impl PushPause {
-    /// Returns the cause of the pause of a push; `None` if it runs, or has failed in another way. Pure.
+    /// Returns the cause of the pause of a push; `None` if it runs, or has failed in another way.
+    /// Pure.
     pub(super) fn stored_in(push: &Push) -> Option<Self> {
         Self::from_reason(push.paused.as_deref()?)
     }
 
-    /// Returns the reason to store, to which details may be appended. Earlier releases have stored these words, so they never change.
+    /// Returns the reason to store, to which details may be appended. Earlier releases have stored
+    /// these words, so they never change.
     pub(super) fn reason(self) -> &'static str {
         match self {
             Self::NotBegun => "it waits for the promotion of the index",
@@ -29,7 +32,9 @@ impl PushPause {
     }
 
     fn from_reason(reason: &str) -> Option<Self> {
-        [Self::NotBegun, Self::Requested, Self::OtherWriter].into_iter().find(|cause| reason.starts_with(cause.reason()))
+        [Self::NotBegun, Self::Requested, Self::OtherWriter]
+            .into_iter()
+            .find(|cause| reason.starts_with(cause.reason()))
     }
 }
 
@@ -40,10 +45,19 @@ mod tests {
     #[test]
     fn the_reasons_that_earlier_releases_store_have_their_causes() {
         for (reason, cause) in [
-            ("it waits for the promotion of the index", Some(PushPause::NotBegun)),
+            (
+                "it waits for the promotion of the index",
+                Some(PushPause::NotBegun),
+            ),
             ("User initiated", Some(PushPause::Requested)),
-            ("another client has written to [logs][0], at least [2] times", Some(PushPause::OtherWriter)),
-            ("the remote cluster answered [400] another client has written to it", None),
+            (
+                "another client has written to [logs][0], at least [2] times",
+                Some(PushPause::OtherWriter),
+            ),
+            (
+                "the remote cluster answered [400] another client has written to it",
+                None,
+            ),
         ] {
             assert_eq!(PushPause::from_reason(reason), cause, "{reason}");
         }

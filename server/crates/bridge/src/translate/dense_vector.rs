@@ -27,16 +27,25 @@ pub(super) fn translate(version: ServerVersion, index: &mut Translated) {
             definition.insert("data_type".into(), data_type.into());
         }
         // A vector that is not indexed may be all zeros, which the cosine does not allow.
-        if old["index"].as_bool().unwrap_or((version.major, version.minor) >= (8, 11)) {
+        if old["index"]
+            .as_bool()
+            .unwrap_or((version.major, version.minor) >= (8, 11))
+        {
             definition.insert("space_type".into(), space.into());
             index.settings.insert(INDEX_KNN.key.into(), "true".into());
         } else if data_type == Some("binary") {
             definition.insert("space_type".into(), space.into());
         }
         let reason = "[dense_vector] becomes [knn_vector], which is searched with OpenSearch's [knn] query and scripts";
-        index.notes.push(Note::new(Verdict::Translated, &subject, reason));
+        index
+            .notes
+            .push(Note::new(Verdict::Translated, &subject, reason));
         if old.get("index_options").is_some() {
-            index.notes.push(Note::new(Verdict::WithoutEffect, &subject, "[index_options]: the graph has its defaults, at full precision"));
+            index.notes.push(Note::new(
+                Verdict::WithoutEffect,
+                &subject,
+                "[index_options]: the graph has its defaults, at full precision",
+            ));
         }
     });
 }

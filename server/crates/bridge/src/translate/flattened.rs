@@ -10,9 +10,17 @@ pub(super) fn translate(_: ServerVersion, index: &mut Translated) {
         }
         let parameters = std::mem::take(definition);
         definition.insert("type".into(), "flat_object".into());
-        index.notes.push(Note::new(Verdict::Translated, &subject, "[flattened] becomes [flat_object]"));
+        index.notes.push(Note::new(
+            Verdict::Translated,
+            &subject,
+            "[flattened] becomes [flat_object]",
+        ));
         for name in parameters.keys().filter(|name| *name != "type") {
-            index.notes.push(Note::new(Verdict::WithoutEffect, &subject, format!("[flat_object] has no parameter [{name}]")));
+            index.notes.push(Note::new(
+                Verdict::WithoutEffect,
+                &subject,
+                format!("[flat_object] has no parameter [{name}]"),
+            ));
         }
     });
 }

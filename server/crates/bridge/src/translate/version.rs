@@ -26,15 +26,26 @@ pub struct ServerVersion {
 impl ServerVersion {
     /// Reads the answer of `GET /`.
     pub fn from_root(root: &Value) -> Option<Self> {
-        let mut numbers = root["version"]["number"].as_str()?.split(['.', '-']).map(str::parse::<u32>);
+        let mut numbers = root["version"]["number"]
+            .as_str()?
+            .split(['.', '-'])
+            .map(str::parse::<u32>);
         let major = numbers.next()?.ok()?;
         let minor = numbers.next()?.ok()?;
-        let product =
-            if root["version"]["distribution"] == "opensearch" || major < 5 { Product::OpenSearch } else { Product::Elasticsearch };
-        Some(Self { product, major, minor })
+        let product = if root["version"]["distribution"] == "opensearch" || major < 5 {
+            Product::OpenSearch
+        } else {
+            Product::Elasticsearch
+        };
+        Some(Self {
+            product,
+            major,
+            minor,
+        })
     }
 
-    /// Whether it may be any release of OpenSearch 1 or 2, which calls itself 7.10.2 with `compatibility.override_main_response_version`.
+    /// Whether it may be any release of OpenSearch 1 or 2, which calls itself 7.10.2 with
+    /// `compatibility.override_main_response_version`.
     pub fn may_be_disguised(self) -> bool {
         (self.major, self.minor) == (7, 10)
     }

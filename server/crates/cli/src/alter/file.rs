@@ -5,9 +5,11 @@ use std::path::Path;
 use tandem_common::env::fs;
 use tandem_common::{Error, Result, charset, json};
 
-/// Returns the object in a file. It may stand alone, under the key `section`, or as in the response of `GET /INDEX/_mapping`.
+/// Returns the object in a file. It may stand alone, under the key `section`, or as in the response
+/// of `GET /INDEX/_mapping`.
 pub(super) fn read(path: &Path, section: &str) -> Result<Map<String, Value>> {
-    parse(&fs::read(path)?, section).map_err(|error| Error::illegal_argument(format!("{}: {error}", path.display())))
+    parse(&fs::read(path)?, section)
+        .map_err(|error| Error::illegal_argument(format!("{}: {error}", path.display())))
 }
 
 fn parse(bytes: &[u8], section: &str) -> Result<Map<String, Value>> {
@@ -20,13 +22,22 @@ fn parse(bytes: &[u8], section: &str) -> Result<Map<String, Value>> {
         Some((key, inner)) if key == section => inner,
         // Under these two, the key is the user's own.
         Some(("properties" | "_meta", _)) | None => &whole,
-        Some((_, index)) => only_entry(index).filter(|(key, _)| *key == section).map_or(&whole, |(_, inner)| inner),
+        Some((_, index)) => only_entry(index)
+            .filter(|(key, _)| *key == section)
+            .map_or(&whole, |(_, inner)| inner),
     };
-    content.as_object().cloned().ok_or_else(|| Error::illegal_argument("expected a JSON object"))
+    content
+        .as_object()
+        .cloned()
+        .ok_or_else(|| Error::illegal_argument("expected a JSON object"))
 }
 
 fn only_entry(value: &Value) -> Option<(&str, &Value)> {
-    let (key, inner) = value.as_object().filter(|object| object.len() == 1)?.iter().next()?;
+    let (key, inner) = value
+        .as_object()
+        .filter(|object| object.len() == 1)?
+        .iter()
+        .next()?;
     Some((key.as_str(), inner))
 }
 
@@ -37,12 +48,21 @@ fn decode(bytes: &[u8]) -> Result<String> {
     };
     let (text, is_damaged) = encoding.decode_with_bom_removal(bytes);
     if is_damaged {
-        return Err(Error::illegal_argument(format!("the file is not valid {}; save it as UTF-8", encoding.name())));
+        return Err(Error::illegal_argument(format!(
+            "the file is not valid {}; save it as UTF-8",
+            encoding.name()
+        )));
     }
     // A wrong guess would silently change field names and stop words.
     if marked.is_none() && encoding.name() != "UTF-8" {
-        let sample = text.split('"').find(|part| !part.is_ascii()).unwrap_or_default();
-        crate::complain(&format!("a file is read as {}; if \"{sample}\" is wrong, save it as UTF-8", encoding.name()));
+        let sample = text
+            .split('"')
+            .find(|part| !part.is_ascii())
+            .unwrap_or_default();
+        crate::complain(&format!(
+            "a file is read as {}; if \"{sample}\" is wrong, save it as UTF-8",
+            encoding.name()
+        ));
     }
     Ok(text.into_owned())
 }
@@ -54,7 +74,10 @@ mod tests {
     const MAPPING: &str = r#"{"properties":{"größe":null}}"#;
 
     fn parsed(bytes: &[u8]) -> String {
-        parse(bytes, "mappings").map_or_else(|error| error.to_string(), |object| Value::Object(object).to_string())
+        parse(bytes, "mappings").map_or_else(
+            |error| error.to_string(),
+            |object| Value::Object(object).to_string(),
+        )
     }
 
     #[test]
@@ -65,7 +88,10 @@ mod tests {
             marked.as_str().into(),
             marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
             marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
-            MAPPING.chars().map(|letter| u8::try_from(letter).unwrap()).collect(),
+            MAPPING
+                .chars()
+                .map(|letter| u8::try_from(letter).unwrap())
+                .collect(),
         ];
         for bytes in files {
             assert_eq!(parsed(&bytes), MAPPING);
@@ -74,8 +100,14 @@ mod tests {
 
     #[test]
     fn a_wrapper_is_removed_but_not_a_field_of_its_name() {
-        assert_eq!(parsed(format!(r#"{{"mappings":{MAPPING}}}"#).as_bytes()), MAPPING);
-        assert_eq!(parsed(format!(r#"{{"orders":{{"mappings":{MAPPING}}}}}"#).as_bytes()), MAPPING);
+        assert_eq!(
+            parsed(format!(r#"{{"mappings":{MAPPING}}}"#).as_bytes()),
+            MAPPING
+        );
+        assert_eq!(
+            parsed(format!(r#"{{"orders":{{"mappings":{MAPPING}}}}}"#).as_bytes()),
+            MAPPING
+        );
         let field = r#"{"properties":{"mappings":{"type":"text"}}}"#;
         assert_eq!(parsed(field.as_bytes()), field);
         assert_eq!(parsed(b"[]"), "expected a JSON object");

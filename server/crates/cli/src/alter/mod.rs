@@ -1,5 +1,5 @@
-//! `tandem alter`: changes the mapping, the settings or the shards of an index while it takes writes. The server does the work, so the
-//! command may end at any time.
+//! `tandem alter`: changes the mapping, the settings or the shards of an index while it takes
+//! writes. The server does the work, so the command may end at any time.
 
 mod file;
 mod pages;
@@ -24,7 +24,8 @@ const CONTROL_HEADING: &str = "An alter that has started";
 
 #[derive(Debug, clap::Args)]
 pub struct Arguments {
-    /// The index, or a pattern, an alias or a data stream; without options it is rebuilt with today's tokens and vector format
+    /// The index, or a pattern, an alias or a data stream; without options it is rebuilt with
+    /// today's tokens and vector format
     #[arg(value_parser = parse_name, required_unless_present = "status")]
     index: Option<String>,
     #[command(flatten)]
@@ -105,16 +106,28 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         output.print(&list, &pages::list(&list.alters));
         return Ok(ExitCode::SUCCESS);
     };
-    let command = AlterCommand { api, path: format!("/{}/_alter", segment(index)), output };
+    let command = AlterCommand {
+        api,
+        path: format!("/{}/_alter", segment(index)),
+        output,
+    };
     let control = &arguments.control;
     if let Some(throttle) = &control.throttle {
         let path = format!("{}/_throttle", command.path);
-        command.print(&command.api.request("POST", &path, Some(&to_json(throttle))).await?);
+        command.print(
+            &command
+                .api
+                .request("POST", &path, Some(&to_json(throttle)))
+                .await?,
+        );
     } else if let Some(hold) = control.max_hold {
         let path = format!("{}/_throttle?max_hold={}ms", command.path, hold.as_millis());
         command.print(&command.api.request("POST", &path, None).await?);
     } else if control.cancel {
-        let status = command.api.request("POST", &format!("{}/_cancel", command.path), None).await?;
+        let status = command
+            .api
+            .request("POST", &format!("{}/_cancel", command.path), None)
+            .await?;
         return Box::pin(command.wait(status, "cancelled")).await;
     } else if control.status || control.wait {
         let status = command.api.request("GET", &command.path, None).await?;
@@ -138,8 +151,16 @@ struct AlterCommand {
 impl AlterCommand {
     async fn start(&self, options: &StartOptions, consent: &Consent) -> Result<ExitCode> {
         let body = to_json(&AlterRequest {
-            mappings: options.mapping.as_deref().map(|path| file::read(path, "mappings")).transpose()?,
-            settings: options.settings.as_deref().map(|path| file::read(path, "settings")).transpose()?,
+            mappings: options
+                .mapping
+                .as_deref()
+                .map(|path| file::read(path, "mappings"))
+                .transpose()?,
+            settings: options
+                .settings
+                .as_deref()
+                .map(|path| file::read(path, "settings"))
+                .transpose()?,
             shards: options.shards,
             pipeline: options.pipeline.clone(),
             documents_per_second: options.rate.and_then(|rate| rate.documents_per_second),
@@ -148,17 +169,30 @@ impl AlterCommand {
             again: options.again,
         });
         let dry_run = format!("{}?dry_run=true", self.path);
-        let planned: AlterPlan = progress::during("trying a sample", Box::pin(self.api.request("POST", &dry_run, Some(&body)))).await?;
+        let planned: AlterPlan = progress::during(
+            "trying a sample",
+            Box::pin(self.api.request("POST", &dry_run, Some(&body))),
+        )
+        .await?;
         if !planned.blockers.is_empty() && !consent.dry_run {
             self.output.tell(&pages::subject(&planned));
-            return Err(Error::illegal_argument(format!("nothing was changed: {}", pages::with_options(&planned.blockers.join("; ")))));
+            return Err(Error::illegal_argument(format!(
+                "nothing was changed: {}",
+                pages::with_options(&planned.blockers.join("; "))
+            )));
         }
         if planned.indices.as_ref().is_some_and(Vec::is_empty) && planned.blockers.is_empty() {
-            self.output.print(&planned, &queue_pages::nothing_to_do(&planned));
+            self.output
+                .print(&planned, &queue_pages::nothing_to_do(&planned));
             return Ok(ExitCode::SUCCESS);
         }
         if !consent.is_given(&pages::plan(&planned), self.output)? {
-            let has_refusals = planned.indices.iter().flatten().chain([&planned]).any(|plan| !plan.refused.is_empty());
+            let has_refusals = planned
+                .indices
+                .iter()
+                .flatten()
+                .chain([&planned])
+                .any(|plan| !plan.refused.is_empty());
             return Ok(trouble_if(!planned.blockers.is_empty() || has_refusals));
         }
         let status: AlterStatus = self.api.request("POST", &self.path, Some(&body)).await?;
@@ -171,7 +205,9 @@ impl AlterCommand {
 
     /// Succeeds if the run ends in `wanted_state`.
     async fn wait(&self, status: AlterStatus, wanted_state: &str) -> Result<ExitCode> {
-        let resume = self.api.command(&format!("alter {} --wait", quoted(&status.index)));
+        let resume = self
+            .api
+            .command(&format!("alter {} --wait", quoted(&status.index)));
         let mut interruption = Interruption::listen()?;
         let outcome = tokio::select! {
             outcome = Box::pin(self.watch(status)) => outcome,
@@ -181,12 +217,15 @@ impl AlterCommand {
             crate::complain(&format!("interrupted; the alter goes on: {resume}"));
             return Ok(code);
         }
-        let ended = outcome.inspect_err(|_| crate::complain(&format!("the outcome is unknown; ask again with: {resume}")))?;
+        let ended = outcome.inspect_err(|_| {
+            crate::complain(&format!("the outcome is unknown; ask again with: {resume}"))
+        })?;
         self.print(&ended);
         Ok(failure_if(ended.state != wanted_state))
     }
 
-    /// Polls until the run has ended. Names the refused documents whenever only they are left, because the run then waits for a person.
+    /// Polls until the run has ended. Names the refused documents whenever only they are left,
+    /// because the run then waits for a person.
     async fn watch(&self, mut status: AlterStatus) -> Result<AlterStatus> {
         let id = status.id.clone();
         let mut progress = Progress::new("");
@@ -201,11 +240,18 @@ impl AlterCommand {
                 self.output.tell(&page);
             }
             progress.rename(&pages::activity(&status));
-            progress.update(Unit::Things("documents"), status.copied, if is_copying { status.documents } else { 0 });
+            progress.update(
+                Unit::Things("documents"),
+                status.copied,
+                if is_copying { status.documents } else { 0 },
+            );
             clock::sleep(POLL_INTERVAL).await;
             status = self.api.poll_as(&self.path).await?;
             if status.id != id {
-                return Err(Error::illegal_argument(format!("another alter of [{}] has started since", status.index)));
+                return Err(Error::illegal_argument(format!(
+                    "another alter of [{}] has started since",
+                    status.index
+                )));
             }
         }
         Ok(status)
@@ -218,8 +264,12 @@ impl AlterCommand {
 
 fn parse_rate(text: &str) -> std::result::Result<ThrottleRequest, String> {
     match text.parse::<u32>() {
-        Ok(rate @ 1..) => Ok(ThrottleRequest { documents_per_second: Some(rate) }),
-        _ if text == "none" => Ok(ThrottleRequest { documents_per_second: None }),
+        Ok(rate @ 1..) => Ok(ThrottleRequest {
+            documents_per_second: Some(rate),
+        }),
+        _ if text == "none" => Ok(ThrottleRequest {
+            documents_per_second: None,
+        }),
         _ => Err("expected a whole number above 0, or none".to_owned()),
     }
 }
@@ -230,11 +280,26 @@ mod tests {
 
     #[test]
     fn an_option_that_would_be_ignored_is_refused() {
-        let parses = |words: &str| crate::Arguments::try_parse_from(format!("tandem alter {words}").split(' ')).is_ok();
-        for words in ["a", "a --shards 2 --rate 5 --dry-run", "--status", "a --throttle none", "a --cancel --yes"] {
+        let parses = |words: &str| {
+            crate::Arguments::try_parse_from(format!("tandem alter {words}").split(' ')).is_ok()
+        };
+        for words in [
+            "a",
+            "a --shards 2 --rate 5 --dry-run",
+            "--status",
+            "a --throttle none",
+            "a --cancel --yes",
+        ] {
             assert!(parses(words), "{words}");
         }
-        for words in ["--cancel", "--shards 2", "a --cancel --dry-run", "a --shards 2 --throttle 5", "a --status --cancel", "a --rate 0"] {
+        for words in [
+            "--cancel",
+            "--shards 2",
+            "a --cancel --dry-run",
+            "a --shards 2 --throttle 5",
+            "a --status --cancel",
+            "a --rate 0",
+        ] {
             assert!(!parses(words), "{words}");
         }
     }

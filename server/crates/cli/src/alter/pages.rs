@@ -23,27 +23,49 @@ pub(super) fn subject(planned: &AlterPlan) -> Page {
     let mut page = Page::default();
     let documents = counted(planned.documents, "document");
     let shards = counted(u64::from(planned.shards_before), "shard");
-    page.line(&format!("{}: {documents}, {}, {shards}", planned.index, format_bytes(planned.size_in_bytes)));
+    page.line(&format!(
+        "{}: {documents}, {}, {shards}",
+        planned.index,
+        format_bytes(planned.size_in_bytes)
+    ));
     for change in &planned.changes {
         page.line(&format!("  {change}"));
     }
     if planned.sampled > 0 && planned.refused.is_empty() {
-        page.line(&format!("The new index accepts a sample of {}.", counted(planned.sampled, "document")));
+        page.line(&format!(
+            "The new index accepts a sample of {}.",
+            counted(planned.sampled, "document")
+        ));
     }
     add_documents(&mut page, &planned.refused);
     page
 }
 
 pub(super) fn plan(planned: &AlterPlan) -> Plan {
-    let warnings = planned.warnings.iter().map(|warning| with_options(warning)).collect();
-    let mut plan = Plan { subject: subject(planned), fields: to_json(planned), steps: Vec::new(), warnings };
+    let warnings = planned
+        .warnings
+        .iter()
+        .map(|warning| with_options(warning))
+        .collect();
+    let mut plan = Plan {
+        subject: subject(planned),
+        fields: to_json(planned),
+        steps: Vec::new(),
+        warnings,
+    };
     plan.subject.gap();
     if planned.blockers.is_empty() {
-        let turns = planned.indices.as_ref().map(|_| "Take the indices one at a time, in this order. For each of them:");
+        let turns = planned
+            .indices
+            .as_ref()
+            .map(|_| "Take the indices one at a time, in this order. For each of them:");
         plan.steps = turns.into_iter().chain(STEPS).map(str::to_owned).collect();
     }
     for blocker in &planned.blockers {
-        plan.subject.toned(Tone::Bad, &format!("It cannot start: {}", with_options(blocker)));
+        plan.subject.toned(
+            Tone::Bad,
+            &format!("It cannot start: {}", with_options(blocker)),
+        );
     }
     plan
 }
@@ -66,7 +88,11 @@ pub(super) fn activity(status: &AlterStatus) -> String {
         Some("retreat") => "dropping the copy",
         other => other.unwrap_or(&status.state),
     };
-    let step = status.queue.as_ref().and_then(queue_pages::turn).map_or_else(|| step.to_owned(), |turn| format!("{step} {turn}"));
+    let step = status
+        .queue
+        .as_ref()
+        .and_then(queue_pages::turn)
+        .map_or_else(|| step.to_owned(), |turn| format!("{step} {turn}"));
     match status.waiting_for.as_ref().or(status.reason.as_ref()) {
         Some(detail) => format!("{step} ({})", with_options(detail)),
         None => step,
@@ -81,30 +107,54 @@ pub(super) fn status(api: &Api, status: &AlterStatus) -> Page {
         ("running", queue) => {
             page.line(&format!("{index}: {}", activity(status)));
             if status.step.is_some() {
-                page.line(&format!("{} of {} copied, {changes} applied", grouped(status.copied), counted(status.documents, "document")));
+                page.line(&format!(
+                    "{} of {} copied, {changes} applied",
+                    grouped(status.copied),
+                    counted(status.documents, "document")
+                ));
             }
             if let Some(queue) = queue {
                 queue_pages::add_counts(&mut page, queue);
             }
             if let Some(rate) = status.documents_per_second {
-                page.line(&format!("Throttled to {} a second", counted(u64::from(rate), "document")));
+                page.line(&format!(
+                    "Throttled to {} a second",
+                    counted(u64::from(rate), "document")
+                ));
             }
             add_refusals(&mut page, status);
-            page.line(&format!("To follow it: {}", api.command(&format!("alter {} --wait", quoted(index)))));
+            page.line(&format!(
+                "To follow it: {}",
+                api.command(&format!("alter {} --wait", quoted(index)))
+            ));
         }
         (_, Some(queue)) => queue_pages::add_outcome(&mut page, api, status, queue),
-        ("done", None) => {
-            page.toned(Tone::Good, &format!("{index} is altered: {} copied, {changes} applied", counted(status.copied, "document")))
-        }
+        ("done", None) => page.toned(
+            Tone::Good,
+            &format!(
+                "{index} is altered: {} copied, {changes} applied",
+                counted(status.copied, "document")
+            ),
+        ),
         _ => {
-            page.toned(tone(status), &format!("{index} was not altered: {}", activity(status)));
+            page.toned(
+                tone(status),
+                &format!("{index} was not altered: {}", activity(status)),
+            );
             add_documents(&mut page, &status.refused);
         }
     }
     if let Some(id) = &status.old_index_id {
-        let until = status.old_index_expires_at.as_deref().unwrap_or("you purge it");
+        let until = status
+            .old_index_expires_at
+            .as_deref()
+            .unwrap_or("you purge it");
         page.line(&format!("The old index is kept until {until}. To read it:"));
-        let restore = format!("dr undelete restore {} --as {} --without-aliases", quoted(id), quoted(&format!("old-{index}")));
+        let restore = format!(
+            "dr undelete restore {} --as {} --without-aliases",
+            quoted(id),
+            quoted(&format!("old-{index}"))
+        );
         page.line(&format!("  {}", api.command(&restore)));
     }
     page
@@ -118,7 +168,17 @@ pub(super) fn list(alters: &[AlterStatus]) -> Page {
         (tone(status), cells)
     };
     let mut page = Page::default();
-    page.table(&["INDEX", "STARTED", ">COPIED", ">DOCUMENTS", ">REFUSED", "STATE"], &alters.iter().map(row).collect::<Vec<_>>());
+    page.table(
+        &[
+            "INDEX",
+            "STARTED",
+            ">COPIED",
+            ">DOCUMENTS",
+            ">REFUSED",
+            "STATE",
+        ],
+        &alters.iter().map(row).collect::<Vec<_>>(),
+    );
     if alters.is_empty() {
         page.line("No index is being altered.");
     }
@@ -128,9 +188,17 @@ pub(super) fn list(alters: &[AlterStatus]) -> Page {
 pub(super) fn add_refusals(page: &mut Page, status: &AlterStatus) {
     if status.refused_count > 0 {
         let documents = counted(status.refused_count, "refused document");
-        let current = status.queue.as_ref().and_then(|queue| queue.current.as_ref());
-        let place = current.map(|index| format!(" in {index}")).unwrap_or_default();
-        page.toned(Tone::Warning, &format!("! The switch waits until you update or delete {documents}{place}."));
+        let current = status
+            .queue
+            .as_ref()
+            .and_then(|queue| queue.current.as_ref());
+        let place = current
+            .map(|index| format!(" in {index}"))
+            .unwrap_or_default();
+        page.toned(
+            Tone::Warning,
+            &format!("! The switch waits until you update or delete {documents}{place}."),
+        );
         add_documents(page, &status.refused);
         page.gap();
     }
@@ -138,11 +206,25 @@ pub(super) fn add_refusals(page: &mut Page, status: &AlterStatus) {
 
 pub(super) fn add_documents(page: &mut Page, documents: &[RefusedDocument]) {
     let row = |refused: &RefusedDocument| {
-        (Tone::Plain, vec![refused.id.clone(), refused.routing.clone().unwrap_or_default(), refused.reason.clone()])
+        (
+            Tone::Plain,
+            vec![
+                refused.id.clone(),
+                refused.routing.clone().unwrap_or_default(),
+                refused.reason.clone(),
+            ],
+        )
     };
-    page.table(&["ID", "ROUTING", "REFUSED BECAUSE"], &documents.iter().map(row).collect::<Vec<_>>());
+    page.table(
+        &["ID", "ROUTING", "REFUSED BECAUSE"],
+        &documents.iter().map(row).collect::<Vec<_>>(),
+    );
 }
 
 pub(super) fn tone(status: &AlterStatus) -> Tone {
-    if status.state == "failed" { Tone::Bad } else { Tone::Plain }
+    if status.state == "failed" {
+        Tone::Bad
+    } else {
+        Tone::Plain
+    }
 }

@@ -12,7 +12,8 @@ use tandem_common::Result;
 
 #[derive(Debug, Serialize, clap::Args)]
 pub(super) struct Check {
-    /// Every shard of these indices, data streams or patterns, with commas between them; '*' is the whole cluster. Default: a sample
+    /// Every shard of these indices, data streams or patterns, with commas between them; '*' is the
+    /// whole cluster. Default: a sample
     #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = parse_name)]
     indices: Vec<String>,
 }
@@ -22,15 +23,32 @@ impl Check {
         let patient = api.within(WORK_WAIT_MAX);
         let path = format!("{API}/_check");
         let body = to_json(self);
-        let report: ArchiveCheckJson = progress::during("checking", patient.request("POST", &path, Some(&body))).await?;
+        let report: ArchiveCheckJson =
+            progress::during("checking", patient.request("POST", &path, Some(&body))).await?;
         let row = |shard: &ArchiveCheckedShardJson| {
-            let tone = if shard.result == CheckResult::Equal { Tone::Plain } else { Tone::Bad };
+            let tone = if shard.result == CheckResult::Equal {
+                Tone::Plain
+            } else {
+                Tone::Bad
+            };
             let documents = shard.documents.map(grouped).unwrap_or_default();
             let reason = shard.reason.clone().unwrap_or_default();
-            (tone, vec![shard.index.clone(), shard.shard.to_string(), documents, shard.result.to_string(), reason])
+            (
+                tone,
+                vec![
+                    shard.index.clone(),
+                    shard.shard.to_string(),
+                    documents,
+                    shard.result.to_string(),
+                    reason,
+                ],
+            )
         };
         let mut page = Page::default();
-        page.table(&["INDEX", ">SHARD", ">DOCUMENTS", "RESULT", "REASON"], &report.sample.iter().map(row).collect::<Vec<_>>());
+        page.table(
+            &["INDEX", ">SHARD", ">DOCUMENTS", "RESULT", "REASON"],
+            &report.sample.iter().map(row).collect::<Vec<_>>(),
+        );
         page.gap();
         let has_passed = report.passed;
         if has_passed {
@@ -42,8 +60,17 @@ impl Check {
                 &format!("The check has passed in {took}: the cluster metadata and {shards} with {documents} are equal."),
             );
         } else {
-            page.toned(Tone::Bad, &format!("The check has failed: {}", report.problem.as_deref().unwrap_or("no reason is given")));
-            page.line(&format!("If an object is damaged or missing: {}", api.command("archive start REPOSITORY --new-timeline")));
+            page.toned(
+                Tone::Bad,
+                &format!(
+                    "The check has failed: {}",
+                    report.problem.as_deref().unwrap_or("no reason is given")
+                ),
+            );
+            page.line(&format!(
+                "If an object is damaged or missing: {}",
+                api.command("archive start REPOSITORY --new-timeline")
+            ));
             page.line("If that is refused, the repository itself is damaged: register an empty one, and start the archive there.");
         }
         output.print(&report, &page);

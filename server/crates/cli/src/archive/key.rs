@@ -20,13 +20,24 @@ pub(crate) struct KeyFile {
 }
 
 impl KeyFile {
-    /// Reads a file that must exist. Anything but a key is refused here, so that a file named by mistake is sent nowhere.
+    /// Reads a file that must exist. Anything but a key is refused here, so that a file named by
+    /// mistake is sent nowhere.
     pub(crate) fn read(path: &Path) -> Result<Self> {
         let text = String::from_utf8_lossy(&fs::read(path)?).trim().to_owned();
-        if !STANDARD.decode(&text).is_ok_and(|bytes| bytes.len() == KEY_BYTES) {
-            return Err(Error::illegal_argument(format!("{} is not the key of an archive: {KEY_BYTES} bytes in base64", path.display())));
+        if !STANDARD
+            .decode(&text)
+            .is_ok_and(|bytes| bytes.len() == KEY_BYTES)
+        {
+            return Err(Error::illegal_argument(format!(
+                "{} is not the key of an archive: {KEY_BYTES} bytes in base64",
+                path.display()
+            )));
         }
-        Ok(Self { path: std::path::absolute(path)?, text, is_new: false })
+        Ok(Self {
+            path: std::path::absolute(path)?,
+            text,
+            is_new: false,
+        })
     }
 
     /// Reads the file if it exists. Otherwise makes a key, which [`Self::save`] writes.
@@ -36,7 +47,11 @@ impl KeyFile {
         }
         let mut bytes = [0; KEY_BYTES];
         rng::fill(&mut bytes);
-        Ok(Self { path: std::path::absolute(path)?, text: STANDARD.encode(bytes), is_new: true })
+        Ok(Self {
+            path: std::path::absolute(path)?,
+            text: STANDARD.encode(bytes),
+            is_new: true,
+        })
     }
 
     /// Writes a new key durably, for its owner alone.
@@ -70,6 +85,9 @@ mod tests {
 
         fs::write_durably(&path, b"a password").unwrap();
         let refusal = KeyFile::read_or_make(&path).err().unwrap().to_string();
-        assert!(refusal.contains("is not the key") && !refusal.contains("a password"), "{refusal}");
+        assert!(
+            refusal.contains("is not the key") && !refusal.contains("a password"),
+            "{refusal}"
+        );
     }
 }

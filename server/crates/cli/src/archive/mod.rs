@@ -57,9 +57,11 @@ enum Verb {
     Check(check::Check),
     /// Lists the timelines in a repository, with the times that each reaches
     Timelines(history::Timelines),
-    /// Lists deletions of indices, of cluster metadata and of documents, with the time to restore to
+    /// Lists deletions of indices, of cluster metadata and of documents, with the time to restore
+    /// to
     Deletions(history::Deletions),
-    /// Restores the whole cluster on empty nodes, or some indices and cluster metadata in a running one
+    /// Restores the whole cluster on empty nodes, or some indices and cluster metadata in a running
+    /// one
     Restore(Box<restore::Restore>),
     /// Deletes what has expired, for an archive whose own cluster may not delete
     Expire(cleanup::Expire),
@@ -78,8 +80,15 @@ enum Verb {
 impl Arguments {
     async fn api(&self) -> Result<Api> {
         let runs_at = match &self.verb {
-            Verb::Status | Verb::Timelines(_) | Verb::Deletions(_) | Verb::TurnOn { .. } => RunsAt::Either,
-            Verb::Start(_) | Verb::Flush | Verb::Stop(_) | Verb::Check(_) | Verb::Expire(_) | Verb::RemoveTimeline(_) => RunsAt::Leader,
+            Verb::Status | Verb::Timelines(_) | Verb::Deletions(_) | Verb::TurnOn { .. } => {
+                RunsAt::Either
+            }
+            Verb::Start(_)
+            | Verb::Flush
+            | Verb::Stop(_)
+            | Verb::Check(_)
+            | Verb::Expire(_)
+            | Verb::RemoveTimeline(_) => RunsAt::Leader,
             Verb::Restore(restore) => return Box::pin(restore.api(&self.target)).await,
         };
         leader::api(&self.target, runs_at).await
@@ -111,7 +120,9 @@ pub(crate) fn with_way_out(api: &Api, error: Error) -> Error {
         format!("{} is not Tandem, and has no archive", api.url())
     } else if error.type_name() == "repository_missing_exception" {
         let add = api.command("snapshot repositories add NAME LOCATION");
-        format!("{error}; a restore also takes a location, such as ./FOLDER or s3://BUCKET/PATH. To register the repository: {add}")
+        format!(
+            "{error}; a restore also takes a location, such as ./FOLDER or s3://BUCKET/PATH. To register the repository: {add}"
+        )
     } else {
         return error;
     };
@@ -119,14 +130,20 @@ pub(crate) fn with_way_out(api: &Api, error: Error) -> Error {
 }
 
 async fn flush(api: &Api, output: Output) -> Result<ExitCode> {
-    Ok(report_flush(&api.request("POST", &format!("{API}/_flush"), None).await?, "", output))
+    Ok(report_flush(
+        &api.request("POST", &format!("{API}/_flush"), None).await?,
+        "",
+        output,
+    ))
 }
 
 /// Prints whether the archive has the last writes, and then `more`.
 fn report_flush(response: &ArchiveFlushedJson, more: &str, output: Output) -> ExitCode {
     let verdict = match response.problem.as_deref() {
         Some(problem) => format!("The archive may lack the last writes: {problem}."),
-        None if response.complete == Some(true) => "The archive has all that was acknowledged.".to_owned(),
+        None if response.complete == Some(true) => {
+            "The archive has all that was acknowledged.".to_owned()
+        }
         None => String::new(),
     };
     output.print_line(response, format!("{verdict} {more}").trim());
@@ -136,28 +153,45 @@ fn report_flush(response: &ArchiveFlushedJson, more: &str, output: Output) -> Ex
 async fn stop(api: &Api, consent: &Consent, output: Output) -> Result<ExitCode> {
     let status: ArchiveStatusJson = api.read(API).await?;
     let Some(repository) = status.repository.as_deref() else {
-        return Err(Error::ResourceNotFound { reason: "this cluster has no archive".to_owned() });
+        return Err(Error::ResourceNotFound {
+            reason: "this cluster has no archive".to_owned(),
+        });
     };
     let plan = Plan {
-        steps: vec![format!("Stop writing the archive to {repository}. What it has stays there, and no longer expires.")],
+        steps: vec![format!(
+            "Stop writing the archive to {repository}. What it has stays there, and no longer expires."
+        )],
         warnings: vec!["No later time can be restored.".to_owned()],
         ..Plan::default()
     };
     if consent.is_given(&plan, output)? {
         let again = api.command(&format!("archive start {}", quoted(repository)));
-        return Ok(report_flush(&api.request("DELETE", API, None).await?, &format!("The archive is stopped. To go on: {again}"), output));
+        return Ok(report_flush(
+            &api.request("DELETE", API, None).await?,
+            &format!("The archive is stopped. To go on: {again}"),
+            output,
+        ));
     }
     Ok(ExitCode::SUCCESS)
 }
 
-async fn turn_on(api: &Api, parts: &[String], consent: &Consent, output: Output) -> Result<ExitCode> {
+async fn turn_on(
+    api: &Api,
+    parts: &[String],
+    consent: &Consent,
+    output: Output,
+) -> Result<ExitCode> {
     #[derive(Serialize)]
     struct Request<'a> {
         parts: Vec<&'a str>,
     }
     let before: RestoresJson = api.read(&format!("{API}/_restores")).await?;
-    let parts: Vec<&str> =
-        before.off.iter().map(String::as_str).filter(|off| parts.is_empty() || parts.iter().any(|part| part == off)).collect();
+    let parts: Vec<&str> = before
+        .off
+        .iter()
+        .map(String::as_str)
+        .filter(|off| parts.is_empty() || parts.iter().any(|part| part == off))
+        .collect();
     if parts.is_empty() {
         output.print_line(&before, "Nothing of that is off.");
         return Ok(ExitCode::SUCCESS);
@@ -171,9 +205,18 @@ async fn turn_on(api: &Api, parts: &[String], consent: &Consent, output: Output)
         ..Plan::default()
     };
     if consent.is_given(&plan, output)? {
-        let response: OffJson = api.request("POST", &format!("{API}/_turn_on"), Some(&to_json(&Request { parts }))).await?;
+        let response: OffJson = api
+            .request(
+                "POST",
+                &format!("{API}/_turn_on"),
+                Some(&to_json(&Request { parts })),
+            )
+            .await?;
         let line = match response.off.as_slice() {
-            [] => format!("All is on. To archive this cluster too: {}", api.command("archive start REPOSITORY")),
+            [] => format!(
+                "All is on. To archive this cluster too: {}",
+                api.command("archive start REPOSITORY")
+            ),
             off => format!("Still off: {}.", off.join(", ")),
         };
         output.print_line(&response, &line);

@@ -1,4 +1,5 @@
-//! The repository that a command reads. One that is given by its location is registered read-only, so empty nodes need no other step.
+//! The repository that a command reads. One that is given by its location is registered read-only,
+//! so empty nodes need no other step.
 
 use crate::answer::entries;
 use crate::api::{Api, segment};
@@ -13,8 +14,8 @@ const NAME: &str = "archive-source";
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Source {
-    /// A registered repository, or a location, which is only read: ./FOLDER or /FOLDER within path.repo, s3://BUCKET/PATH, gs://BUCKET/PATH
-    /// or azure://CONTAINER/PATH
+    /// A registered repository, or a location, which is only read: ./FOLDER or /FOLDER within
+    /// path.repo, s3://BUCKET/PATH, gs://BUCKET/PATH or azure://CONTAINER/PATH
     #[arg(value_parser = parse_name)]
     repository: String,
     /// A setting for the location, such as client=backup; may be given many times
@@ -35,14 +36,22 @@ impl Source {
         // No name of a repository has a slash.
         if !self.repository.contains('/') {
             if !self.repository_settings.is_empty() {
-                return Err(Error::illegal_argument("--repository-setting needs a location in place of the name of a repository"));
+                return Err(Error::illegal_argument(
+                    "--repository-setting needs a location in place of the name of a repository",
+                ));
             }
-            return Ok(Registered { name: self.repository.clone(), is_new: false });
+            return Ok(Registered {
+                name: self.repository.clone(),
+                is_new: false,
+            });
         }
         let wanted = self.definition();
         let known = api.get("/_snapshot").await?;
         if let Some(name) = find(&known, &wanted) {
-            return Ok(Registered { name: name.to_owned(), is_new: false });
+            return Ok(Registered {
+                name: name.to_owned(),
+                is_new: false,
+            });
         }
         let mut name = NAME.to_owned();
         let mut number = 1;
@@ -51,13 +60,23 @@ impl Source {
             name = format!("{NAME}-{number}");
         }
         let registered = Registered { name, is_new: true };
-        progress::during("opening the repository", api.call("PUT", &registered.path(), Some(&wanted))).await?;
+        progress::during(
+            "opening the repository",
+            api.call("PUT", &registered.path(), Some(&wanted)),
+        )
+        .await?;
         Ok(registered)
     }
 
-    /// Whether [`Self::register`] would change nothing. A cluster that does not tell counts as a yes, and gives its own answer later.
+    /// Whether [`Self::register`] would change nothing. A cluster that does not tell counts as a
+    /// yes, and gives its own answer later.
     pub(super) async fn is_registered(&self, api: &Api) -> bool {
-        !self.repository.contains('/') || api.get("/_snapshot").await.ok().is_none_or(|known| find(&known, &self.definition()).is_some())
+        !self.repository.contains('/')
+            || api
+                .get("/_snapshot")
+                .await
+                .ok()
+                .is_none_or(|known| find(&known, &self.definition()).is_some())
     }
 
     fn definition(&self) -> Value {
@@ -68,13 +87,20 @@ impl Source {
 
     /// Returns it as words of another command.
     pub(super) fn words(&self) -> String {
-        let option = |(key, value): &(String, String)| format!("--repository-setting {}", quoted(&format!("{key}={value}")));
-        std::iter::once(quoted(&self.repository)).chain(self.repository_settings.iter().map(option)).collect::<Vec<_>>().join(" ")
+        let option = |(key, value): &(String, String)| {
+            format!("--repository-setting {}", quoted(&format!("{key}={value}")))
+        };
+        std::iter::once(quoted(&self.repository))
+            .chain(self.repository_settings.iter().map(option))
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 }
 
 fn find<'a>(known: &'a Value, wanted: &Value) -> Option<&'a str> {
-    entries(known).find(|(_, one)| one["type"] == wanted["type"] && one["settings"] == wanted["settings"]).map(|(name, _)| name)
+    entries(known)
+        .find(|(_, one)| one["type"] == wanted["type"] && one["settings"] == wanted["settings"])
+        .map(|(name, _)| name)
 }
 
 impl Registered {
@@ -83,7 +109,10 @@ impl Registered {
         if self.is_new
             && let Err(error) = api.call("DELETE", &self.path(), None).await
         {
-            crate::complain(&format!("the read-only repository {} stays registered: {error}", self.name));
+            crate::complain(&format!(
+                "the read-only repository {} stays registered: {error}",
+                self.name
+            ));
         }
     }
 

@@ -21,7 +21,8 @@ pub struct Arguments {
 
 #[derive(Debug, clap::Subcommand)]
 enum Verb {
-    /// Tries the connection options, and saves them under a name; asks for a password that they lack
+    /// Tries the connection options, and saves them under a name; asks for a password that they
+    /// lack
     Set {
         /// The name; a context of that name is replaced, or without --url changed
         #[arg(value_parser = parse_context_name)]
@@ -60,10 +61,16 @@ struct ListedContext<'a> {
     user: Option<&'a str>,
 }
 
-/// Returns the name of the saved context that reaches a cluster, for a command that is printed. Names of clusters need not be unique.
+/// Returns the name of the saved context that reaches a cluster, for a command that is printed.
+/// Names of clusters need not be unique.
 pub(crate) fn find_for_uuid(uuid: &str) -> Option<String> {
     let mut all = Contexts::load().ok()?;
-    all.contexts.retain(|_, saved| saved.cluster.as_ref().is_some_and(|cluster| cluster.cluster_uuid == uuid));
+    all.contexts.retain(|_, saved| {
+        saved
+            .cluster
+            .as_ref()
+            .is_some_and(|cluster| cluster.cluster_uuid == uuid)
+    });
     let cluster = all.contexts.values().next()?.cluster.as_ref()?;
     all.find_for_cluster(&cluster.cluster_name).cloned()
 }
@@ -111,13 +118,18 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
 
 /// A name cannot be taken for an option, nor for an address with a port.
 fn parse_context_name(text: &str) -> Result<String, String> {
-    if text.starts_with(char::is_alphanumeric) && text.chars().all(|letter| letter.is_alphanumeric() || "-_.@".contains(letter)) {
+    if text.starts_with(char::is_alphanumeric)
+        && text
+            .chars()
+            .all(|letter| letter.is_alphanumeric() || "-_.@".contains(letter))
+    {
         return Ok(text.to_owned());
     }
     Err("expected a letter or digit, followed by letters, digits and -_.@".to_owned())
 }
 
-/// Options that name no node change the context `name`. They never start from the current one, which may be that of another cluster.
+/// Options that name no node change the context `name`. They never start from the current one,
+/// which may be that of another cluster.
 fn with_base_context(name: &str, target: &Target) -> Result<Target> {
     let mut target = target.clone();
     if target.context.is_none() && target.url.is_none() && target.data.is_none() {
@@ -125,7 +137,9 @@ fn with_base_context(name: &str, target: &Target) -> Result<Target> {
         if all.contexts.contains_key(name) {
             target.context = Some(name.to_owned());
         } else if all.current.is_some() {
-            return Err(Error::illegal_argument("a new context needs --url, or --context to copy another one"));
+            return Err(Error::illegal_argument(
+                "a new context needs --url, or --context to copy another one",
+            ));
         }
     }
     Ok(target)
@@ -139,11 +153,18 @@ async fn sign_in(target: &Target) -> Result<SavedContext> {
         ));
     }
     match try_options(target).await {
-        Err(error) if (error.status() == 401 || target.lacks_password()) && std::io::stdin().is_terminal() => {
+        Err(error)
+            if (error.status() == 401 || target.lacks_password())
+                && std::io::stdin().is_terminal() =>
+        {
             let user = target.user_name()?;
             let _ = write!(std::io::stderr(), "Password of {user}: ");
             let password = console::Term::stderr().read_secure_line()?;
-            try_options(&Target { user: Some(format!("{user}:{password}")), ..target.clone() }).await
+            try_options(&Target {
+                user: Some(format!("{user}:{password}")),
+                ..target.clone()
+            })
+            .await
         }
         outcome => outcome,
     }
@@ -154,10 +175,20 @@ async fn try_options(target: &Target) -> Result<SavedContext> {
     let mut saved = SavedContext {
         url: url.clone(),
         cluster: None,
-        user: access.authorization.is_some().then(|| target.user_name()).transpose()?,
+        user: access
+            .authorization
+            .is_some()
+            .then(|| target.user_name())
+            .transpose()?,
         authorization: access.authorization.clone(),
-        cacert: access.trusted.as_deref().map(|pem| String::from_utf8_lossy(pem).into_owned()),
-        cert: access.certificate.as_ref().map(|issued| issued.certificate.clone()),
+        cacert: access
+            .trusted
+            .as_deref()
+            .map(|pem| String::from_utf8_lossy(pem).into_owned()),
+        cert: access
+            .certificate
+            .as_ref()
+            .map(|issued| issued.certificate.clone()),
         key: access.certificate.as_ref().map(|issued| issued.key.clone()),
     };
     match Api::new(url, access).read::<ClusterIdentity>("/").await {
@@ -170,15 +201,32 @@ async fn try_options(target: &Target) -> Result<SavedContext> {
 }
 
 fn print(all: &Contexts, output: Output) {
-    let mut list = ContextList { contexts: Vec::new() };
+    let mut list = ContextList {
+        contexts: Vec::new(),
+    };
     let mut rows = Vec::new();
     for (name, saved) in &all.contexts {
         let current = all.current.as_ref() == Some(name);
-        let cluster_name = saved.cluster.as_ref().map(|cluster| cluster.cluster_name.as_str());
+        let cluster_name = saved
+            .cluster
+            .as_ref()
+            .map(|cluster| cluster.cluster_name.as_str());
         let user = saved.user.as_deref();
-        let cells = [name.as_str(), cluster_name.unwrap_or_default(), &saved.url, user.unwrap_or_default(), if current { "*" } else { "" }];
+        let cells = [
+            name.as_str(),
+            cluster_name.unwrap_or_default(),
+            &saved.url,
+            user.unwrap_or_default(),
+            if current { "*" } else { "" },
+        ];
         rows.push((Tone::Plain, cells.map(str::to_owned).to_vec()));
-        list.contexts.push(ListedContext { name, current, cluster_name, url: &saved.url, user });
+        list.contexts.push(ListedContext {
+            name,
+            current,
+            cluster_name,
+            url: &saved.url,
+            user,
+        });
     }
     let mut page = Page::default();
     page.table(&["CONTEXT", "CLUSTER", "URL", "USER", "CURRENT"], &rows);

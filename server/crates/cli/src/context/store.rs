@@ -22,7 +22,8 @@ pub(crate) struct Contexts {
     pub(crate) contexts: BTreeMap<String, SavedContext>,
 }
 
-/// A node, and the credentials for it. Certificates are copied in PEM, so the context works from any folder.
+/// A node, and the credentials for it. Certificates are copied in PEM, so the context works from
+/// any folder.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct SavedContext {
     pub(crate) url: String,
@@ -52,24 +53,47 @@ impl SavedContext {
     /// Whether it signs in with the same user name and the same certificate as `access`.
     pub(crate) fn has_user_of(&self, access: &Access) -> bool {
         let user = access.authorization.as_deref().map(|header| {
-            let pair = header.strip_prefix("Basic ").and_then(|text| base64::engine::general_purpose::STANDARD.decode(text).ok());
-            String::from_utf8_lossy(&pair.unwrap_or_default()).split(':').next().unwrap_or_default().to_owned()
+            let pair = header
+                .strip_prefix("Basic ")
+                .and_then(|text| base64::engine::general_purpose::STANDARD.decode(text).ok());
+            String::from_utf8_lossy(&pair.unwrap_or_default())
+                .split(':')
+                .next()
+                .unwrap_or_default()
+                .to_owned()
         });
-        self.user == user && self.cert.as_ref() == access.certificate.as_ref().map(|issued| &issued.certificate)
+        self.user == user
+            && self.cert.as_ref()
+                == access
+                    .certificate
+                    .as_ref()
+                    .map(|issued| &issued.certificate)
     }
 
     pub(crate) fn access(&self) -> Access {
         Access {
             trusted: self.cacert.clone().map(String::into_bytes),
-            certificate: self.cert.clone().zip(self.key.clone()).map(|(certificate, key)| Issued { certificate, key }),
+            certificate: self
+                .cert
+                .clone()
+                .zip(self.key.clone())
+                .map(|(certificate, key)| Issued { certificate, key }),
             authorization: self.authorization.clone(),
         }
     }
 }
 
 fn folder() -> Option<PathBuf> {
-    let variable = |name: &str| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
-    Some(variable("XDG_CONFIG_HOME").or_else(|| Some(variable("HOME")?.join(".config")))?.join("tandem"))
+    let variable = |name: &str| {
+        std::env::var_os(name)
+            .map(PathBuf::from)
+            .filter(|path| path.is_absolute())
+    };
+    Some(
+        variable("XDG_CONFIG_HOME")
+            .or_else(|| Some(variable("HOME")?.join(".config")))?
+            .join("tandem"),
+    )
 }
 
 impl Contexts {
@@ -77,20 +101,36 @@ impl Contexts {
 
     /// Reads the file. Without one there are no contexts.
     pub(crate) fn load() -> Result<Self> {
-        let Some(path) = folder().map(|folder| folder.join(Self::FILE)).filter(|path| fs::exists(path)) else { return Ok(Self::default()) };
+        let Some(path) = folder()
+            .map(|folder| folder.join(Self::FILE))
+            .filter(|path| fs::exists(path))
+        else {
+            return Ok(Self::default());
+        };
         // The parser's message could quote a secret.
         serde_json::from_slice(&fs::read(&path)?).map_err(|error| {
-            Error::illegal_argument(format!("{} is damaged in line {}; correct or remove it", path.display(), error.line()))
+            Error::illegal_argument(format!(
+                "{} is damaged in line {}; correct or remove it",
+                path.display(),
+                error.line()
+            ))
         })
     }
 
     /// Changes the file under a lock, and replaces it atomically.
     pub(super) async fn update(change: impl FnOnce(&mut Self) -> Result<()>) -> Result<Self> {
-        let folder = folder().ok_or_else(|| Error::illegal_argument("contexts need $HOME or $XDG_CONFIG_HOME"))?;
+        let folder = folder()
+            .ok_or_else(|| Error::illegal_argument("contexts need $HOME or $XDG_CONFIG_HOME"))?;
         fs::create_folders(&folder)?;
         let lock = fs::File::create(&folder.join("contexts.lock"))?;
-        if !wait_until(LOCK_INTERVAL, LOCK_TIMEOUT, || lock.try_lock().unwrap_or(false)).await {
-            return Err(Error::Timeout { reason: format!("cannot lock {}", lock.path().display()) });
+        if !wait_until(LOCK_INTERVAL, LOCK_TIMEOUT, || {
+            lock.try_lock().unwrap_or(false)
+        })
+        .await
+        {
+            return Err(Error::Timeout {
+                reason: format!("cannot lock {}", lock.path().display()),
+            });
         }
         let mut contexts = Self::load()?;
         change(&mut contexts)?;
@@ -105,31 +145,60 @@ impl Contexts {
     }
 
     pub(crate) fn get(&self, name: &str) -> Result<&SavedContext> {
-        self.contexts.get(name).ok_or_else(|| Error::ResourceNotFound {
-            reason: format!("there is no context [{name}]; `tandem context list` shows the saved ones"),
-        })
+        self.contexts
+            .get(name)
+            .ok_or_else(|| Error::ResourceNotFound {
+                reason: format!(
+                    "there is no context [{name}]; `tandem context list` shows the saved ones"
+                ),
+            })
     }
 
-    /// Returns the context that was saved for a URL: the current one, or else that named after its cluster, or an administrator's.
+    /// Returns the context that was saved for a URL: the current one, or else that named after its
+    /// cluster, or an administrator's.
     pub(crate) fn find_for_url(&self, url: &str) -> Option<(&String, &SavedContext)> {
         let place = |url: &str| Some((url.starts_with("https://"), split_url(url).ok()?));
         let wanted = place(url)?;
         let rank = |(name, saved): &(&String, &SavedContext)| {
-            let is_named_after_cluster = saved.cluster.as_ref().is_some_and(|cluster| cluster.cluster_name == **name);
-            (self.current.as_ref() != Some(*name), !is_named_after_cluster, saved.user.as_deref() != Some("admin"))
+            let is_named_after_cluster = saved
+                .cluster
+                .as_ref()
+                .is_some_and(|cluster| cluster.cluster_name == **name);
+            (
+                self.current.as_ref() != Some(*name),
+                !is_named_after_cluster,
+                saved.user.as_deref() != Some("admin"),
+            )
         };
-        self.contexts.iter().filter(|(_, saved)| place(&saved.url).as_ref() == Some(&wanted)).min_by_key(rank)
+        self.contexts
+            .iter()
+            .filter(|(_, saved)| place(&saved.url).as_ref() == Some(&wanted))
+            .min_by_key(rank)
     }
 
-    /// Returns the context for a cluster: that of the same name, or else an administrator's. There is none if two clusters have the
-    /// name, because a printed command must not reach the wrong one.
+    /// Returns the context for a cluster: that of the same name, or else an administrator's. There
+    /// is none if two clusters have the name, because a printed command must not reach the wrong
+    /// one.
     pub(super) fn find_for_cluster(&self, cluster_name: &str) -> Option<&String> {
         let candidates: Vec<_> = self
             .contexts
             .iter()
-            .filter(|(_, saved)| saved.cluster.as_ref().is_some_and(|cluster| cluster.cluster_name == cluster_name))
+            .filter(|(_, saved)| {
+                saved
+                    .cluster
+                    .as_ref()
+                    .is_some_and(|cluster| cluster.cluster_name == cluster_name)
+            })
             .collect();
-        let (name, best) = candidates.iter().min_by_key(|(name, saved)| (*name != cluster_name, saved.user.as_deref() != Some("admin")))?;
-        candidates.iter().all(|(_, saved)| saved.cluster == best.cluster).then_some(*name)
+        let (name, best) = candidates.iter().min_by_key(|(name, saved)| {
+            (
+                *name != cluster_name,
+                saved.user.as_deref() != Some("admin"),
+            )
+        })?;
+        candidates
+            .iter()
+            .all(|(_, saved)| saved.cluster == best.cluster)
+            .then_some(*name)
     }
 }

@@ -1,8 +1,9 @@
 //! The folder of the demo: its contents and its lock.
 //!
-//! The lock file marks a folder as the demo's. The supervisor holds a POSIX lock on it, because the kernel reports which process holds such
-//! a lock, whereas a pid stored in a file may have been reused. A process loses the lock when it closes any handle of the file, so the
-//! supervisor opens the file only once.
+//! The lock file marks a folder as the demo's. The supervisor holds a POSIX lock on it, because the
+//! kernel reports which process holds such a lock, whereas a pid stored in a file may have been
+//! reused. A process loses the lock when it closes any handle of the file, so the supervisor opens
+//! the file only once.
 
 use super::ports::{FIRST_MAX, NODES, Ports};
 use nix::fcntl::{FcntlArg, fcntl};
@@ -33,7 +34,9 @@ pub(super) struct Folder {
 
 impl Folder {
     pub(super) fn at(path: &Path) -> Result<Self> {
-        Ok(Self { path: std::path::absolute(path)? })
+        Ok(Self {
+            path: std::path::absolute(path)?,
+        })
     }
 
     pub(super) fn path(&self) -> &Path {
@@ -50,13 +53,21 @@ impl Folder {
 
     fn open_lock(&self, options: &mut OpenOptions) -> io::Result<File> {
         let path = self.path.join(LOCK);
-        options.read(true).open(&path).map_err(|error| io::Error::new(error.kind(), format!("cannot open [{}]: {error}", path.display())))
+        options.read(true).open(&path).map_err(|error| {
+            io::Error::new(
+                error.kind(),
+                format!("cannot open [{}]: {error}", path.display()),
+            )
+        })
     }
 
     /// Fails for a folder that holds files and is not the demo's.
     pub(super) fn refuse_foreign(&self) -> Result<()> {
         if !self.is_marked() && !fs::list(&self.path)?.is_empty() {
-            return Err(Error::illegal_argument(format!("[{}] holds other files; name an empty folder with --data", self.path.display())));
+            return Err(Error::illegal_argument(format!(
+                "[{}] holds other files; name an empty folder with --data",
+                self.path.display()
+            )));
         }
         Ok(())
     }
@@ -70,31 +81,45 @@ impl Folder {
         self.refuse_foreign()?;
         fs::create_folders(&self.path)?;
         let file = self.open_lock(OpenOptions::new().write(true).create(true).truncate(false))?;
-        fcntl(&file, FcntlArg::F_SETLK(&whole_file()))
-            .map_err(|error| Error::illegal_argument(format!("another demo seems to run in [{}]: {error}", self.path.display())))?;
+        fcntl(&file, FcntlArg::F_SETLK(&whole_file())).map_err(|error| {
+            Error::illegal_argument(format!(
+                "another demo seems to run in [{}]: {error}",
+                self.path.display()
+            ))
+        })?;
         if is_new {
             self.note("made_folder", true.into())?;
         }
         Ok(file)
     }
 
-    /// Returns the supervisor that runs in the folder. The supervisor itself must not call this, because it would lose its lock.
+    /// Returns the supervisor that runs in the folder. The supervisor itself must not call this,
+    /// because it would lose its lock.
     pub(super) fn supervisor(&self) -> Result<Option<Pid>> {
         if !self.is_marked() {
             return Ok(None);
         }
         let mut lock = whole_file();
-        fcntl(self.open_lock(&mut OpenOptions::new())?, FcntlArg::F_GETLK(&mut lock)).map_err(io::Error::from)?;
+        fcntl(
+            self.open_lock(&mut OpenOptions::new())?,
+            FcntlArg::F_GETLK(&mut lock),
+        )
+        .map_err(io::Error::from)?;
         match lock.l_pid {
             _ if libc::c_int::from(lock.l_type) == libc::F_UNLCK => Ok(None),
             pid @ 1.. => Ok(Some(Pid::from_raw(pid))),
-            _ => Err(Error::illegal_argument(format!("the demo in [{}] runs in another container or machine", self.path.display()))),
+            _ => Err(Error::illegal_argument(format!(
+                "the demo in [{}] runs in another container or machine",
+                self.path.display()
+            ))),
         }
     }
 
     /// The notes; none if they cannot be read.
     pub(super) fn notes(&self) -> Value {
-        let notes = fs::read(&self.path.join(NOTES)).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
+        let notes = fs::read(&self.path.join(NOTES))
+            .ok()
+            .and_then(|bytes| serde_json::from_slice(&bytes).ok());
         notes.filter(Value::is_object).unwrap_or_default()
     }
 
@@ -102,18 +127,25 @@ impl Folder {
     pub(super) fn note(&self, key: &str, value: Value) -> Result<()> {
         let mut notes = self.notes();
         notes[key] = value;
-        Ok(fs::write_durably(&self.path.join(NOTES), format!("{notes}\n").as_bytes())?)
+        Ok(fs::write_durably(
+            &self.path.join(NOTES),
+            format!("{notes}\n").as_bytes(),
+        )?)
     }
 
     /// Whether the folder is that of a protected demo; `None` if no demo has started in it.
     pub(super) fn is_protected(&self) -> Option<bool> {
         let notes = self.notes();
-        notes["started"].is_object().then(|| notes["protected"] == true)
+        notes["started"]
+            .is_object()
+            .then(|| notes["protected"] == true)
     }
 
     /// The ports of the last start.
     pub(super) fn ports(&self) -> Option<Ports> {
-        let first = self.notes()["started"]["port"].as_i64().filter(|port| (1..=FIRST_MAX).contains(port))?;
+        let first = self.notes()["started"]["port"]
+            .as_i64()
+            .filter(|port| (1..=FIRST_MAX).contains(port))?;
         u16::try_from(first).ok().map(Ports)
     }
 
@@ -146,7 +178,13 @@ impl Folder {
 }
 
 fn whole_file() -> libc::flock {
-    libc::flock { l_type: libc::F_WRLCK as libc::c_short, l_whence: libc::SEEK_SET as libc::c_short, l_start: 0, l_len: 0, l_pid: 0 }
+    libc::flock {
+        l_type: libc::F_WRLCK as libc::c_short,
+        l_whence: libc::SEEK_SET as libc::c_short,
+        l_start: 0,
+        l_len: 0,
+        l_pid: 0,
+    }
 }
 
 #[cfg(test)]

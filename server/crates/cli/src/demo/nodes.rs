@@ -17,9 +17,17 @@ use tandem_config::{Config, ConfigSources};
 
 /// How long nodes get to flush and stop before they are killed. They lose nothing either way.
 const ORDERLY_STOP_MAX: Duration = Duration::from_secs(5);
-/// The environment variables that nodes inherit. Any other might be a setting that is meant for another node.
-const INHERITED: [&str; 5] = ["LD_LIBRARY_PATH", "RUST_BACKTRACE", "TANDEM_LOG", "TMPDIR", "TZ"];
-/// The prefixes of the settings that the demo depends on: node identity, addresses, paths, and disabled security.
+/// The environment variables that nodes inherit. Any other might be a setting that is meant for
+/// another node.
+const INHERITED: [&str; 5] = [
+    "LD_LIBRARY_PATH",
+    "RUST_BACKTRACE",
+    "TANDEM_LOG",
+    "TMPDIR",
+    "TZ",
+];
+/// The prefixes of the settings that the demo depends on: node identity, addresses, paths, and
+/// disabled security.
 const RESERVED: [&str; 14] = [
     "cluster.name",
     "cluster.initial_",
@@ -39,17 +47,29 @@ const RESERVED: [&str; 14] = [
 
 /// Rejects `-E` settings that are invalid for a node, or that the demo sets itself.
 pub(super) fn check_settings(settings: &[String]) -> Result<()> {
-    if let Some(setting) = settings.iter().find(|setting| RESERVED.iter().any(|reserved| setting.trim_start().starts_with(reserved))) {
+    if let Some(setting) = settings.iter().find(|setting| {
+        RESERVED
+            .iter()
+            .any(|reserved| setting.trim_start().starts_with(reserved))
+    }) {
         let key = setting.split('=').next().unwrap_or_default();
-        return Err(Error::illegal_argument(format!("[{key}] cannot be set in the demo; see --port and --data")));
+        return Err(Error::illegal_argument(format!(
+            "[{key}] cannot be set in the demo; see --port and --data"
+        )));
     }
-    Config::load(&ConfigSources { file: Some("/dev/null".into()), overrides: settings.to_vec(), ..ConfigSources::default() })?;
+    Config::load(&ConfigSources {
+        file: Some("/dev/null".into()),
+        overrides: settings.to_vec(),
+        ..ConfigSources::default()
+    })?;
     Ok(())
 }
 
-/// Replaces this process by a node that the kernel kills when `supervisor` ends. Returns only if that fails.
+/// Replaces this process by a node that the kernel kills when `supervisor` ends. Returns only if
+/// that fails.
 ///
-/// A child could request the parent-death signal between `fork` and `exec`, but that needs unsafe code.
+/// A child could request the parent-death signal between `fork` and `exec`, but that needs unsafe
+/// code.
 pub(super) fn become_node(supervisor: Pid, settings: &[String]) -> Error {
     if let Err(error) = nix::sys::prctl::set_pdeathsig(Signal::SIGKILL) {
         return std::io::Error::from(error).into();
@@ -58,7 +78,10 @@ pub(super) fn become_node(supervisor: Pid, settings: &[String]) -> Error {
         return Error::illegal_argument("the supervisor of the demo has ended");
     }
     match std::env::current_exe() {
-        Ok(program) => Command::new(program).args(settings.iter().flat_map(|setting| ["-E", setting.as_str()])).exec().into(),
+        Ok(program) => Command::new(program)
+            .args(settings.iter().flat_map(|setting| ["-E", setting.as_str()]))
+            .exec()
+            .into(),
         Err(error) => error.into(),
     }
 }
@@ -76,8 +99,20 @@ pub(super) struct Nodes<'a> {
 
 impl<'a> Nodes<'a> {
     /// Creates the set without starting any node.
-    pub(super) fn new(folder: &'a Folder, ports: Ports, count: usize, further_settings: &'a [String]) -> Result<Self> {
-        Ok(Self { folder, ports, program: std::env::current_exe()?, further_settings, count, children: RefCell::default() })
+    pub(super) fn new(
+        folder: &'a Folder,
+        ports: Ports,
+        count: usize,
+        further_settings: &'a [String],
+    ) -> Result<Self> {
+        Ok(Self {
+            folder,
+            ports,
+            program: std::env::current_exe()?,
+            further_settings,
+            count,
+            children: RefCell::default(),
+        })
     }
 
     pub(super) fn pid(&self, node: usize) -> Option<u32> {
@@ -86,7 +121,9 @@ impl<'a> Nodes<'a> {
 
     /// The URL of a running node of a cluster.
     pub(super) fn url_in(&self, cluster: usize) -> Option<String> {
-        nodes_of(cluster).find(|node| self.pid(*node).is_some()).map(|node| self.ports.url(node))
+        nodes_of(cluster)
+            .find(|node| self.pid(*node).is_some())
+            .map(|node| self.ports.url(node))
     }
 
     /// Paths are relative to the folder, in which the node runs.
@@ -95,11 +132,17 @@ impl<'a> Nodes<'a> {
         let ports = self.ports;
         let urls: Vec<String> = (0..self.count).map(|node| ports.url(node)).collect();
         let membership = match node {
-            WITNESS => vec![format!("cluster.name={}", NODES[node]), "node.roles=cluster_manager".to_owned()],
+            WITNESS => vec![
+                format!("cluster.name={}", NODES[node]),
+                "node.roles=cluster_manager".to_owned(),
+            ],
             _ => vec![
                 format!("cluster.name={}", CLUSTERS[cluster]),
                 format!("discovery.seed_hosts={}", ports.seeds(cluster).join(",")),
-                format!("cluster.initial_cluster_manager_nodes={}", NODES[nodes_of(cluster)].join(",")),
+                format!(
+                    "cluster.initial_cluster_manager_nodes={}",
+                    NODES[nodes_of(cluster)].join(",")
+                ),
             ],
         };
         let own = [
@@ -111,9 +154,16 @@ impl<'a> Nodes<'a> {
             format!("console.demo_url={}", ports.control_url()),
             "log.format=text".to_owned(),
         ];
-        // The console operates a pair from one cluster, so a user's pair does not have this setting.
-        let consoles = (self.count <= WITNESS).then(|| format!("console.clusters={}", urls.join(",")));
-        membership.into_iter().chain(own).chain(consoles).chain(self.further_settings.iter().cloned()).collect()
+        // The console operates a pair from one cluster, so a user's pair does not have this
+        // setting.
+        let consoles =
+            (self.count <= WITNESS).then(|| format!("console.clusters={}", urls.join(",")));
+        membership
+            .into_iter()
+            .chain(own)
+            .chain(consoles)
+            .chain(self.further_settings.iter().cloned())
+            .collect()
     }
 
     /// Starts a node, unless it is already running.
@@ -121,20 +171,39 @@ impl<'a> Nodes<'a> {
         if self.pid(node).is_some() {
             return Ok(());
         }
-        let log = OpenOptions::new().create(true).append(true).open(self.folder.log(node))?;
+        let log = OpenOptions::new()
+            .create(true)
+            .append(true)
+            .open(self.folder.log(node))?;
         let mut command = Command::new(&self.program);
         command.args(["demo", "--node-of", &std::process::id().to_string()]);
-        command.args(self.settings(node).iter().flat_map(|setting| ["-E", setting.as_str()]));
-        command.env_clear().envs(INHERITED.iter().filter_map(|name| Some((name, std::env::var_os(name)?))));
+        command.args(
+            self.settings(node)
+                .iter()
+                .flat_map(|setting| ["-E", setting.as_str()]),
+        );
+        command.env_clear().envs(
+            INHERITED
+                .iter()
+                .filter_map(|name| Some((name, std::env::var_os(name)?))),
+        );
         // In a process group of its own, so that Ctrl-C reaches only the supervisor.
-        command.current_dir(self.folder.path()).process_group(0).stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
+        command
+            .current_dir(self.folder.path())
+            .process_group(0)
+            .stdin(Stdio::null())
+            .stdout(log.try_clone()?)
+            .stderr(log);
         self.children.borrow_mut()[node] = Some(command.spawn()?);
         Ok(())
     }
 
     /// Kills nodes, as an outage would, and waits until they are gone.
     pub(super) fn kill(&self, nodes: std::ops::Range<usize>) {
-        let mut children: Vec<Child> = self.children.borrow_mut()[nodes].iter_mut().filter_map(Option::take).collect();
+        let mut children: Vec<Child> = self.children.borrow_mut()[nodes]
+            .iter_mut()
+            .filter_map(Option::take)
+            .collect();
         // Either call fails only for a process that is gone already.
         children.iter_mut().for_each(|child| _ = child.kill());
         children.iter_mut().for_each(|child| _ = child.wait());
@@ -147,9 +216,21 @@ impl<'a> Nodes<'a> {
             if let Some(Ok(Some(status))) = slot.as_mut().map(Child::try_wait) {
                 *slot = None;
                 let log = self.folder.log(node);
-                let written = if status.code() == Some(1) { fs::read(&log).unwrap_or_default() } else { Vec::new() };
-                let why = String::from_utf8_lossy(&written).lines().last().map_or_else(|| status.to_string(), str::to_owned);
-                ended.push(format!("{} has ended ({}); its log is {}", NODES[node], why.trim_start_matches("tandem: "), log.display()));
+                let written = if status.code() == Some(1) {
+                    fs::read(&log).unwrap_or_default()
+                } else {
+                    Vec::new()
+                };
+                let why = String::from_utf8_lossy(&written)
+                    .lines()
+                    .last()
+                    .map_or_else(|| status.to_string(), str::to_owned);
+                ended.push(format!(
+                    "{} has ended ({}); its log is {}",
+                    NODES[node],
+                    why.trim_start_matches("tandem: "),
+                    log.display()
+                ));
             }
         }
         ended

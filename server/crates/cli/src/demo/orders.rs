@@ -10,7 +10,8 @@ pub(super) const INDEX: &str = "orders";
 pub(super) const SAMPLE_MAX: u64 = 1_000_000;
 const HOUR_MILLIS: i64 = 3_600_000;
 
-/// The name, the category and the price in cents. In all of these lists, earlier entries are chosen more often.
+/// The name, the category and the price in cents. In all of these lists, earlier entries are chosen
+/// more often.
 const PRODUCTS: [(&str, &str, u64); 20] = [
     ("Espresso beans, dark roast", "pantry", 1_290),
     ("Dotted notebook with linen cover", "stationery", 1_450),
@@ -33,10 +34,27 @@ const PRODUCTS: [(&str, &str, u64); 20] = [
     ("Leather saddle", "cycling", 11_500),
     ("Tandem bicycle, racing green", "cycling", 189_000),
 ];
-const CITIES: [&str; 12] =
-    ["Lisbon", "Berlin", "Toronto", "Osaka", "Nairobi", "São Paulo", "Melbourne", "Kraków", "Mumbai", "Oslo", "Valparaíso", "Reykjavík"];
-const FIRST_NAMES: [&str; 12] = ["Ada", "Mateo", "Yuki", "Amara", "Noor", "Jonas", "Priya", "Léa", "Tomás", "Ingrid", "Kofi", "Mei"];
-const LAST_NAMES: [&str; 10] = ["Silva", "Tanaka", "Okafor", "Novak", "Larsen", "Haddad", "Moreau", "Rao", "Walsh", "Becker"];
+const CITIES: [&str; 12] = [
+    "Lisbon",
+    "Berlin",
+    "Toronto",
+    "Osaka",
+    "Nairobi",
+    "São Paulo",
+    "Melbourne",
+    "Kraków",
+    "Mumbai",
+    "Oslo",
+    "Valparaíso",
+    "Reykjavík",
+];
+const FIRST_NAMES: [&str; 12] = [
+    "Ada", "Mateo", "Yuki", "Amara", "Noor", "Jonas", "Priya", "Léa", "Tomás", "Ingrid", "Kofi",
+    "Mei",
+];
+const LAST_NAMES: [&str; 10] = [
+    "Silva", "Tanaka", "Okafor", "Novak", "Larsen", "Haddad", "Moreau", "Rao", "Walsh", "Becker",
+];
 const PAYMENTS: [&str; 4] = ["card", "wallet", "transfer", "voucher"];
 const STATUSES: [&str; 5] = ["delivered", "shipped", "paid", "returned", "cancelled"];
 const NOTES: [&str; 8] = [
@@ -50,7 +68,9 @@ const NOTES: [&str; 8] = [
     "Mind the dog. She is friendly, but she eats parcels.",
 ];
 /// How busy the shop is in each hour of the day, in tenths of its peak.
-const BUSY: [u64; 24] = [2, 1, 1, 1, 1, 2, 3, 5, 6, 7, 7, 8, 9, 8, 7, 6, 6, 7, 9, 10, 10, 8, 5, 3];
+const BUSY: [u64; 24] = [
+    2, 1, 1, 1, 1, 2, 3, 5, 6, 7, 7, 8, 9, 8, 7, 6, 6, 7, 9, 10, 10, 8, 5, 3,
+];
 
 /// The body that creates the index.
 pub(super) fn definition() -> Value {
@@ -66,16 +86,27 @@ pub(super) fn definition() -> Value {
     })
 }
 
-/// Returns bulk lines for orders of the last three days. They have ids, so sending them is idempotent.
+/// Returns bulk lines for orders of the last three days. They have ids, so sending them is
+/// idempotent.
 pub(super) fn sample(ids: Range<u64>, now_millis: i64) -> String {
     let times = std::iter::repeat_with(|| now_millis - rng::below(72 * HOUR_MILLIS as u64) as i64);
-    let times = times.filter(|millis| rng::below(10) < BUSY[(millis / HOUR_MILLIS).rem_euclid(24) as usize]);
-    ids.zip(times).map(|(id, millis)| format!("{{\"index\":{{\"_id\":\"{id}\"}}}}\n{}\n", order(millis, pick(&STATUSES)))).collect()
+    let times = times
+        .filter(|millis| rng::below(10) < BUSY[(millis / HOUR_MILLIS).rem_euclid(24) as usize]);
+    ids.zip(times)
+        .map(|(id, millis)| {
+            format!(
+                "{{\"index\":{{\"_id\":\"{id}\"}}}}\n{}\n",
+                order(millis, pick(&STATUSES))
+            )
+        })
+        .collect()
 }
 
 /// Returns bulk lines for orders with the current time.
 pub(super) fn fresh(count: u64, now_millis: i64) -> String {
-    (0..count).map(|_| format!("{{\"index\":{{}}}}\n{}\n", order(now_millis, "paid"))).collect()
+    (0..count)
+        .map(|_| format!("{{\"index\":{{}}}}\n{}\n", order(now_millis, "paid")))
+        .collect()
 }
 
 fn order(millis: i64, status: &str) -> Value {

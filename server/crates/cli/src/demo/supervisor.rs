@@ -34,7 +34,12 @@ pub(super) struct Demo<'a> {
 }
 
 /// Runs the demo until a signal comes. `announce` gets its state when it is ready.
-pub(super) async fn run(folder: Folder, arguments: &Arguments, settings: &[String], announce: &dyn Fn(&Value)) -> Result<()> {
+pub(super) async fn run(
+    folder: Folder,
+    arguments: &Arguments,
+    settings: &[String],
+    announce: &dyn Fn(&Value),
+) -> Result<()> {
     let stopped = stop_signal()?;
     folder.refuse_foreign()?;
     // Choose the ports before creating the folder, so that a failure leaves nothing behind.
@@ -43,15 +48,32 @@ pub(super) async fn run(folder: Folder, arguments: &Arguments, settings: &[Strin
     let (ports, listener) = Ports::choose(arguments.port, folder.ports(), count).await?;
     let _lock = folder.claim()?;
     folder.note("protected", is_protected.into())?;
-    folder.note("started", json!({"pid": std::process::id(), "port": ports.0}))?;
+    folder.note(
+        "started",
+        json!({"pid": std::process::id(), "port": ports.0}),
+    )?;
     let nodes = Nodes::new(&folder, ports, count, settings)?;
-    let demo = Demo { folder: &folder, ports, nodes, writer: Writer::new(&folder), is_ready: Cell::new(false) };
+    let demo = Demo {
+        folder: &folder,
+        ports,
+        nodes,
+        writer: Writer::new(&folder),
+        is_ready: Cell::new(false),
+    };
     let work = async {
         (0..count).try_for_each(|node| demo.nodes.start(node))?;
-        let slow = || Error::Timeout { reason: format!("the clusters are not ready; the logs are in {}", folder.path().display()) };
-        progress::during("starting the nodes", clock::timeout(START_MAX, Box::pin(demo.prepare(arguments.orders))))
-            .await
-            .ok_or_else(slow)??;
+        let slow = || Error::Timeout {
+            reason: format!(
+                "the clusters are not ready; the logs are in {}",
+                folder.path().display()
+            ),
+        };
+        progress::during(
+            "starting the nodes",
+            clock::timeout(START_MAX, Box::pin(demo.prepare(arguments.orders))),
+        )
+        .await
+        .ok_or_else(slow)??;
         demo.is_ready.set(true);
         announce(&demo.state());
         demo.writer.trickle(&demo).await;
@@ -114,36 +136,54 @@ impl Demo<'_> {
         Api::new(self.ports.url(nodes_of(cluster).start), Access::default())
     }
 
-    /// Waits for both clusters, and connects them. The first start also loads the sample data and starts the replication. A later start
-    /// keeps the existing state, including any promotion.
+    /// Waits for both clusters, and connects them. The first start also loads the sample data and
+    /// starts the replication. A later start keeps the existing state, including any promotion.
     async fn prepare(&self, sample: u64) -> Result<()> {
         let is_first = self.folder.notes()["loaded"] != true;
         let east = self.api(0);
         let west = self.api(1);
         let leader = async {
             self.wait_for(nodes_of(0)).await;
-            if is_first { load(&east, sample).await } else { Ok(()) }
+            if is_first {
+                load(&east, sample).await
+            } else {
+                Ok(())
+            }
         };
         tokio::join!(leader, self.wait_for(nodes_of(1).start..self.nodes.count)).0?;
         // Connect on every start, because the ports may have changed.
         for (api, other) in [(&east, 1), (&west, 0)] {
             match self.connect(api, other).await {
-                Err(error) if !is_first => complain(&format!("the connection to {} is left as it is: {error}", CLUSTERS[other])),
+                Err(error) if !is_first => complain(&format!(
+                    "the connection to {} is left as it is: {error}",
+                    CLUSTERS[other]
+                )),
                 outcome => outcome?,
             }
         }
         if is_first {
-            let followed = if self.is_protected() { Box::pin(self.protect()).await } else { follow(&west).await };
+            let followed = if self.is_protected() {
+                Box::pin(self.protect()).await
+            } else {
+                follow(&west).await
+            };
             return followed.and_then(|()| self.folder.note("loaded", true.into()));
         }
-        let health = format!("/_cluster/health?wait_for_status=yellow&timeout={}ms", RECOVERY_WAIT.as_millis());
+        let health = format!(
+            "/_cluster/health?wait_for_status=yellow&timeout={}ms",
+            RECOVERY_WAIT.as_millis()
+        );
         if let (Err(_), _) | (_, Err(_)) = tokio::join!(east.get(&health), west.get(&health)) {
-            complain(&format!("an index is still red after {}; `tandem doctor` says why", words::seconds(RECOVERY_WAIT.as_secs_f64())));
+            complain(&format!(
+                "an index is still red after {}; `tandem doctor` says why",
+                words::seconds(RECOVERY_WAIT.as_secs_f64())
+            ));
         }
         Ok(())
     }
 
-    /// Gives the connections of a cluster the present ports. A pair gets its connections from `protect`, and none is added to them.
+    /// Gives the connections of a cluster the present ports. A pair gets its connections from
+    /// `protect`, and none is added to them.
     async fn connect(&self, api: &Api, other: usize) -> Result<()> {
         let mut connections = vec![(CLUSTERS[other], self.ports.seeds(other))];
         if self.is_protected() {
@@ -152,47 +192,96 @@ impl Demo<'_> {
             connections.retain(|(alias, _)| present.get(alias).is_some());
         }
         if !connections.is_empty() {
-            let seeds: Value = connections.into_iter().map(|(alias, seeds)| (format!("cluster.remote.{alias}.seeds"), seeds)).collect();
-            api.call("PUT", "/_cluster/settings", Some(&json!({"persistent": seeds}))).await?;
+            let seeds: Value = connections
+                .into_iter()
+                .map(|(alias, seeds)| (format!("cluster.remote.{alias}.seeds"), seeds))
+                .collect();
+            api.call(
+                "PUT",
+                "/_cluster/settings",
+                Some(&json!({"persistent": seeds})),
+            )
+            .await?;
         }
         Ok(())
     }
 
-    /// Does what `tandem protect --archive` does. Writes continue without the standby, so that either cluster can be stopped.
+    /// Does what `tandem protect --archive` does. Writes continue without the standby, so that
+    /// either cluster can be stopped.
     async fn protect(&self) -> Result<()> {
-        let cluster = |node| Cluster { api: Api::new(self.ports.url(node), Access::default()), seeds: Vec::new() };
+        let cluster = |node| Cluster {
+            api: Api::new(self.ports.url(node), Access::default()),
+            seeds: Vec::new(),
+        };
         let clusters = [nodes_of(0).start, nodes_of(1).start, WITNESS].map(cluster);
         let repository = ArchiveRepository::find(&self.api(0), "./archive").await?;
         repository.register().await?;
         let key_file = self.folder.path().join(ARCHIVE_KEY);
-        let starting = Starting::prepare(&self.api(0), StartRequest::of(&repository.name), Some(&key_file)).await?;
+        let starting = Starting::prepare(
+            &self.api(0),
+            StartRequest::of(&repository.name),
+            Some(&key_file),
+        )
+        .await?;
         starting.begin().await?;
-        let choices = Choices { without_standby: Some("continue".to_owned()), ..Choices::default() };
-        let shares = Shares::plan(&clusters, protect::introductions(&clusters).await?, &choices).await?;
+        let choices = Choices {
+            without_standby: Some("continue".to_owned()),
+            ..Choices::default()
+        };
+        let shares = Shares::plan(
+            &clusters,
+            protect::introductions(&clusters).await?,
+            &choices,
+        )
+        .await?;
         shares.apply(|_| ()).await?;
         let mut problems = archive::reasons(&starting.wait(START_MAX).await?);
         problems.extend(shares.wait(START_MAX).await?);
-        if problems.is_empty() { Ok(()) } else { Err(Error::Timeout { reason: problems.join("; ") }) }
+        if problems.is_empty() {
+            Ok(())
+        } else {
+            Err(Error::Timeout {
+                reason: problems.join("; "),
+            })
+        }
     }
 
     /// Waits until each of the nodes has joined its cluster.
     async fn wait_for(&self, nodes: Range<usize>) {
         for node in nodes {
             let api = Api::new(self.ports.url(node), Access::default());
-            _ = poll_until(LOOK_INTERVAL, Duration::MAX, || api.get("/_health/ready"), |ready| ready.is_ok()).await;
+            _ = poll_until(
+                LOOK_INTERVAL,
+                Duration::MAX,
+                || api.get("/_health/ready"),
+                |ready| ready.is_ok(),
+            )
+            .await;
         }
     }
 }
 
 /// Creates the index with `count` sample orders. An interrupted start may have done a part of that.
 async fn load(east: &Api, count: u64) -> Result<()> {
-    match east.call("PUT", &format!("/{INDEX}?wait_for_active_shards=all"), Some(&orders::definition())).await {
+    match east
+        .call(
+            "PUT",
+            &format!("/{INDEX}?wait_for_active_shards=all"),
+            Some(&orders::definition()),
+        )
+        .await
+    {
         Err(error) if !error.is_already_existing() => return Err(error),
         Ok(_) | Err(_) => {}
     }
     for first in (1..=count).step_by(BULK_ORDERS as usize) {
         let end = (first + BULK_ORDERS).min(count + 1);
-        writer::bulk(east, &format!("?refresh={}", end > count), orders::sample(first..end, clock::wall_millis())).await?;
+        writer::bulk(
+            east,
+            &format!("?refresh={}", end > count),
+            orders::sample(first..end, clock::wall_millis()),
+        )
+        .await?;
     }
     Ok(())
 }
@@ -202,10 +291,23 @@ async fn follow(west: &Api) -> Result<()> {
     let path = |verb: &str| format!("/_plugins/_replication/{INDEX}/{verb}");
     let status = path("_status");
     if west.get(&status).await?["leader_alias"].is_null() {
-        west.call("PUT", &path("_start"), Some(&json!({"leader_alias": CLUSTERS[0], "leader_index": INDEX}))).await?;
+        west.call(
+            "PUT",
+            &path("_start"),
+            Some(&json!({"leader_alias": CLUSTERS[0], "leader_index": INDEX})),
+        )
+        .await?;
     }
-    west.get(&format!("/_cluster/health/{INDEX}?wait_for_status=green&timeout={}s", START_MAX.as_secs())).await?;
-    let is_done = |seen: &Result<Value>| !seen.as_ref().is_ok_and(|status| status["status"] != "SYNCING");
+    west.get(&format!(
+        "/_cluster/health/{INDEX}?wait_for_status=green&timeout={}s",
+        START_MAX.as_secs()
+    ))
+    .await?;
+    let is_done = |seen: &Result<Value>| {
+        !seen
+            .as_ref()
+            .is_ok_and(|status| status["status"] != "SYNCING")
+    };
     poll_until(LOOK_INTERVAL, Duration::MAX, || west.get(&status), is_done).await?;
     Ok(())
 }

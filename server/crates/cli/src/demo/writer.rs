@@ -1,7 +1,7 @@
 //! The demo's background writer: it sends orders to the current leader cluster.
 //!
-//! After a failover both clusters may accept writes for a while. As the runbook recommends, the writer then switches to the cluster that
-//! was promoted last, and stays with it.
+//! After a failover both clusters may accept writes for a while. As the runbook recommends, the
+//! writer then switches to the cluster that was promoted last, and stays with it.
 
 use super::folder::Folder;
 use super::orders::{self, INDEX};
@@ -44,7 +44,12 @@ impl Writer {
     /// Creates a writer that starts with the leader of the last run.
     pub(super) fn new(folder: &Folder) -> Self {
         let leader = usize::from(folder.notes()["leader"] == CLUSTERS[1]);
-        Self { leader: Cell::new(leader), follows: Cell::new([false; 2]), is_writing: Cell::new(true), written: Cell::new(0) }
+        Self {
+            leader: Cell::new(leader),
+            follows: Cell::new([false; 2]),
+            is_writing: Cell::new(true),
+            written: Cell::new(0),
+        }
     }
 
     pub(super) fn to_json(&self) -> Value {
@@ -56,7 +61,8 @@ impl Writer {
         let began = clock::now();
         let mut offered = 0;
         while offered < TRICKLE_MAX {
-            let phase = (clock::now() - began).as_secs_f64() / WAVE.as_secs_f64() * std::f64::consts::TAU;
+            let phase =
+                (clock::now() - began).as_secs_f64() / WAVE.as_secs_f64() * std::f64::consts::TAU;
             let count = (2.5 + 2.5 * phase.sin()).round() as u64 + rng::below(2);
             // Failures are expected: the demo lets the user take a cluster down.
             if count > 0 && self.write(demo, count).await.is_ok() {
@@ -70,13 +76,20 @@ impl Writer {
     /// Writes new orders. Returns the name of the cluster that accepted them.
     pub(super) async fn write(&self, demo: &Demo<'_>, count: u64) -> Result<&'static str> {
         let outcome = match self.find_leader(demo).await {
-            Some((cluster, api)) => bulk(&api, WRITE_QUERY, orders::fresh(count, clock::wall_millis())).await.map(|()| CLUSTERS[cluster]),
-            None => {
-                Err(Error::illegal_argument(format!("no cluster takes writes to [{INDEX}]: start the leader, or promote the follower")))
-            }
+            Some((cluster, api)) => bulk(
+                &api,
+                WRITE_QUERY,
+                orders::fresh(count, clock::wall_millis()),
+            )
+            .await
+            .map(|()| CLUSTERS[cluster]),
+            None => Err(Error::illegal_argument(format!(
+                "no cluster takes writes to [{INDEX}]: start the leader, or promote the follower"
+            ))),
         };
         self.is_writing.set(outcome.is_ok());
-        self.written.set(self.written.get() + if outcome.is_ok() { count } else { 0 });
+        self.written
+            .set(self.written.get() + if outcome.is_ok() { count } else { 0 });
         outcome
     }
 
@@ -99,19 +112,30 @@ impl Writer {
     }
 }
 
-/// Picks the leader by comparing whether each cluster was a follower before (`followed`) with whether it is one now, if it responds. Also
-/// returns the new `followed`.
+/// Picks the leader by comparing whether each cluster was a follower before (`followed`) with
+/// whether it is one now, if it responds. Also returns the new `followed`.
 fn next_leader(leader: usize, followed: [bool; 2], seen: [Option<bool>; 2]) -> (usize, [bool; 2]) {
     let other = 1 - leader;
     let has_changed = seen[other] == Some(false) && (followed[other] || seen[leader] == Some(true));
-    (if has_changed { other } else { leader }, [0, 1].map(|cluster| seen[cluster].unwrap_or(followed[cluster])))
+    (
+        if has_changed { other } else { leader },
+        [0, 1].map(|cluster| seen[cluster].unwrap_or(followed[cluster])),
+    )
 }
 
 /// Sends the lines of a bulk request. Any item that fails is an error.
 pub(super) async fn bulk(api: &Api, query: &str, lines: String) -> Result<()> {
-    let response = api.send("POST", &format!("/{INDEX}/_bulk{query}&filter_path=items.*.error"), lines.into_bytes()).await?;
+    let response = api
+        .send(
+            "POST",
+            &format!("/{INDEX}/_bulk{query}&filter_path=items.*.error"),
+            lines.into_bytes(),
+        )
+        .await?;
     let answer: Value = serde_json::from_slice(&response.body).unwrap_or_default();
-    items(&answer["items"]).first().map_or(Ok(()), |item| Err(Error::illegal_argument(reason(&item["index"]["error"]))))
+    items(&answer["items"]).first().map_or(Ok(()), |item| {
+        Err(Error::illegal_argument(reason(&item["index"]["error"])))
+    })
 }
 
 #[cfg(test)]

@@ -1,4 +1,5 @@
-//! `tandem dr`: operates a protected pair. The clusters plan and do the work; this shows the plan, asks, and prints the outcome.
+//! `tandem dr`: operates a protected pair. The clusters plan and do the work; this shows the plan,
+//! asks, and prints the outcome.
 
 mod alone;
 mod operation;
@@ -32,12 +33,15 @@ pub struct Arguments {
 enum Verb {
     /// Says whether the pair is protected, and what to do if it is not; exits with 0 only if it is
     Status,
-    /// Lets the standby take over from a leader that is lost; states the possible data loss, and asks
+    /// Lets the standby take over from a leader that is lost; states the possible data loss, and
+    /// asks
     Failover {
-        /// The name of the cluster that is to lead; default: the standby. With it, a repeated command changes nothing
+        /// The name of the cluster that is to lead; default: the standby. With it, a repeated
+        /// command changes nothing
         #[arg(long, value_name = "CLUSTER")]
         to: Option<String>,
-        /// Take over without a quorum, when the witness is lost too. If the leader runs, both clusters take writes
+        /// Take over without a quorum, when the witness is lost too. If the leader runs, both
+        /// clusters take writes
         #[arg(long)]
         accept_two_leaders: bool,
         #[command(flatten)]
@@ -45,7 +49,8 @@ enum Verb {
     },
     /// Lets leader and standby change places, without losing a write
     Switchover {
-        /// The name of the cluster that is to lead; default: the standby. With it, a repeated command changes nothing
+        /// The name of the cluster that is to lead; default: the standby. With it, a repeated
+        /// command changes nothing
         #[arg(long, value_name = "CLUSTER")]
         to: Option<String>,
         #[command(flatten)]
@@ -55,7 +60,8 @@ enum Verb {
     Rejoin(PairRejoin),
     /// Lists, shows and replays the writes that only a former leader had; run it at that cluster
     LostWrites(Lost),
-    /// Lists, restores and purges the indices and cluster metadata that a cluster keeps after their deletion
+    /// Lists, restores and purges the indices and cluster metadata that a cluster keeps after their
+    /// deletion
     Undelete(Undelete),
     /// Opens a writable branch of the standby's data for a test application; run it at the standby
     #[command(subcommand)]
@@ -70,7 +76,8 @@ enum Verb {
         #[arg(long, global = true)]
         dry_run: bool,
     },
-    /// Undoes `protect`, and leaves the former standby read-only. Point the clients at the leader first
+    /// Undoes `protect`, and leaves the former standby read-only. Point the clients at the leader
+    /// first
     Remove {
         /// Go on without the other cluster, which may have writes that this one lacks
         #[arg(long)]
@@ -97,21 +104,33 @@ enum Window {
 
 /// Runs the command.
 pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
-    Box::pin(run_verb(arguments, output)).await.map_err(|error| {
-        let original = error.to_string();
-        let reason = reworded(&original);
-        if reason == original { error } else { Error::named(error.type_name(), error.status(), reason) }
-    })
+    Box::pin(run_verb(arguments, output))
+        .await
+        .map_err(|error| {
+            let original = error.to_string();
+            let reason = reworded(&original);
+            if reason == original {
+                error
+            } else {
+                Error::named(error.type_name(), error.status(), reason)
+            }
+        })
 }
 
 /// Rewords a refusal of the API for the owner of a pair, who types flags.
 fn reworded(reason: &str) -> String {
-    reason.replace("[accept_two_leaders]", "--accept-two-leaders").replace("[accept_data_loss]", "--accept-data-loss")
+    reason
+        .replace("[accept_two_leaders]", "--accept-two-leaders")
+        .replace("[accept_data_loss]", "--accept-data-loss")
 }
 
 /// Returns the error for a server that has no status of a pair, such as OpenSearch.
 fn not_tandem(api: &Api) -> Error {
-    Error::named("unsupported_operation_exception", 400, format!("{} is not Tandem", api.url()))
+    Error::named(
+        "unsupported_operation_exception",
+        400,
+        format!("{} is not Tandem", api.url()),
+    )
 }
 
 async fn run_verb(arguments: &Arguments, output: Output) -> Result<ExitCode> {
@@ -119,7 +138,15 @@ async fn run_verb(arguments: &Arguments, output: Output) -> Result<ExitCode> {
     let operator = Operator::new(&api, output);
     match &arguments.verb {
         Verb::Status => status::run(&api, output).await,
-        Verb::Failover { to, accept_two_leaders, consent } => operator.failover(to.clone(), *accept_two_leaders, consent).await,
+        Verb::Failover {
+            to,
+            accept_two_leaders,
+            consent,
+        } => {
+            operator
+                .failover(to.clone(), *accept_two_leaders, consent)
+                .await
+        }
         Verb::Switchover { to, consent } => operator.switchover(to.clone(), consent).await,
         Verb::Rejoin(rejoin) => Box::pin(rejoin.run(&api, &arguments.target, output)).await,
         Verb::LostWrites(lost) => Box::pin(lost.run(&api, output)).await,
@@ -127,11 +154,35 @@ async fn run_verb(arguments: &Arguments, output: Output) -> Result<ExitCode> {
         Verb::Drill(drill) => Box::pin(drill.run(&api, output)).await,
         Verb::LeadAlone(alone) => Box::pin(alone.run(&api, output)).await,
         Verb::Maintenance { window, dry_run } => {
-            let duration = if let Window::On { duration } = window { Some(*duration) } else { None };
-            operator.maintenance(duration, &Consent { dry_run: *dry_run, yes: true }).await
+            let duration = if let Window::On { duration } = window {
+                Some(*duration)
+            } else {
+                None
+            };
+            operator
+                .maintenance(
+                    duration,
+                    &Consent {
+                        dry_run: *dry_run,
+                        yes: true,
+                    },
+                )
+                .await
         }
-        Verb::Remove { accept_data_loss, accept_two_leaders, consent } => {
-            operator.remove(RemovalRequest { accept_data_loss: *accept_data_loss, accept_two_leaders: *accept_two_leaders }, consent).await
+        Verb::Remove {
+            accept_data_loss,
+            accept_two_leaders,
+            consent,
+        } => {
+            operator
+                .remove(
+                    RemovalRequest {
+                        accept_data_loss: *accept_data_loss,
+                        accept_two_leaders: *accept_two_leaders,
+                    },
+                    consent,
+                )
+                .await
         }
     }
 }
@@ -141,6 +192,9 @@ mod tests {
     #[test]
     fn a_refusal_names_the_flag() {
         let reason = "the pair was not promoted: use [accept_two_leaders]";
-        assert_eq!(super::reworded(reason), "the pair was not promoted: use --accept-two-leaders");
+        assert_eq!(
+            super::reworded(reason),
+            "the pair was not promoted: use --accept-two-leaders"
+        );
     }
 }

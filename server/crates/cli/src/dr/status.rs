@@ -7,7 +7,10 @@ use crate::{context, progress};
 use std::process::ExitCode;
 use std::time::Duration;
 use tandem_api::problem::{Problem, ProblemKind, RemedyCommand, Severity};
-use tandem_api::protection::{ArchiveSummary, FailoverOutlook, LossExtent, PairReplication, ProtectionState, ProtectionStatus, Site};
+use tandem_api::protection::{
+    ArchiveSummary, FailoverOutlook, LossExtent, PairReplication, ProtectionState,
+    ProtectionStatus, Site,
+};
 use tandem_common::{Error, Result};
 
 /// It is longer than the node's own wait for the other cluster.
@@ -17,13 +20,16 @@ const EVENTS_MAX: usize = 3;
 
 pub(super) async fn run(api: &Api, output: Output) -> Result<ExitCode> {
     let api = api.within(RESPONSE_TIMEOUT);
-    let status = match progress::during("asking the clusters", ProtectionStatus::fetch(&api)).await {
+    let status = match progress::during("asking the clusters", ProtectionStatus::fetch(&api)).await
+    {
         Ok(Some(status)) => status,
         Ok(None) => return Err(super::not_tandem(&api)),
         Err(error @ Error::Named { .. }) => return Err(error),
         // Any other error is one of the connection.
         Err(error) => {
-            let reason = format!("{error}\nThe other cluster of the pair gives the status too: name it with --context or --url.");
+            let reason = format!(
+                "{error}\nThe other cluster of the pair gives the status too: name it with --context or --url."
+            );
             return Err(Error::named(error.type_name(), error.status(), reason));
         }
     };
@@ -63,9 +69,20 @@ fn page(status: &ProtectionStatus, api: &Api) -> Page {
         page.toned(Tone::Heading, "Leader changes");
     }
     for event in status.events.iter().take(EVENTS_MAX) {
-        page.toned(if event.lossless { Tone::Plain } else { Tone::Warning }, &format!("  {}", event.description));
+        page.toned(
+            if event.lossless {
+                Tone::Plain
+            } else {
+                Tone::Warning
+            },
+            &format!("  {}", event.description),
+        );
     }
-    for problem in status.problems.iter().filter(|problem| problem.caused_by.is_none()) {
+    for problem in status
+        .problems
+        .iter()
+        .filter(|problem| problem.caused_by.is_none())
+    {
         add_problem(&mut page, problem, status, api);
     }
     page
@@ -75,21 +92,41 @@ fn add_summary(page: &mut Page, status: &ProtectionStatus) {
     let none = || "none".to_owned();
     let mut row = |label: &str, text: String| page.line(&format!("{label:<13}{text}"));
     row("State", status.state.as_str().replace('_', " "));
-    row("Leader", describe_site(&status.leader, "takes no writes", status));
-    row("Standby", status.standby.as_ref().map_or_else(none, |site| describe_site(site, "is reachable", status)));
-    row("Witness", status.witness.as_ref().map_or_else(none, |site| describe_site(site, "is reachable", status)));
+    row(
+        "Leader",
+        describe_site(&status.leader, "takes no writes", status),
+    );
+    row(
+        "Standby",
+        status
+            .standby
+            .as_ref()
+            .map_or_else(none, |site| describe_site(site, "is reachable", status)),
+    );
+    row(
+        "Witness",
+        status
+            .witness
+            .as_ref()
+            .map_or_else(none, |site| describe_site(site, "is reachable", status)),
+    );
     if let Some(replication) = &status.replication {
         row("Replication", describe_replication(replication));
     }
     let mut loss = status.data_loss.description.clone();
     if status.data_loss.extent == LossExtent::Bounded {
         loss = format!("{loss}, if {} were lost now", status.leader.name);
-    } else if status.data_loss.extent == LossExtent::Unknown && status.leader.takes_writes == Some(true) {
+    } else if status.data_loss.extent == LossExtent::Unknown
+        && status.leader.takes_writes == Some(true)
+    {
         loss = format!("{loss} (this is about losing {} now)", status.leader.name);
     }
     row("Data loss", loss);
     row("Failover", describe_failover(&status.failover));
-    row("Archive", status.archive.as_ref().map_or_else(none, describe_archive));
+    row(
+        "Archive",
+        status.archive.as_ref().map_or_else(none, describe_archive),
+    );
 }
 
 /// `without_writes` is said of a cluster that answers, and acknowledges no writes itself.
@@ -104,14 +141,29 @@ fn describe_site(site: &Site, without_writes: &str, status: &ProtectionStatus) -
         (Some(true), Some(true)) => "takes writes",
         (Some(true), Some(false)) => without_writes,
     };
-    let mark = if site.name == status.answered_by && Some(site) != status.witness.as_ref() { " (this cluster)" } else { "" };
+    let mark = if site.name == status.answered_by && Some(site) != status.witness.as_ref() {
+        " (this cluster)"
+    } else {
+        ""
+    };
     format!("{}{mark} {condition}", site.name)
 }
 
 fn describe_replication(replication: &PairReplication) -> String {
-    let mode = if replication.synchronous { "synchronous" } else { "asynchronous" };
-    let fallback = replication.without_standby.as_ref().map(|verb| format!("; writes {verb} without the standby"));
-    format!("{mode}, {}{}", counted(replication.indices as u64, "index"), fallback.unwrap_or_default())
+    let mode = if replication.synchronous {
+        "synchronous"
+    } else {
+        "asynchronous"
+    };
+    let fallback = replication
+        .without_standby
+        .as_ref()
+        .map(|verb| format!("; writes {verb} without the standby"));
+    format!(
+        "{mode}, {}{}",
+        counted(replication.indices as u64, "index"),
+        fallback.unwrap_or_default()
+    )
 }
 
 fn describe_failover(failover: &FailoverOutlook) -> String {
@@ -125,8 +177,16 @@ fn describe_failover(failover: &FailoverOutlook) -> String {
 }
 
 fn describe_archive(archive: &ArchiveSummary) -> String {
-    let reach = archive.restorable_to.as_ref().map(|time| format!("; restorable to {time}"));
-    format!("{}, in the repository {}{}", archive.state, archive.repository, reach.unwrap_or_default())
+    let reach = archive
+        .restorable_to
+        .as_ref()
+        .map(|time| format!("; restorable to {time}"));
+    format!(
+        "{}, in the repository {}{}",
+        archive.state,
+        archive.repository,
+        reach.unwrap_or_default()
+    )
 }
 
 fn add_problem(page: &mut Page, problem: &Problem, status: &ProtectionStatus, api: &Api) {
@@ -136,10 +196,26 @@ fn add_problem(page: &mut Page, problem: &Problem, status: &ProtectionStatus, ap
         Severity::Note => Tone::Heading,
     };
     page.gap();
-    page.toned(tone, &format!("{}  {}", problem.severity.as_str().to_uppercase(), problem.message));
+    page.toned(
+        tone,
+        &format!(
+            "{}  {}",
+            problem.severity.as_str().to_uppercase(),
+            problem.message
+        ),
+    );
     // Problems of one kind share their effects, which are printed under the first.
-    if status.problems.iter().find(|first| first.kind == problem.kind) == Some(problem) {
-        for effect in status.problems.iter().filter(|effect| effect.caused_by.as_ref() == Some(&problem.kind)) {
+    if status
+        .problems
+        .iter()
+        .find(|first| first.kind == problem.kind)
+        == Some(problem)
+    {
+        for effect in status
+            .problems
+            .iter()
+            .filter(|effect| effect.caused_by.as_ref() == Some(&problem.kind))
+        {
             page.line(&format!("  As a result, {}.", effect.message));
         }
     }
@@ -154,15 +230,26 @@ fn add_problem(page: &mut Page, problem: &Problem, status: &ProtectionStatus, ap
 
 /// Adds a command with the options that reach its cluster.
 fn add_command(page: &mut Page, step: &RemedyCommand, status: &ProtectionStatus, api: &Api) {
-    let Some(cluster) = step.cluster.as_ref().filter(|cluster| **cluster != status.answered_by) else {
+    let Some(cluster) = step
+        .cluster
+        .as_ref()
+        .filter(|cluster| **cluster != status.answered_by)
+    else {
         return page.line(&format!("    {}", api.with_options(&step.command)));
     };
-    let site = status.standby.iter().chain([&status.leader]).find(|site| site.name == *cluster);
+    let site = status
+        .standby
+        .iter()
+        .chain([&status.leader])
+        .find(|site| site.name == *cluster);
     match site.and_then(|site| context::find_for_uuid(&site.uuid)) {
         Some(name) => page.line(&format!("    {} --context {}", step.command, quoted(&name))),
         None => {
-            page.line(&format!("  Run this at {cluster}, with its address and credentials:"));
-            // If it is pasted without the address, it fails instead of reaching the cluster of the current context.
+            page.line(&format!(
+                "  Run this at {cluster}, with its address and credentials:"
+            ));
+            // If it is pasted without the address, it fails instead of reaching the cluster of the
+            // current context.
             page.line(&format!("    {} --url <URL>", step.command));
         }
     }

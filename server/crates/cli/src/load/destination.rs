@@ -1,4 +1,5 @@
-//! The index, alias or data stream that is loaded into. Each function takes its name as a path segment.
+//! The index, alias or data stream that is loaded into. Each function takes its name as a path
+//! segment.
 
 use crate::answer::{entries, number, text};
 use crate::api::{Api, segment};
@@ -31,15 +32,25 @@ pub(super) struct Indices {
 
 impl Indices {
     pub(super) async fn behind(api: &Api, index: &str) -> Self {
-        let read = async |what: &str| api.get(&format!("/{index}/{what}")).await.unwrap_or_default();
+        let read = async |what: &str| {
+            api.get(&format!("/{index}/{what}"))
+                .await
+                .unwrap_or_default()
+        };
         let mappings = read("_mapping").await;
         let settings = read("_settings?flat_settings=true").await;
         let aliases = read("_alias").await;
-        let setting = |key: &str| entries(&settings).map(|(_, found)| text(&found["settings"][key]).to_owned()).collect::<Vec<_>>();
-        let is_stream =
-            entries(&mappings).any(|(name, found)| name != index && found["mappings"]["_data_stream_timestamp"]["enabled"] == true);
+        let setting = |key: &str| {
+            entries(&settings)
+                .map(|(_, found)| text(&found["settings"][key]).to_owned())
+                .collect::<Vec<_>>()
+        };
+        let is_stream = entries(&mappings).any(|(name, found)| {
+            name != index && found["mappings"]["_data_stream_timestamp"]["enabled"] == true
+        });
         let routing = |(name, found): (&str, &Value)| {
-            let (_, alias) = entries(&found["aliases"]).find(|(alias, _)| segment(alias) == index)?;
+            let (_, alias) =
+                entries(&found["aliases"]).find(|(alias, _)| segment(alias) == index)?;
             Some((name.to_owned(), alias["index_routing"].as_str()?.to_owned()))
         };
         let is_append_only = setting(APPEND_ONLY.key).iter().any(|value| value == "true");
@@ -56,7 +67,9 @@ impl Indices {
 /// The mapping of the newest index behind a name; `None` if there is no index.
 pub(super) async fn existing_mapping(api: &Api, index: &str) -> Result<Option<Value>> {
     match api.get(&format!("/{index}/_mapping")).await {
-        Ok(found) => Ok(entries(&found).max_by_key(|(name, _)| *name).map(|(_, index)| index["mappings"].clone())),
+        Ok(found) => Ok(entries(&found)
+            .max_by_key(|(name, _)| *name)
+            .map(|(_, index)| index["mappings"].clone())),
         Err(error) if error.status() == 404 => Ok(None),
         Err(error) => Err(error),
     }
@@ -64,8 +77,16 @@ pub(super) async fn existing_mapping(api: &Api, index: &str) -> Result<Option<Va
 
 /// What templates would give a new index, as far as the user may know.
 pub(super) async fn template_mapping(api: &Api, index: &str) -> Value {
-    let simulated = api.call("POST", &format!("/_index_template/_simulate_index/{index}"), None).await;
-    simulated.map(|simulated| simulated["template"]["mappings"].clone()).unwrap_or_default()
+    let simulated = api
+        .call(
+            "POST",
+            &format!("/_index_template/_simulate_index/{index}"),
+            None,
+        )
+        .await;
+    simulated
+        .map(|simulated| simulated["template"]["mappings"].clone())
+        .unwrap_or_default()
 }
 
 /// How many documents a search finds; `None` unless every shard has answered.
@@ -87,22 +108,35 @@ async fn count_at(api: &Api, path: &str) -> Option<u64> {
     found["count"].as_u64()
 }
 
-/// Returns whether it has worked. A user who may write but not refresh sees the documents a second later.
+/// Returns whether it has worked. A user who may write but not refresh sees the documents a second
+/// later.
 pub(super) async fn refresh(api: &Api, index: &str) -> bool {
-    api.call("POST", &format!("/{index}/_refresh"), None).await.is_ok_and(|refreshed| refreshed["_shards"]["failed"] == 0)
+    api.call("POST", &format!("/{index}/_refresh"), None)
+        .await
+        .is_ok_and(|refreshed| refreshed["_shards"]["failed"] == 0)
 }
 
 pub(super) async fn create(api: &Api, index: &str, plan: &Plan) -> Result<Created> {
-    let body = Value::from_iter([("settings", Value::from(plan.settings.clone())), ("mappings", plan.mappings.clone())]);
-    let Err(error) = api.call("PUT", &format!("/{index}"), Some(&body)).await else { return Ok(Created::Index) };
+    let body = Value::from_iter([
+        ("settings", Value::from(plan.settings.clone())),
+        ("mappings", plan.mappings.clone()),
+    ]);
+    let Err(error) = api.call("PUT", &format!("/{index}"), Some(&body)).await else {
+        return Ok(Created::Index);
+    };
     // A template may keep the name for a data stream.
-    api.call("PUT", &format!("/_data_stream/{index}"), None).await.map_err(|_| error)?;
-    add_fields(api, index, plan).await.map(|()| Created::DataStream)
+    api.call("PUT", &format!("/_data_stream/{index}"), None)
+        .await
+        .map_err(|_| error)?;
+    add_fields(api, index, plan)
+        .await
+        .map(|()| Created::DataStream)
 }
 
 pub(super) async fn add_fields(api: &Api, index: &str, plan: &Plan) -> Result<()> {
     if entries(&plan.mappings["properties"]).next().is_some() {
-        api.call("PUT", &format!("/{index}/_mapping"), Some(&plan.mappings)).await?;
+        api.call("PUT", &format!("/{index}/_mapping"), Some(&plan.mappings))
+            .await?;
     }
     Ok(())
 }

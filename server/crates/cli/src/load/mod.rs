@@ -52,7 +52,8 @@ pub struct Arguments {
     /// Leave out the rows that an earlier load of the same content has stored, which is the default
     #[arg(long, conflicts_with = "again")]
     once: bool,
-    /// Delete what a load has added before it ended early; it has left the journal in its working directory
+    /// Delete what a load has added before it ended early; it has left the journal in its working
+    /// directory
     #[arg(long, value_name = "JOURNAL", conflicts_with = "files")]
     undo: Option<PathBuf>,
     /// The memory at which the command stops
@@ -68,33 +69,64 @@ pub struct Arguments {
 }
 
 pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
-    let runs_at = if arguments.dry_run { RunsAt::Either } else { RunsAt::WriterOf(&arguments.index) };
+    let runs_at = if arguments.dry_run {
+        RunsAt::Either
+    } else {
+        RunsAt::WriterOf(&arguments.index)
+    };
     let api = leader::api(&arguments.target, runs_at).await?;
     let began = clock::now();
     let index = segment(&arguments.index);
     if arguments.index.contains(['*', ',']) {
-        return Err(Error::illegal_argument("files are loaded into one index, not into a pattern or a list"));
+        return Err(Error::illegal_argument(
+            "files are loaded into one index, not into a pattern or a list",
+        ));
     }
     if let Some(journal) = &arguments.undo {
-        let consent = Consent { dry_run: arguments.dry_run, yes: arguments.yes };
+        let consent = Consent {
+            dry_run: arguments.dry_run,
+            yes: arguments.yes,
+        };
         return Box::pin(undo::run(&api, &arguments.index, journal, &consent, output)).await;
     }
     let existing = existing_mapping(&api, &index, arguments).await?;
     if let Some(path) = &arguments.refused {
         refused::check_path(path, &arguments.files)?;
     }
-    let sources: Vec<Source> = arguments.files.iter().map(|path| Source::open(path)).collect::<Result<_>>()?;
-    let expected = if existing.is_some() { Value::Null } else { destination::template_mapping(&api, &index).await };
-    let destination = Destination { mapping: existing.as_ref().unwrap_or(&expected), exists: existing.is_some() };
-    let mut plan = Plan::new(&survey(&sources, arguments, destination.mapping)?, &arguments.options, destination)?;
+    let sources: Vec<Source> = arguments
+        .files
+        .iter()
+        .map(|path| Source::open(path))
+        .collect::<Result<_>>()?;
+    let expected = if existing.is_some() {
+        Value::Null
+    } else {
+        destination::template_mapping(&api, &index).await
+    };
+    let destination = Destination {
+        mapping: existing.as_ref().unwrap_or(&expected),
+        exists: existing.is_some(),
+    };
+    let mut plan = Plan::new(
+        &survey(&sources, arguments, destination.mapping)?,
+        &arguments.options,
+        destination,
+    )?;
     let mut page = preview::page_of(&plan);
     if let Some(count @ 1..) = destination::count(&api, &index).await {
-        page.line(&format!("{} has {} already; the rows are added.", arguments.index, counted(count, "document")));
+        page.line(&format!(
+            "{} has {} already; the rows are added.",
+            arguments.index,
+            counted(count, "document")
+        ));
     }
     output.tell(&page);
     if !plan.questions.is_empty() {
         let questions: Vec<String> = plan.questions.iter().map(asked).collect();
-        return Err(Error::illegal_argument(format!("nothing was loaded. {}", questions.join("\n"))));
+        return Err(Error::illegal_argument(format!(
+            "nothing was loaded. {}",
+            questions.join("\n")
+        )));
     }
     let mut result = json!({"index": arguments.index, "dry_run": arguments.dry_run, "files": plan.files, "mappings": plan.mappings});
     result["warnings"] = plan.warnings.iter().map(asked).collect();
@@ -108,28 +140,55 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     }
     limits::bound_load(arguments.max_memory);
     let is_stopped = Cell::new(false);
-    let mut sender = Box::pin(prepare(&api, &index, arguments, &plan, destination, &is_stopped)).await?;
+    let mut sender = Box::pin(prepare(
+        &api,
+        &index,
+        arguments,
+        &plan,
+        destination,
+        &is_stopped,
+    ))
+    .await?;
     let conversions = std::mem::take(&mut plan.conversions);
     let mut malformed = None;
     let loading = Box::pin(async {
         // The shards of a new index may not answer yet.
-        let before = if destination.exists { destination::count_malformed(&api, &index).await } else { Some(0) };
-        Box::pin(load_all(&sources, conversions, &arguments.options, &mut sender)).await?;
+        let before = if destination.exists {
+            destination::count_malformed(&api, &index).await
+        } else {
+            Some(0)
+        };
+        Box::pin(load_all(
+            &sources,
+            conversions,
+            &arguments.options,
+            &mut sender,
+        ))
+        .await?;
         destination::refresh(&api, &index).await;
-        malformed = destination::count_malformed(&api, &index).await.zip(before).map(|(after, before)| after.saturating_sub(before));
+        malformed = destination::count_malformed(&api, &index)
+            .await
+            .zip(before)
+            .map(|(after, before)| after.saturating_sub(before));
         Ok::<(), Error>(())
     });
     let mut interruption = Interruption::listen()?;
     if let Err(error) = until_interrupted(loading, &mut interruption, &is_stopped).await {
         let error = ended_early(&error, &api, arguments, &mut sender);
-        let Some(code) = interruption.exit_code() else { return Err(error) };
+        let Some(code) = interruption.exit_code() else {
+            return Err(error);
+        };
         complain(&error.to_string());
         return Ok(code);
     }
     sender.journal.remove();
     let mut page = Page::default();
     let took = seconds((clock::now() - began).as_secs_f64().ceil());
-    page.line(&format!("{} loaded into {} in {took}", counted(sender.loaded(), "row"), arguments.index));
+    page.line(&format!(
+        "{} loaded into {} in {took}",
+        counted(sender.loaded(), "row"),
+        arguments.index
+    ));
     sender.describe_replacements(&mut page);
     if let Some(count @ 1..) = malformed {
         let documents = counted(count, "document");
@@ -138,20 +197,39 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
             &format!("{documents} with a malformed value that is stored, but not indexed; search for _exists_:_ignored"),
         );
     }
-    let changed: u64 = plan.files.iter().flat_map(|file| &file.changes).map(|change| change.count).sum();
+    let changed: u64 = plan
+        .files
+        .iter()
+        .flat_map(|file| &file.changes)
+        .map(|change| change.count)
+        .sum();
     if changed > 0 {
-        page.line(&format!("{} of values, as listed above", counted(changed, "change")));
+        page.line(&format!(
+            "{} of values, as listed above",
+            counted(changed, "change")
+        ));
     }
     describe_skipped(&plan, &mut page);
-    sender.refused.describe(&plan, &arguments.options, &mut page);
+    sender
+        .refused
+        .describe(&plan, &arguments.options, &mut page);
     if sender.refused.is_at_field_limit {
         page.line(&Box::pin(limits::field_limit_advice(&api, &index, &plan)).await);
     }
     count_warnings(&plan, &mut page);
     (result["loaded"], result["refused"]) = (json!(sender.loaded()), json!(sender.refused.count));
     result["already_loaded"] = sender.present.into();
-    (result["replaced"], result["overwritten"]) = (sender.replacements.rows.into(), sender.replacements.documents.into());
-    result["skipped"] = plan.files.iter().flat_map(|file| &file.skipped).map(|skipped| skipped.count).sum::<u64>().into();
+    (result["replaced"], result["overwritten"]) = (
+        sender.replacements.rows.into(),
+        sender.replacements.documents.into(),
+    );
+    result["skipped"] = plan
+        .files
+        .iter()
+        .flat_map(|file| &file.skipped)
+        .map(|skipped| skipped.count)
+        .sum::<u64>()
+        .into();
     (result["dropped"], result["unchanged"]) = (sender.dropped.into(), sender.unchanged.into());
     result["malformed"] = malformed.into();
     result["changed"] = changed.into();
@@ -161,15 +239,24 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     Ok(failure_if(sender.refused.count > 0))
 }
 
-/// Returns the mapping of the index if it exists. Refuses the name of a file, which is what `tandem load *.csv` passes.
+/// Returns the mapping of the index if it exists. Refuses the name of a file, which is what
+/// `tandem load *.csv` passes.
 async fn existing_mapping(api: &Api, index: &str, arguments: &Arguments) -> Result<Option<Value>> {
     let name = &arguments.index;
     let path = Path::new(&arguments.index);
-    let is_like_the_files = path.extension().is_some() && arguments.files.iter().any(|file| file.extension() == path.extension());
+    let is_like_the_files = path.extension().is_some()
+        && arguments
+            .files
+            .iter()
+            .any(|file| file.extension() == path.extension());
     match destination::existing_mapping(api, index).await {
         // A script may have a file with the name of its index.
-        existing if !path.is_file() || (matches!(existing, Ok(Some(_))) && !is_like_the_files) => existing,
-        _ => Err(Error::illegal_argument(format!("[{name}] is a file, but the name of the index comes first: tandem load INDEX FILE…"))),
+        existing if !path.is_file() || (matches!(existing, Ok(Some(_))) && !is_like_the_files) => {
+            existing
+        }
+        _ => Err(Error::illegal_argument(format!(
+            "[{name}] is a file, but the name of the index comes first: tandem load INDEX FILE…"
+        ))),
     }
 }
 
@@ -197,14 +284,22 @@ fn survey(sources: &[Source], arguments: &Arguments, mapping: &Value) -> Result<
 
 fn describe_skipped(plan: &Plan, page: &mut Page) {
     for file in &plan.files {
-        file.skipped_in_words.iter().for_each(|words| page.line(&format!("{}: {words}", file.name)));
+        file.skipped_in_words
+            .iter()
+            .for_each(|words| page.line(&format!("{}: {words}", file.name)));
     }
 }
 
 /// The warnings themselves may have scrolled away.
 fn count_warnings(plan: &Plan, page: &mut Page) {
     if !plan.warnings.is_empty() {
-        page.toned(Tone::Warning, &format!("{}, as listed above", counted(plan.warnings.len() as u64, "warning")));
+        page.toned(
+            Tone::Warning,
+            &format!(
+                "{}, as listed above",
+                counted(plan.warnings.len() as u64, "warning")
+            ),
+        );
     }
 }
 
@@ -218,14 +313,20 @@ async fn prepare<'a>(
     is_stopped: &'a Cell<bool>,
 ) -> Result<Sender<'a>> {
     let mapped = if exists {
-        destination::add_fields(api, index, plan).await.map(|()| None)
+        destination::add_fields(api, index, plan)
+            .await
+            .map(|()| None)
     } else {
         destination::create(api, index, plan).await.map(Some)
     };
     let created = match mapped {
         Err(error) if limits::is_field_limit(&error.to_string()) => {
             let advice = limits::field_limit_advice(api, index, plan).await;
-            return Err(Error::named(error.type_name(), error.status(), format!("{error}\n{advice}")));
+            return Err(Error::named(
+                error.type_name(),
+                error.status(),
+                format!("{error}\n{advice}"),
+            ));
         }
         mapped => mapped?,
     };
@@ -233,14 +334,33 @@ async fn prepare<'a>(
     if indices.are_several {
         destination::refresh(api, index).await;
     }
-    let fingerprints: Vec<&str> = plan.files.iter().map(|file| file.fingerprint.as_str()).collect();
+    let fingerprints: Vec<&str> = plan
+        .files
+        .iter()
+        .map(|file| file.fingerprint.as_str())
+        .collect();
     let journal = Journal::open(&arguments.index, &fingerprints, &indices.uuids, created);
-    let pipeline = arguments.pipeline.as_deref().or(plan.is_export.then_some("_none"));
-    Ok(Sender::new(api, (index, indices), pipeline, RefusedRows::new(arguments.refused.clone(), &arguments.index), journal, is_stopped))
+    let pipeline = arguments
+        .pipeline
+        .as_deref()
+        .or(plan.is_export.then_some("_none"));
+    Ok(Sender::new(
+        api,
+        (index, indices),
+        pipeline,
+        RefusedRows::new(arguments.refused.clone(), &arguments.index),
+        journal,
+        is_stopped,
+    ))
 }
 
-/// The first Ctrl-C lets the request that is under way finish, so that the journal has its answer. The second ends the work at once.
-async fn until_interrupted(work: impl Future<Output = Result<()>>, interruption: &mut Interruption, is_stopped: &Cell<bool>) -> Result<()> {
+/// The first Ctrl-C lets the request that is under way finish, so that the journal has its answer.
+/// The second ends the work at once.
+async fn until_interrupted(
+    work: impl Future<Output = Result<()>>,
+    interruption: &mut Interruption,
+    is_stopped: &Cell<bool>,
+) -> Result<()> {
     let twice = async {
         interruption.arrives().await;
         is_stopped.set(true);
@@ -248,7 +368,13 @@ async fn until_interrupted(work: impl Future<Output = Result<()>>, interruption:
         interruption.arrives().await
     };
     let done = tokio::select! { biased; error = twice => Err(error), done = work => done };
-    if done.is_ok() && is_stopped.get() { Err(Error::illegal_argument("interrupted, but all rows had been sent")) } else { done }
+    if done.is_ok() && is_stopped.get() {
+        Err(Error::illegal_argument(
+            "interrupted, but all rows had been sent",
+        ))
+    } else {
+        done
+    }
 }
 
 /// Adds to an error how far the load has come, and how to go on or back.
@@ -265,17 +391,29 @@ fn ended_early(error: &Error, api: &Api, arguments: &Arguments, sender: &mut Sen
             obstacle = "the index is append-only";
             sender.journal.remove();
         }
-        lines.push(sender.journal.path().map_or(format!("It cannot be undone: {obstacle}."), |path| {
-            let words = format!("load {} --undo {}", quoted(&arguments.index), quoted(&path.display().to_string()));
-            format!("To undo it: {}", api.command(&words))
-        }));
+        lines.push(sender.journal.path().map_or(
+            format!("It cannot be undone: {obstacle}."),
+            |path| {
+                let words = format!(
+                    "load {} --undo {}",
+                    quoted(&arguments.index),
+                    quoted(&path.display().to_string())
+                );
+                format!("To undo it: {}", api.command(&words))
+            },
+        ));
     } else {
         sender.journal.remove();
     }
     Error::named(error.type_name(), error.status(), lines.join("\n"))
 }
 
-async fn load_all(sources: &[Source], conversions: Vec<Conversion>, options: &Options, sender: &mut Sender<'_>) -> Result<()> {
+async fn load_all(
+    sources: &[Source],
+    conversions: Vec<Conversion>,
+    options: &Options,
+    sender: &mut Sender<'_>,
+) -> Result<()> {
     let mut progress = Progress::new("loading");
     let total = sources.iter().map(Source::length).sum();
     let mut done = 0;
@@ -295,19 +433,26 @@ async fn load(
     sender: &mut Sender<'_>,
     report: &mut dyn FnMut(u64),
 ) -> Result<()> {
-    let mut reading: (Chunks, Conversion, Options) = (source.chunks()?, conversion, options.clone());
+    let mut reading: (Chunks, Conversion, Options) =
+        (source.chunks()?, conversion, options.clone());
     let mut batch = Batch::default();
     loop {
         let position = reading.0.position();
         let converting = blocking::run(move || {
             let (chunks, conversion, options) = &mut reading;
-            let batch = chunks.next_chunk()?.map(|(chunk, is_last)| conversion.read(&chunk, is_last, options)).transpose()?;
+            let batch = chunks
+                .next_chunk()?
+                .map(|(chunk, is_last)| conversion.read(&chunk, is_last, options))
+                .transpose()?;
             Ok((reading, batch))
         });
-        let (converted, sent) = tokio::join!(converting, Box::pin(sender.send(source.name(), batch)));
+        let (converted, sent) =
+            tokio::join!(converting, Box::pin(sender.send(source.name(), batch)));
         sent?;
         report(position);
-        let (rest, Some(next)) = converted? else { return Ok(()) };
+        let (rest, Some(next)) = converted? else {
+            return Ok(());
+        };
         (reading, batch) = (rest, next);
     }
 }

@@ -1,4 +1,5 @@
-//! Sends batches as bulk requests. Only what the server has said it did not take is sent again, so no row is stored twice.
+//! Sends batches as bulk requests. Only what the server has said it did not take is sent again, so
+//! no row is stored twice.
 
 use super::destination::Indices;
 use super::journal::{Entry, Journal, Key, Version};
@@ -50,8 +51,12 @@ pub(super) struct Outcome {
 
 /// Reads the answer to a bulk request of `count` items.
 pub(super) fn outcomes_of(response: &[u8], count: usize) -> Result<Vec<Outcome>> {
-    let response = serde_json::from_slice::<Response>(response).ok().filter(|response| response.items.len() == count);
-    let items = response.ok_or_else(|| Error::parse("the answer is not that of a bulk request"))?.items;
+    let response = serde_json::from_slice::<Response>(response)
+        .ok()
+        .filter(|response| response.items.len() == count);
+    let items = response
+        .ok_or_else(|| Error::parse("the answer is not that of a bulk request"))?
+        .items;
     Ok(items.into_iter().flat_map(HashMap::into_values).collect())
 }
 
@@ -88,7 +93,10 @@ impl<'a> Sender<'a> {
         journal: Journal,
         is_stopped: &'a Cell<bool>,
     ) -> Self {
-        let path = format!("/{index}/_bulk{}", pipeline.map_or(String::new(), |id| format!("?pipeline={}", segment(id))));
+        let path = format!(
+            "/{index}/_bulk{}",
+            pipeline.map_or(String::new(), |id| format!("?pipeline={}", segment(id)))
+        );
         let replacements = Replacements::default();
         Self {
             api,
@@ -114,64 +122,131 @@ impl<'a> Sender<'a> {
     }
 
     pub(super) fn describe_replacements(&self, page: &mut Page) {
-        let Replacements { rows, first, documents, .. } = &self.replacements;
+        let Replacements {
+            rows,
+            first,
+            documents,
+            ..
+        } = &self.replacements;
         if *rows > 0 {
-            page.toned(Tone::Warning, &format!("{} replaced by a later row with the same id", counted(*rows, "row")));
-            first.iter().for_each(|(id, line, later)| page.line(&format!("  {id}: line {line} by line {later}")));
+            page.toned(
+                Tone::Warning,
+                &format!(
+                    "{} replaced by a later row with the same id",
+                    counted(*rows, "row")
+                ),
+            );
+            first.iter().for_each(|(id, line, later)| {
+                page.line(&format!("  {id}: line {line} by line {later}"))
+            });
         }
         if self.present > 0 {
             let rows = counted(self.present, "row");
             page.toned(Tone::Warning, &format!("{rows} already there from a load of the same content, and not added again; see --again"));
         }
         if let Some(first) = &self.first_dropped {
-            page.toned(Tone::Warning, &format!("{} dropped by an ingest pipeline, the first in {first}", counted(self.dropped, "row")));
+            page.toned(
+                Tone::Warning,
+                &format!(
+                    "{} dropped by an ingest pipeline, the first in {first}",
+                    counted(self.dropped, "row")
+                ),
+            );
         }
         if self.unchanged > 0 {
-            page.line(&format!("{} without effect: nothing to change, or nothing to delete", counted(self.unchanged, "action")));
+            page.line(&format!(
+                "{} without effect: nothing to change, or nothing to delete",
+                counted(self.unchanged, "action")
+            ));
         }
         if *documents > 0 {
-            page.line(&format!("{} of the index overwritten", counted(*documents, "document")));
+            page.line(&format!(
+                "{} of the index overwritten",
+                counted(*documents, "document")
+            ));
         }
     }
 
-    pub(super) async fn send(&mut self, source: &str, Batch { mut items, mut refusals }: Batch) -> Result<()> {
+    pub(super) async fn send(
+        &mut self,
+        source: &str,
+        Batch {
+            mut items,
+            mut refusals,
+        }: Batch,
+    ) -> Result<()> {
         self.look_in_older_indices(&mut items).await;
         if self.indices.take_only_create {
-            let indexing = items.iter_mut().filter(|item| item.bulk.starts_with(INDEX_ACTION));
-            indexing.for_each(|item| item.bulk.replace_range(..INDEX_ACTION.len(), r#"{"create":"#));
+            let indexing = items
+                .iter_mut()
+                .filter(|item| item.bulk.starts_with(INDEX_ACTION));
+            indexing.for_each(|item| {
+                item.bulk
+                    .replace_range(..INDEX_ACTION.len(), r#"{"create":"#)
+            });
         }
-        let batch = items.first().zip(items.last()).map(|(first, last)| format!("lines {} to {} of {source}", first.line, last.line));
+        let batch = items
+            .first()
+            .zip(items.last())
+            .map(|(first, last)| format!("lines {} to {} of {source}", first.line, last.line));
         let mut parts = vec![items];
         let mut pauses = 0;
         while let Some(part) = parts.pop() {
-            let (Some(first), Some(last)) = (part.first(), part.last()) else { continue };
+            let (Some(first), Some(last)) = (part.first(), part.last()) else {
+                continue;
+            };
             let lines = format!("lines {} to {} of {source}", first.line, last.line);
-            if part.len() > 1 && part.iter().map(|item| item.bulk.len()).sum::<usize>() > REQUEST_BYTES_MAX {
+            if part.len() > 1
+                && part.iter().map(|item| item.bulk.len()).sum::<usize>() > REQUEST_BYTES_MAX
+            {
                 parts.extend(halves(part));
                 continue;
             }
-            let body = part.iter().map(|item| item.bulk.as_str()).collect::<String>().into_bytes();
+            let body = part
+                .iter()
+                .map(|item| item.bulk.as_str())
+                .collect::<String>()
+                .into_bytes();
             if self.is_stopped.get() {
-                let line = parts.iter().flatten().fold(first.line, |line, item| line.min(item.line));
+                let line = parts
+                    .iter()
+                    .flatten()
+                    .fold(first.line, |line, item| line.min(item.line));
                 self.place = format!(" It stopped before line {line} of {source}.");
                 return Err(Error::illegal_argument("interrupted"));
             }
-            self.place = batch.as_ref().map_or(String::new(), |lines| format!(" Of {lines} some may be loaded, and none after them."));
+            self.place = batch.as_ref().map_or(String::new(), |lines| {
+                format!(" Of {lines} some may be loaded, and none after them.")
+            });
             self.journal.add(&Entry::Sending(lines));
             let response = self.api.send("POST", &self.path, body).await;
-            if response.as_ref().is_err_and(|error| matches!(error.status(), 400 | 401 | 403 | 413 | 429)) {
-                self.journal.add(&Entry::Answered { added: Vec::new(), changed: Vec::new() });
+            if response
+                .as_ref()
+                .is_err_and(|error| matches!(error.status(), 400 | 401 | 403 | 413 | 429))
+            {
+                self.journal.add(&Entry::Answered {
+                    added: Vec::new(),
+                    changed: Vec::new(),
+                });
             }
             let busy = match response {
-                Ok(response) => self.record(source, part, &response.body, &mut refusals, &mut parts)?,
-                // One row can have the whole request refused, and a smaller request may fit. Halving finds out.
+                Ok(response) => {
+                    self.record(source, part, &response.body, &mut refusals, &mut parts)?
+                }
+                // One row can have the whole request refused, and a smaller request may fit.
+                // Halving finds out.
                 Err(error) if matches!(error.status(), 400 | 413 | 429) && part.len() > 1 => {
                     parts.extend(halves(part));
                     continue;
                 }
                 Err(error) if error.status() == 429 => part,
                 Err(error) if matches!(error.status(), 400 | 413) => {
-                    let refusal = |Item { line, row, .. }| Refusal { line, reason: error.to_string(), row, is_misfit: false };
+                    let refusal = |Item { line, row, .. }| Refusal {
+                        line,
+                        reason: error.to_string(),
+                        row,
+                        is_misfit: false,
+                    };
                     refusals.extend(part.into_iter().map(refusal));
                     continue;
                 }
@@ -179,7 +254,10 @@ impl<'a> Sender<'a> {
             };
             pauses = if busy.is_empty() { 0 } else { pauses + 1 };
             if pauses > BUSY_PAUSES_MAX {
-                return Err(Error::Rejected { reason: "the cluster keeps answering 429; `tandem doctor` may say why".to_owned() });
+                return Err(Error::Rejected {
+                    reason: "the cluster keeps answering 429; `tandem doctor` may say why"
+                        .to_owned(),
+                });
             } else if pauses > 0 {
                 clock::sleep(BUSY_PAUSE).await;
                 parts.push(busy);
@@ -189,21 +267,38 @@ impl<'a> Sender<'a> {
         self.refused.add(source, refusals)
     }
 
-    /// Finds the rows that an older index behind the name has, since the one that takes the writes would not notice them.
+    /// Finds the rows that an older index behind the name has, since the one that takes the writes
+    /// would not notice them.
     async fn look_in_older_indices(&mut self, items: &mut Vec<Item>) {
         if !self.indices.are_several {
             return;
         }
-        let path = format!("/{}/_search?search_pipeline=_none&allow_partial_search_results=false", self.index);
-        let ids = items.iter().filter_map(|item| item.row_id.as_deref()).collect::<Vec<_>>();
+        let path = format!(
+            "/{}/_search?search_pipeline=_none&allow_partial_search_results=false",
+            self.index
+        );
+        let ids = items
+            .iter()
+            .filter_map(|item| item.row_id.as_deref())
+            .collect::<Vec<_>>();
         let mut present = HashSet::new();
         for part in ids.chunks(IDS_PER_SEARCH) {
             let query = Value::from_iter([("ids", Value::from_iter([("values", part)]))]);
-            let search = Value::from_iter([("query", query), ("size", IDS_PER_SEARCH.into()), ("_source", false.into())]);
+            let search = Value::from_iter([
+                ("query", query),
+                ("size", IDS_PER_SEARCH.into()),
+                ("_source", false.into()),
+            ]);
             match self.api.call("POST", &path, Some(&search)).await {
-                Ok(found) => present.extend(answer::items(&found["hits"]["hits"]).iter().map(|hit| answer::text(&hit["_id"]).to_owned())),
+                Ok(found) => present.extend(
+                    answer::items(&found["hits"]["hits"])
+                        .iter()
+                        .map(|hit| answer::text(&hit["_id"]).to_owned()),
+                ),
                 Err(error) => {
-                    complain(&format!("rows that were loaded before the last rollover will not be recognised: {error}"));
+                    complain(&format!(
+                        "rows that were loaded before the last rollover will not be recognised: {error}"
+                    ));
                     self.indices.are_several = false;
                     break;
                 }
@@ -214,7 +309,8 @@ impl<'a> Sender<'a> {
         self.present += (count - items.len()) as u64;
     }
 
-    /// Counts the outcomes of a request, and returns the items that the server was too busy for. Those to be added again join `parts`.
+    /// Counts the outcomes of a request, and returns the items that the server was too busy for.
+    /// Those to be added again join `parts`.
     fn record(
         &mut self,
         source: &str,
@@ -242,7 +338,8 @@ impl<'a> Sender<'a> {
             match &outcome.error {
                 None if outcome.result == "noop" && !item.bulk.starts_with(UPDATE_ACTION) => {
                     self.dropped += 1;
-                    self.first_dropped.get_or_insert_with(|| format!("line {} of {source}", item.line));
+                    self.first_dropped
+                        .get_or_insert_with(|| format!("line {} of {source}", item.line));
                 }
                 None => {
                     self.taken += 1;
@@ -257,11 +354,17 @@ impl<'a> Sender<'a> {
                 Some(_) if outcome.status == 429 => busy.push(item),
                 // The next rows would fare no better.
                 Some(error) if matches!(outcome.status, 401 | 403 | 503) => {
-                    failure = failure.or_else(|| Some(Error::named("exception", outcome.status, reason(error))));
+                    failure = failure
+                        .or_else(|| Some(Error::named("exception", outcome.status, reason(error))));
                 }
                 Some(error) => {
                     let is_misfit = error["type"] == "mapper_parsing_exception";
-                    refusals.push(Refusal { line: item.line, reason: reason(error), row: item.row, is_misfit });
+                    refusals.push(Refusal {
+                        line: item.line,
+                        reason: reason(error),
+                        row: item.row,
+                        is_misfit,
+                    });
                 }
             }
         }
@@ -274,17 +377,40 @@ impl<'a> Sender<'a> {
     fn write_of(&self, item: &Item, outcome: &Outcome) -> Option<(Key, Version)> {
         let index = outcome.index.clone()?;
         let version = (outcome.primary_term?, outcome.seq_no?);
-        let action = item.bulk.lines().next().filter(|action| action.contains("routing"));
-        let action: Value = action.and_then(|action| serde_json::from_str(action).ok()).unwrap_or_default();
-        let own = answer::entries(&action).find_map(|(_, metadata)| metadata.get("routing").filter(|routing| !routing.is_null()));
-        let of_alias = || self.indices.routings.iter().find(|(name, _)| *name == index).map(|(_, routing)| routing.clone());
-        let routing = own.map(|routing| routing.as_str().map_or_else(|| routing.to_string(), str::to_owned)).or_else(of_alias);
+        let action = item
+            .bulk
+            .lines()
+            .next()
+            .filter(|action| action.contains("routing"));
+        let action: Value = action
+            .and_then(|action| serde_json::from_str(action).ok())
+            .unwrap_or_default();
+        let own = answer::entries(&action)
+            .find_map(|(_, metadata)| metadata.get("routing").filter(|routing| !routing.is_null()));
+        let of_alias = || {
+            self.indices
+                .routings
+                .iter()
+                .find(|(name, _)| *name == index)
+                .map(|(_, routing)| routing.clone())
+        };
+        let routing = own
+            .map(|routing| {
+                routing
+                    .as_str()
+                    .map_or_else(|| routing.to_string(), str::to_owned)
+            })
+            .or_else(of_alias);
         Some(((index, outcome.id.clone()?, routing), version))
     }
 
     /// Says how far the load has come.
     pub(super) fn describe_end(&self) -> String {
-        format!("The load ended after {}.{}", counted(self.taken + self.present + self.dropped, "row"), self.place)
+        format!(
+            "The load ended after {}.{}",
+            counted(self.taken + self.present + self.dropped, "row"),
+            self.place
+        )
     }
 }
 

@@ -24,10 +24,22 @@ impl Source {
     /// A pipe is copied to a temporary file first.
     pub(super) fn open(path: &Path) -> Result<Source> {
         let is_input = path == Path::new("-");
-        let name = if is_input { "standard input".to_owned() } else { path.display().to_string() };
+        let name = if is_input {
+            "standard input".to_owned()
+        } else {
+            path.display().to_string()
+        };
         let open = || {
-            let file = if is_input { spooled(io::stdin().lock())? } else { OpenOptions::new().read(true).open(path)? };
-            let file = if file.metadata()?.is_file() { file } else { spooled(file)? };
+            let file = if is_input {
+                spooled(io::stdin().lock())?
+            } else {
+                OpenOptions::new().read(true).open(path)?
+            };
+            let file = if file.metadata()?.is_file() {
+                file
+            } else {
+                spooled(file)?
+            };
             Ok((file.metadata()?.len(), file))
         };
         let (length, file) = open().map_err(|error| unreadable(&name, &error))?;
@@ -50,8 +62,16 @@ impl Source {
             file.rewind()?;
             file.read_at(&mut magic, 0)?;
             let bytes = file.try_clone()?.take(self.length);
-            let reader: Box<dyn Read + Send> = if magic == [0x1f, 0x8b] { Box::new(MultiGzDecoder::new(bytes)) } else { Box::new(bytes) };
-            Ok(Chunks { name: self.name.clone(), file, reader: Some(reader) })
+            let reader: Box<dyn Read + Send> = if magic == [0x1f, 0x8b] {
+                Box::new(MultiGzDecoder::new(bytes))
+            } else {
+                Box::new(bytes)
+            };
+            Ok(Chunks {
+                name: self.name.clone(),
+                file,
+                reader: Some(reader),
+            })
         };
         open().map_err(|error| unreadable(&self.name, &error))
     }
@@ -73,11 +93,18 @@ pub(super) struct Chunks {
 impl Chunks {
     /// Returns the next chunk, and whether it is the last.
     pub(super) fn next_chunk(&mut self) -> Result<Option<(Vec<u8>, bool)>> {
-        let (Some(reader), mut chunk) = (&mut self.reader, Vec::new()) else { return Ok(None) };
-        reader.take(CHUNK_BYTES).read_to_end(&mut chunk).map_err(|error| match error.kind() {
-            io::ErrorKind::UnexpectedEof => Error::illegal_argument(format!("{}: the gzip file is cut off", self.name)),
-            _ => unreadable(&self.name, &error),
-        })?;
+        let (Some(reader), mut chunk) = (&mut self.reader, Vec::new()) else {
+            return Ok(None);
+        };
+        reader
+            .take(CHUNK_BYTES)
+            .read_to_end(&mut chunk)
+            .map_err(|error| match error.kind() {
+                io::ErrorKind::UnexpectedEof => {
+                    Error::illegal_argument(format!("{}: the gzip file is cut off", self.name))
+                }
+                _ => unreadable(&self.name, &error),
+            })?;
         let is_last = (chunk.len() as u64) < CHUNK_BYTES;
         if is_last {
             self.reader = None;

@@ -14,7 +14,8 @@ pub(super) struct Clusters {
     /// The context or the URL of the cluster that has the data and takes the writes
     #[arg(value_name = "LEADER")]
     leader: String,
-    /// That of the cluster that is to stand by, which gives up its own data; may be left out with --archive
+    /// That of the cluster that is to stand by, which gives up its own data; may be left out with
+    /// --archive
     #[arg(value_name = "STANDBY", required_unless_present = "archive")]
     standby: Option<String>,
     /// The context or the URL of a third cluster, whose vote lets the standby take over by itself
@@ -49,7 +50,8 @@ pub(super) struct Clusters {
     /// As --password-file
     #[arg(long, value_name = "FILE", help_heading = EACH)]
     leader_password_file: Option<PathBuf>,
-    /// The transport addresses at which the other clusters reach it; default: those that its nodes publish
+    /// The transport addresses at which the other clusters reach it; default: those that its nodes
+    /// publish
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', help_heading = EACH)]
     leader_seeds: Vec<String>,
 
@@ -103,20 +105,49 @@ impl Clusters {
         let standby = self.standby.as_ref();
         let witness = self.witness.as_ref();
         let each = [
-            (leader, &self.leader_data, &self.leader_cacert, &self.leader_user, &self.leader_password_file, &self.leader_seeds),
-            (standby, &self.standby_data, &self.standby_cacert, &self.standby_user, &self.standby_password_file, &self.standby_seeds),
-            (witness, &self.witness_data, &self.witness_cacert, &self.witness_user, &self.witness_password_file, &self.witness_seeds),
+            (
+                leader,
+                &self.leader_data,
+                &self.leader_cacert,
+                &self.leader_user,
+                &self.leader_password_file,
+                &self.leader_seeds,
+            ),
+            (
+                standby,
+                &self.standby_data,
+                &self.standby_cacert,
+                &self.standby_user,
+                &self.standby_password_file,
+                &self.standby_seeds,
+            ),
+            (
+                witness,
+                &self.witness_data,
+                &self.witness_cacert,
+                &self.witness_user,
+                &self.witness_password_file,
+                &self.witness_seeds,
+            ),
         ];
         let mut clusters = Vec::new();
         for (url, data, cacert, user, password_file, seeds) in each {
             let Some(url) = url else { continue };
             // A password in the common --user must not win over a cluster's own file.
             let common_user = match password_file {
-                Some(_) => self.user.as_deref().and_then(|user| user.split(':').next()).map(str::to_owned),
+                Some(_) => self
+                    .user
+                    .as_deref()
+                    .and_then(|user| user.split(':').next())
+                    .map(str::to_owned),
                 None => self.user.clone(),
             };
             // A data folder has its own CA.
-            let common_cacert = if data.is_none() { self.cacert.clone() } else { None };
+            let common_cacert = if data.is_none() {
+                self.cacert.clone()
+            } else {
+                None
+            };
             let target = Target {
                 cacert: cacert.clone().or(common_cacert),
                 user: user.clone().or(common_user),
@@ -128,13 +159,20 @@ impl Clusters {
             };
             let api = target.api()?;
             let (http_address, _) = crate::client::split_url(api.url())?;
-            // A node cannot tell this through TLS before it is trusted. A proxy on port 443 may serve both protocols.
-            if api.url().starts_with("https://") && seeds.contains(&http_address) && !http_address.ends_with(":443") {
+            // A node cannot tell this through TLS before it is trusted. A proxy on port 443 may
+            // serve both protocols.
+            if api.url().starts_with("https://")
+                && seeds.contains(&http_address)
+                && !http_address.ends_with(":443")
+            {
                 return Err(Error::illegal_argument(format!(
                     "the seed {http_address} is an HTTP port; give the transport port, by default 9300"
                 )));
             }
-            clusters.push(Cluster { api, seeds: seeds.clone() });
+            clusters.push(Cluster {
+                api,
+                seeds: seeds.clone(),
+            });
         }
         Ok(clusters)
     }

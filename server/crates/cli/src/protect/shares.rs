@@ -1,4 +1,5 @@
-//! Carries the introductions between the clusters, and lets each plan and do its share. The clusters decide what that is.
+//! Carries the introductions between the clusters, and lets each plan and do its share. The
+//! clusters decide what that is.
 
 use super::Cluster;
 use crate::api::Api;
@@ -41,16 +42,23 @@ pub(crate) async fn introductions(clusters: &[Cluster]) -> Result<Vec<Introducti
                 found.push(introduction);
             }
             Err(error) if error.status() == 401 => {
-                failures.push(format!("the {role}: {error}, or --{role}-password-file and --{role}-data"));
+                failures.push(format!(
+                    "the {role}: {error}, or --{role}-password-file and --{role}-data"
+                ));
             }
-            Err(error) if !error.is(ErrorKind::UnknownRoute) && error.status() != 405 => failures.push(format!("the {role}: {error}")),
+            Err(error) if !error.is(ErrorKind::UnknownRoute) && error.status() != 405 => {
+                failures.push(format!("the {role}: {error}"))
+            }
             Err(_) => failures.push(format!("the {role}: {} is not Tandem", cluster.api.url())),
         }
     }
     if failures.is_empty() {
         Ok(found)
     } else {
-        Err(Error::illegal_argument(format!("not every cluster can be asked\n  {}", failures.join("\n  "))))
+        Err(Error::illegal_argument(format!(
+            "not every cluster can be asked\n  {}",
+            failures.join("\n  ")
+        )))
     }
 }
 
@@ -68,7 +76,12 @@ impl Share {
 
     /// The end of the pair's maintenance window.
     pub(super) async fn maintenance_until(&self) -> Option<String> {
-        self.api.read::<ProtectionStatus>(&format!("{PATH}/_status")).await.ok()?.failover.maintenance_until
+        self.api
+            .read::<ProtectionStatus>(&format!("{PATH}/_status"))
+            .await
+            .ok()?
+            .failover
+            .maintenance_until
     }
 }
 
@@ -90,18 +103,33 @@ pub(crate) struct Shares {
 
 impl Shares {
     /// Asks each cluster for its plan. Changes nothing.
-    pub(crate) async fn plan(clusters: &[Cluster], introductions: Vec<IntroductionJson>, choices: &Choices) -> Result<Self> {
+    pub(crate) async fn plan(
+        clusters: &[Cluster],
+        introductions: Vec<IntroductionJson>,
+        choices: &Choices,
+    ) -> Result<Self> {
         let mut request = to_json(choices);
         for (field, introduction) in NAMED_AS.into_iter().zip(&introductions) {
             request[field] = to_json(introduction);
         }
         let mut all = Vec::new();
         for (cluster, introduction) in clusters.iter().zip(introductions) {
-            let plan = cluster.api.request("POST", &format!("{PATH}?dry_run=true"), Some(&request)).await?;
-            all.push(Share { api: cluster.api.clone(), introduction, plan });
+            let plan = cluster
+                .api
+                .request("POST", &format!("{PATH}?dry_run=true"), Some(&request))
+                .await?;
+            all.push(Share {
+                api: cluster.api.clone(),
+                introduction,
+                plan,
+            });
         }
         all.sort_by_key(|share| share.plan.role);
-        Ok(Self { request, all, accepts_data_loss: false })
+        Ok(Self {
+            request,
+            all,
+            accepts_data_loss: false,
+        })
     }
 
     /// One list of the plans of all clusters. What several of them say is listed once.
@@ -127,28 +155,45 @@ impl Shares {
     pub(crate) async fn apply(&self, done: impl Fn(&[String])) -> Result<()> {
         for share in self.all.iter().filter(|share| !share.plan.steps.is_empty()) {
             let stopped = |error: Error| {
-                let reason = format!("{}: {error}\nWhat is done stays done, and the same command goes on from there.", share.name());
+                let reason = format!(
+                    "{}: {error}\nWhat is done stays done, and the same command goes on from there.",
+                    share.name()
+                );
                 Error::illegal_argument(reason)
             };
             let mut request = self.request.clone();
             if self.accepts_data_loss && share.plan.needs_acceptance.is_some() {
                 request["accept_data_loss"] = true.into();
             }
-            let applied: ProtectionShareJson = share.api.request("POST", PATH, Some(&request)).await.map_err(stopped)?;
+            let applied: ProtectionShareJson = share
+                .api
+                .request("POST", PATH, Some(&request))
+                .await
+                .map_err(stopped)?;
             done(&applied.steps);
         }
         Ok(())
     }
 
-    /// Returns the two clusters in their present roles. When a pair without a leader is mended, either may win the election.
+    /// Returns the two clusters in their present roles. When a pair without a leader is mended,
+    /// either may win the election.
     pub(super) async fn leader_and_standby(&self) -> Result<(&Share, &Share)> {
         let leader = self.with_role(PairRole::Leader)?;
         let standby = self.with_role(PairRole::Standby)?;
-        let has_taken_over = standby.api.get(&format!("/_plugins/_replication/_group/{GROUP}/_leader")).await.is_ok();
-        Ok(if has_taken_over { (standby, leader) } else { (leader, standby) })
+        let has_taken_over = standby
+            .api
+            .get(&format!("/_plugins/_replication/_group/{GROUP}/_leader"))
+            .await
+            .is_ok();
+        Ok(if has_taken_over {
+            (standby, leader)
+        } else {
+            (leader, standby)
+        })
     }
 
-    /// Waits until the standby is ready for the loss of the leader. Returns why it is not when the time is up.
+    /// Waits until the standby is ready for the loss of the leader. Returns why it is not when the
+    /// time is up.
     pub(crate) async fn wait(&self, limit: Duration) -> Result<Vec<String>> {
         let deadline = clock::now() + limit;
         let mut progress = Progress::new("");
@@ -160,7 +205,9 @@ impl Shares {
                 return Ok(Vec::new());
             }
             let problems = problems(&readiness);
-            let Some(first) = problems.first() else { return Ok(problems) };
+            let Some(first) = problems.first() else {
+                return Ok(problems);
+            };
             if clock::now() >= deadline {
                 return Ok(problems);
             }
@@ -171,12 +218,22 @@ impl Shares {
     }
 }
 
-/// Returns what a response of `_readiness` has against the leader of the group. Nothing only if it says `ready`.
+/// Returns what a response of `_readiness` has against the leader of the group. Nothing only if it
+/// says `ready`.
 fn problems(readiness: &ReadinessJson) -> Vec<String> {
-    let Some(leader) = readiness.leaders.iter().find(|leader| leader.groups.iter().any(|group| group.group == GROUP)) else {
+    let Some(leader) = readiness
+        .leaders
+        .iter()
+        .find(|leader| leader.groups.iter().any(|group| group.group == GROUP))
+    else {
         return vec![format!("it does not follow the group {GROUP}")];
     };
-    let all = leader.groups.iter().map(|group| &group.findings).chain([&leader.findings]).flat_map(|findings| &findings.problems);
+    let all = leader
+        .groups
+        .iter()
+        .map(|group| &group.findings)
+        .chain([&leader.findings])
+        .flat_map(|findings| &findings.problems);
     let mut reasons: Vec<String> = all.map(|problem| problem.reason.clone()).collect();
     reasons.dedup();
     if reasons.is_empty() && !leader.findings.ready {
@@ -187,7 +244,17 @@ fn problems(readiness: &ReadinessJson) -> Vec<String> {
 
 /// Whether the only problem is that the standby would not take over by itself.
 fn lacks_only_failover(readiness: &ReadinessJson) -> bool {
-    let mut groups = readiness.leaders.iter().flat_map(|leader| &leader.groups).filter(|group| group.group == GROUP);
+    let mut groups = readiness
+        .leaders
+        .iter()
+        .flat_map(|leader| &leader.groups)
+        .filter(|group| group.group == GROUP);
     problems(readiness).len() == 1
-        && groups.any(|group| group.findings.problems.iter().any(|problem| ProblemKind::parse(&problem.kind) == ProblemKind::NoTakeover))
+        && groups.any(|group| {
+            group
+                .findings
+                .problems
+                .iter()
+                .any(|problem| ProblemKind::parse(&problem.kind) == ProblemKind::NoTakeover)
+        })
 }

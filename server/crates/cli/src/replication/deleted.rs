@@ -1,4 +1,5 @@
-//! `tandem dr undelete` for the indices and definitions that replication has deleted, while they can be restored.
+//! `tandem dr undelete` for the indices and definitions that replication has deleted, while they
+//! can be restored.
 
 use super::{API, Group, matches};
 use crate::api::{Api, segment};
@@ -34,7 +35,12 @@ pub(super) async fn fetch(api: &Api) -> Result<Vec<DeletedJson>> {
     Ok(list.deleted)
 }
 
-pub(super) async fn restore(api: &Api, all: &[DeletedJson], arguments: &Restore, output: Output) -> Result<()> {
+pub(super) async fn restore(
+    api: &Api,
+    all: &[DeletedJson],
+    arguments: &Restore,
+    output: Output,
+) -> Result<()> {
     let one = find(all, &arguments.id)?;
 
     let mut body = json!({"overwrite": arguments.overwrite});
@@ -48,14 +54,28 @@ pub(super) async fn restore(api: &Api, all: &[DeletedJson], arguments: &Restore,
         body["include_aliases"] = false.into();
     }
 
-    let restored: UndeletedJson = api.request("POST", &format!("{}/_restore", path(one)), Some(&body)).await?;
-    let outcome = if one.deletion == Some(true) { "deleted again" } else { "restored" };
-    output.print_line(&restored, &format!("{} is {outcome}", label(&restored.r#type, &restored.name)));
+    let restored: UndeletedJson = api
+        .request("POST", &format!("{}/_restore", path(one)), Some(&body))
+        .await?;
+    let outcome = if one.deletion == Some(true) {
+        "deleted again"
+    } else {
+        "restored"
+    };
+    output.print_line(
+        &restored,
+        &format!("{} is {outcome}", label(&restored.r#type, &restored.name)),
+    );
     Ok(())
 }
 
 /// Purges the entry with this id or name, or the indices that match it as a pattern.
-pub(super) async fn purge(api: &Api, wanted: &str, consent: &Consent, output: Output) -> Result<()> {
+pub(super) async fn purge(
+    api: &Api,
+    wanted: &str,
+    consent: &Consent,
+    output: Output,
+) -> Result<()> {
     let all = fetch(api).await?;
     // The name of a template or a role may contain a star.
     if wanted.contains('*') && all.iter().all(|one| one.name != wanted) {
@@ -81,19 +101,40 @@ fn path(one: &DeletedJson) -> String {
     format!("{API}/_deleted/{}", segment(&one.id))
 }
 
-/// Purges by id what the plan has shown. It spares the source of an unfinished copy, which a failover falls back to.
-async fn purge_matching(api: &Api, all: &[DeletedJson], pattern: &str, consent: &Consent, output: Output) -> Result<()> {
+/// Purges by id what the plan has shown. It spares the source of an unfinished copy, which a
+/// failover falls back to.
+async fn purge_matching(
+    api: &Api,
+    all: &[DeletedJson],
+    pattern: &str,
+    consent: &Consent,
+    output: Output,
+) -> Result<()> {
     let groups = Group::fetch_each(api, &Group::definitions(api).await?).await?;
-    let is_source = |name: &String| groups.iter().flat_map(Group::replacing).any(|(_, sources)| sources.contains(name));
-    let chosen = all.iter().filter(|one| one.index.is_some() && matches(pattern, &one.name) && !is_source(&one.name));
-    let chosen = DeletedListJson { deleted: chosen.cloned().collect() };
+    let is_source = |name: &String| {
+        groups
+            .iter()
+            .flat_map(Group::replacing)
+            .any(|(_, sources)| sources.contains(name))
+    };
+    let chosen = all
+        .iter()
+        .filter(|one| one.index.is_some() && matches(pattern, &one.name) && !is_source(&one.name));
+    let chosen = DeletedListJson {
+        deleted: chosen.cloned().collect(),
+    };
     if chosen.deleted.is_empty() {
         output.print_line(&chosen, "No deleted index that can be purged matches.");
         return Ok(());
     }
     let count = counted(chosen.deleted.len() as u64, "deleted index");
     let warnings = vec!["The documents may exist nowhere else.".to_owned()];
-    let plan = Plan { subject: table(&chosen.deleted), fields: to_json(&chosen), steps: vec![format!("Purge {count}.")], warnings };
+    let plan = Plan {
+        subject: table(&chosen.deleted),
+        fields: to_json(&chosen),
+        steps: vec![format!("Purge {count}.")],
+        warnings,
+    };
     if consent.is_given(&plan, output)? {
         for one in &chosen.deleted {
             // It may have expired since the plan.
@@ -110,10 +151,15 @@ async fn purge_matching(api: &Api, all: &[DeletedJson], pattern: &str, consent: 
 
 /// Finds an entry by its id, or by a name that only one has.
 fn find<'a>(all: &'a [DeletedJson], wanted: &str) -> Result<&'a DeletedJson> {
-    let found: Vec<&DeletedJson> = all.iter().filter(|one| one.id == wanted || one.name == wanted).collect();
+    let found: Vec<&DeletedJson> = all
+        .iter()
+        .filter(|one| one.id == wanted || one.name == wanted)
+        .collect();
     match found.as_slice() {
         [one] => Ok(one),
-        [] => Err(Error::ResourceNotFound { reason: format!("[{wanted}] is no deleted index or definition") }),
+        [] => Err(Error::ResourceNotFound {
+            reason: format!("[{wanted}] is no deleted index or definition"),
+        }),
         several => {
             let ids = listed(&several.iter().map(|one| &one.id).collect::<Vec<_>>());
             Err(Error::illegal_argument(format!(
@@ -129,18 +175,40 @@ fn label(kind: &str, name: &str) -> String {
 
 pub(super) fn table(all: &[DeletedJson]) -> Page {
     let row = |one: &DeletedJson| {
-        let size = one.index.as_ref().and_then(|index| index.size_in_bytes).map(format_bytes).unwrap_or_default();
-        let kind = if one.deletion == Some(true) { format!("deletion of {}", one.r#type) } else { one.r#type.clone() };
+        let size = one
+            .index
+            .as_ref()
+            .and_then(|index| index.size_in_bytes)
+            .map(format_bytes)
+            .unwrap_or_default();
+        let kind = if one.deletion == Some(true) {
+            format!("deletion of {}", one.r#type)
+        } else {
+            one.r#type.clone()
+        };
         (
             Tone::Plain,
-            vec![one.id.clone(), kind, one.name.clone(), size, one.deleted_at.clone(), one.expires_at.clone().unwrap_or_default()],
+            vec![
+                one.id.clone(),
+                kind,
+                one.name.clone(),
+                size,
+                one.deleted_at.clone(),
+                one.expires_at.clone().unwrap_or_default(),
+            ],
         )
     };
     let mut page = Page::default();
-    page.table(&["ID", "TYPE", "NAME", ">SIZE", "DELETED", "EXPIRES"], &all.iter().map(row).collect::<Vec<_>>());
+    page.table(
+        &["ID", "TYPE", "NAME", ">SIZE", "DELETED", "EXPIRES"],
+        &all.iter().map(row).collect::<Vec<_>>(),
+    );
     for one in all {
         if let Some(warning) = &one.warning {
-            page.toned(Tone::Warning, &format!("! {} ({}): {warning}", one.name, one.id));
+            page.toned(
+                Tone::Warning,
+                &format!("! {} ({}): {warning}", one.name, one.id),
+            );
         }
     }
     page

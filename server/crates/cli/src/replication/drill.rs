@@ -9,7 +9,9 @@ use std::process::ExitCode;
 use std::time::Duration;
 use tandem_api::problem::ProblemKind;
 use tandem_api::protection::PAIR_GROUP;
-use tandem_api::replication::{BranchActivityJson, DrillJson, DrillState, DrillsJson, WouldHaveLostJson};
+use tandem_api::replication::{
+    BranchActivityJson, DrillJson, DrillState, DrillsJson, WouldHaveLostJson,
+};
 use tandem_api::text::non_negative;
 use tandem_common::Result;
 use tandem_common::wording::group_label;
@@ -92,7 +94,11 @@ pub(crate) struct Terms {
 impl Terms {
     fn body(&self) -> Value {
         let time = |time: Duration| format!("{}ms", time.as_millis());
-        Value::from_iter([("prefix", self.prefix.clone()), ("ttl", time(self.ttl)), ("timeout", time(self.open_within))])
+        Value::from_iter([
+            ("prefix", self.prefix.clone()),
+            ("ttl", time(self.ttl)),
+            ("timeout", time(self.open_within)),
+        ])
     }
 }
 
@@ -108,7 +114,10 @@ impl Drill {
                 let mut page = report(&opened);
                 let end = api.command(&terms.group.end_command());
                 page.gap();
-                page.line(&format!("Point the test application at the names that begin with {}. Afterwards: {end}", terms.prefix));
+                page.line(&format!(
+                    "Point the test application at the names that begin with {}. Afterwards: {end}",
+                    terms.prefix
+                ));
                 page.toned(
                     Tone::Warning,
                     "Only indices are isolated. A standby forwards changes of templates and pipelines to its leader.",
@@ -116,11 +125,15 @@ impl Drill {
                 output.print(&opened, &page);
             }
             Drill::End(group) => {
-                let ended = api.request("DELETE", &Group::path(group.name(), "_rehearsal"), None).await?;
+                let ended = api
+                    .request("DELETE", &Group::path(group.name(), "_rehearsal"), None)
+                    .await?;
                 output.print(&ended, &report(&ended));
             }
             Drill::List => {
-                let all = api.request("GET", &format!("{API}/_rehearsals"), None).await?;
+                let all = api
+                    .request("GET", &format!("{API}/_rehearsals"), None)
+                    .await?;
                 output.print(&all, &overview(&all));
             }
             Drill::Report { id } => {
@@ -128,14 +141,32 @@ impl Drill {
                 output.print(&one, &report(&one));
                 return Ok(trouble_if(has_trouble(&one)));
             }
-            Drill::Forget { id } => output.print_line(&api.call("DELETE", &report_path(id), None).await?, "The report is deleted."),
-            Drill::Schedule { terms, cron, timezone } => {
+            Drill::Forget { id } => output.print_line(
+                &api.call("DELETE", &report_path(id), None).await?,
+                "The report is deleted.",
+            ),
+            Drill::Schedule {
+                terms,
+                cron,
+                timezone,
+            } => {
                 let mut body = terms.body();
-                body["schedule"]["cron"] = Value::from_iter([("expression", cron.as_str()), ("timezone", timezone.as_str())]);
-                output.print_line(&api.call("PUT", &schedule_path(terms.group.name()), Some(&body)).await?, "The schedule is set.");
+                body["schedule"]["cron"] = Value::from_iter([
+                    ("expression", cron.as_str()),
+                    ("timezone", timezone.as_str()),
+                ]);
+                output.print_line(
+                    &api.call("PUT", &schedule_path(terms.group.name()), Some(&body))
+                        .await?,
+                    "The schedule is set.",
+                );
             }
             Drill::Unschedule(group) => {
-                output.print_line(&api.call("DELETE", &schedule_path(group.name()), None).await?, "The schedule is deleted.");
+                output.print_line(
+                    &api.call("DELETE", &schedule_path(group.name()), None)
+                        .await?,
+                    "The schedule is deleted.",
+                );
             }
         }
         Ok(ExitCode::SUCCESS)
@@ -146,7 +177,10 @@ fn has_trouble(one: &DrillJson) -> bool {
     one.status == DrillState::Failed
         || is_unassessed(one)
         || one.would_have_lost.as_ref().is_some_and(|lost| !lost.ready)
-        || one.branch.as_ref().is_some_and(|branch| branch.left_out_count > 0)
+        || one
+            .branch
+            .as_ref()
+            .is_some_and(|branch| branch.left_out_count > 0)
 }
 
 /// Whether a rehearsal has ended before its readiness was known.
@@ -157,58 +191,110 @@ fn is_unassessed(one: &DrillJson) -> bool {
 fn overview(all: &DrillsJson) -> Page {
     let row = |one: &DrillJson| {
         let ended_at = one.ended_at.clone().unwrap_or_default();
-        let cells = vec![one.id.clone(), one.group.clone(), one.prefix.clone(), one.status.to_string(), one.started_at.clone(), ended_at];
-        (if has_trouble(one) { Tone::Warning } else { Tone::Plain }, cells)
+        let cells = vec![
+            one.id.clone(),
+            one.group.clone(),
+            one.prefix.clone(),
+            one.status.to_string(),
+            one.started_at.clone(),
+            ended_at,
+        ];
+        (
+            if has_trouble(one) {
+                Tone::Warning
+            } else {
+                Tone::Plain
+            },
+            cells,
+        )
     };
     let rows: Vec<_> = all.drills.iter().map(row).collect();
     let mut page = Page::default();
     if rows.is_empty() {
         page.line("There has been no drill.");
     } else {
-        super::group::add_table_with_groups(&mut page, &["ID", "GROUP", "PREFIX", "STATUS", "STARTED", "ENDED"], rows);
+        super::group::add_table_with_groups(
+            &mut page,
+            &["ID", "GROUP", "PREFIX", "STATUS", "STARTED", "ENDED"],
+            rows,
+        );
     }
     for one in &all.schedules {
-        page.line(&format!("The next drill of {} is at {}.", group_label(&one.group), one.next_at));
+        page.line(&format!(
+            "The next drill of {} is at {}.",
+            group_label(&one.group),
+            one.next_at
+        ));
     }
     page
 }
 
 fn report(one: &DrillJson) -> Page {
     let mut page = Page::default();
-    let by = one.user.as_deref().map(|user| format!(" by {user}")).unwrap_or_default();
+    let by = one
+        .user
+        .as_deref()
+        .map(|user| format!(" by {user}"))
+        .unwrap_or_default();
     let subject = group_label(&one.group);
-    page.line(&format!("Drill {} of {subject}, led by {}: {}", one.id, one.leader, one.status));
+    page.line(&format!(
+        "Drill {} of {subject}, led by {}: {}",
+        one.id, one.leader, one.status
+    ));
     page.line(&format!("Started at {}{by}.", one.started_at));
     if let Some(took) = one.opened_in_millis
         && let Some(branch) = &one.branch
     {
         let shards = counted(branch.shards as u64, "shard");
         let moment = &branch.moment_at;
-        page.line(&format!("The branch opened in {}, with {shards} as they were at {moment}.", millis(non_negative(took))));
+        page.line(&format!(
+            "The branch opened in {}, with {shards} as they were at {moment}.",
+            millis(non_negative(took))
+        ));
     }
     if let Some(at) = one.expires_at.as_deref() {
         page.line(&format!("It ends at {at}."));
     }
     if let Some(at) = one.ended_at.as_deref() {
-        page.line(&format!("Ended at {at}: {}.", one.reason.as_deref().unwrap_or("no reason is recorded")));
+        page.line(&format!(
+            "Ended at {at}: {}.",
+            one.reason.as_deref().unwrap_or("no reason is recorded")
+        ));
     }
     for (index, why) in one.branch.iter().flat_map(|branch| &branch.left_out) {
         page.toned(Tone::Warning, &format!("Left out: [{index}] {why}"));
     }
     if is_unassessed(one) {
-        page.toned(Tone::Warning, "What a failover would have lost is not known.");
+        page.toned(
+            Tone::Warning,
+            "What a failover would have lost is not known.",
+        );
     }
     if let Some(lost) = &one.would_have_lost {
         add_losses(&mut page, lost);
     }
     let row = |(index, counts): (&String, &BranchActivityJson)| {
-        let counts = [counts.writes, counts.refused_writes, counts.gets, counts.shard_searches].map(grouped);
-        (Tone::Plain, std::iter::once(index.to_owned()).chain(counts).collect::<Vec<_>>())
+        let counts = [
+            counts.writes,
+            counts.refused_writes,
+            counts.gets,
+            counts.shard_searches,
+        ]
+        .map(grouped);
+        (
+            Tone::Plain,
+            std::iter::once(index.to_owned())
+                .chain(counts)
+                .collect::<Vec<_>>(),
+        )
     };
     let rows: Vec<_> = one.tried.indices.iter().map(row).collect();
     if !rows.is_empty() {
         page.gap();
-        page.table(&["TRIED", ">WRITES", ">REFUSED", ">GETS", ">SHARD SEARCHES"], &rows);
+        page.table(
+            &["TRIED", ">WRITES", ">REFUSED", ">GETS", ">SHARD SEARCHES"],
+            &rows,
+        );
     }
     page
 }
@@ -217,17 +303,39 @@ fn add_losses(page: &mut Page, lost: &WouldHaveLostJson) {
     if !lost.acknowledged_writes {
         page.line("A failover would have lost no acknowledged write.");
     } else if !lost.leader_reachable {
-        page.toned(Tone::Warning, "The leader did not answer, so the loss is not known.");
+        page.toned(
+            Tone::Warning,
+            "The leader did not answer, so the loss is not known.",
+        );
     } else if !lost.lag_known {
-        page.toned(Tone::Warning, "Not every index was following, so the loss is not known.");
-    } else if lost.problems.iter().any(|problem| ProblemKind::parse(&problem.kind) == ProblemKind::NotCovered) {
+        page.toned(
+            Tone::Warning,
+            "Not every index was following, so the loss is not known.",
+        );
+    } else if lost
+        .problems
+        .iter()
+        .any(|problem| ProblemKind::parse(&problem.kind) == ProblemKind::NotCovered)
+    {
         page.toned(Tone::Warning, "A failover would have lost the indices of the leader that are not covered, besides any lag.");
     } else {
         let operations = counted(non_negative(lost.lag_operations), "operation");
-        page.toned(Tone::Warning, &format!("A failover would have lost {operations}, of the last {}.", millis(lost.lag_millis)));
+        page.toned(
+            Tone::Warning,
+            &format!(
+                "A failover would have lost {operations}, of the last {}.",
+                millis(lost.lag_millis)
+            ),
+        );
     }
     if let Some(preflights) = &lost.preflights {
-        page.line(&format!("The readiness rests on {} at {}.", counted(preflights.count as u64, "preflight check"), preflights.tried_at));
+        page.line(&format!(
+            "The readiness rests on {} at {}.",
+            counted(preflights.count as u64, "preflight check"),
+            preflights.tried_at
+        ));
     }
-    lost.problems.iter().for_each(|problem| page.toned(Tone::Warning, &format!("Not ready: {}", problem.reason)));
+    lost.problems
+        .iter()
+        .for_each(|problem| page.toned(Tone::Warning, &format!("Not ready: {}", problem.reason)));
 }

@@ -13,19 +13,49 @@ use tandem_common::units::format_bytes;
 /// Returns the details that do not fit in a table row.
 fn note(follower: &Follower) -> Option<String> {
     let index = &follower.index;
-    let why = follower.failure().map(|failure| format!(": {failure}")).unwrap_or_default();
-    let bootstrap = follower.details.bootstrap_details.as_ref().filter(|details| details.bytes_total > 0);
+    let why = follower
+        .failure()
+        .map(|failure| format!(": {failure}"))
+        .unwrap_or_default();
+    let bootstrap = follower
+        .details
+        .bootstrap_details
+        .as_ref()
+        .filter(|details| details.bytes_total > 0);
     match (follower.state, bootstrap) {
-        (ReplicationState::Paused, _) => Some(format!("{index} is paused: {}", follower.details.reason)),
-        (ReplicationState::Failed, _) => Some(format!("{index} has failed: {}", follower.details.reason)),
-        (ReplicationState::Running, _) if follower.unplaced().is_some() => follower.unplaced().map(|why| format!("{index}: {why}")),
-        _ if follower.is_disconnected() => Some(format!("{index} cannot reach {}{why}", follower.alias())),
+        (ReplicationState::Paused, _) => {
+            Some(format!("{index} is paused: {}", follower.details.reason))
+        }
+        (ReplicationState::Failed, _) => {
+            Some(format!("{index} has failed: {}", follower.details.reason))
+        }
+        (ReplicationState::Running, _) if follower.unplaced().is_some() => {
+            follower.unplaced().map(|why| format!("{index}: {why}"))
+        }
+        _ if follower.is_disconnected() => {
+            Some(format!("{index} cannot reach {}{why}", follower.alias()))
+        }
         _ if !why.is_empty() => Some(format!("{index} is interrupted{why}")),
         (ReplicationState::Bootstrapping, Some(details)) => {
-            let rate = follower.own.bootstrap.as_ref().map(|rate| rate.bytes_per_second as f64);
-            Some(format!("{index} has copied {}", summary(Unit::Bytes, details.bytes_recovered, details.bytes_total, rate)))
+            let rate = follower
+                .own
+                .bootstrap
+                .as_ref()
+                .map(|rate| rate.bytes_per_second as f64);
+            Some(format!(
+                "{index} has copied {}",
+                summary(
+                    Unit::Bytes,
+                    details.bytes_recovered,
+                    details.bytes_total,
+                    rate
+                )
+            ))
         }
-        _ => Some(format!("{index} {}", follower.own.protection.as_ref()?.reason.as_ref()?)),
+        _ => Some(format!(
+            "{index} {}",
+            follower.own.protection.as_ref()?.reason.as_ref()?
+        )),
     }
 }
 
@@ -37,15 +67,39 @@ pub(super) fn add_dropped(page: &mut Page, follower: &Follower) {
 }
 
 pub(super) fn add_dropped_by_shard(page: &mut Page, index: &str, delta: &ShardDeltaJson) {
-    if let Some(DeltaOutcomeJson { node, documents, saved: Some(file), .. }) = &delta.outcome {
-        let counts = format!("{} dropped, {} brought back", counted(documents.dropped, "document"), documents.brought_back);
-        page.toned(Tone::Warning, &format!("{index}[{}]: {counts}; saved on {node} in {file}", delta.shard));
+    if let Some(DeltaOutcomeJson {
+        node,
+        documents,
+        saved: Some(file),
+        ..
+    }) = &delta.outcome
+    {
+        let counts = format!(
+            "{} dropped, {} brought back",
+            counted(documents.dropped, "document"),
+            documents.brought_back
+        );
+        page.toned(
+            Tone::Warning,
+            &format!(
+                "{index}[{}]: {counts}; saved on {node} in {file}",
+                delta.shard
+            ),
+        );
     }
 }
 
-/// Adds the table of followers. `rates` has the operations per second of each follower, or is empty.
+/// Adds the table of followers. `rates` has the operations per second of each follower, or is
+/// empty.
 pub(super) fn add_table(page: &mut Page, followers: &[Follower], rates: &[Option<f64>]) {
-    let mut headings = vec!["FOLLOWER", "LEADER", "STATE", ">LAG", ">OPERATIONS", ">BYTES"];
+    let mut headings = vec![
+        "FOLLOWER",
+        "LEADER",
+        "STATE",
+        ">LAG",
+        ">OPERATIONS",
+        ">BYTES",
+    ];
     if !rates.is_empty() {
         headings.push(">OPS/S");
     }
@@ -53,15 +107,41 @@ pub(super) fn add_table(page: &mut Page, followers: &[Follower], rates: &[Option
     let tone = |follower: &Follower| health::tone(health::follower_health(follower));
     let row = |(at, follower): (usize, &Follower)| {
         let leader = format!("{}:{}", follower.alias(), follower.details.leader_index);
-        let mut cells = vec![follower.index.clone(), leader, health::follower_word(follower)];
-        let lag = follower.lag().map(|lag| [seconds(lag.seconds), grouped(non_negative(lag.operations)), format_bytes(lag.bytes)]);
+        let mut cells = vec![
+            follower.index.clone(),
+            leader,
+            health::follower_word(follower),
+        ];
+        let lag = follower.lag().map(|lag| {
+            [
+                seconds(lag.seconds),
+                grouped(non_negative(lag.operations)),
+                format_bytes(lag.bytes),
+            ]
+        });
         cells.extend(lag.unwrap_or_default());
-        cells.extend(rates.get(at).map(|rate| rate.map(|rate| grouped(rate.round() as u64)).unwrap_or_default()));
-        cells.push(follower.own.protection.as_ref().map_or("", |protection| protection.health.as_str()).to_owned());
+        cells.extend(rates.get(at).map(|rate| {
+            rate.map(|rate| grouped(rate.round() as u64))
+                .unwrap_or_default()
+        }));
+        cells.push(
+            follower
+                .own
+                .protection
+                .as_ref()
+                .map_or("", |protection| protection.health.as_str())
+                .to_owned(),
+        );
         (tone(follower), cells)
     };
-    page.table(&headings, &followers.iter().enumerate().map(row).collect::<Vec<_>>());
-    let notes: Vec<(Tone, String)> = followers.iter().filter_map(|follower| Some((tone(follower), note(follower)?))).collect();
+    page.table(
+        &headings,
+        &followers.iter().enumerate().map(row).collect::<Vec<_>>(),
+    );
+    let notes: Vec<(Tone, String)> = followers
+        .iter()
+        .filter_map(|follower| Some((tone(follower), note(follower)?)))
+        .collect();
     if !notes.is_empty() {
         page.gap();
     }
@@ -72,7 +152,10 @@ pub(super) fn add_table(page: &mut Page, followers: &[Follower], rates: &[Option
 
 /// The followers as `_status` has them under `indices`.
 pub(super) fn statuses(followers: &[Follower]) -> Named<&StatusJson> {
-    followers.iter().map(|follower| (follower.index.clone(), &follower.status)).collect()
+    followers
+        .iter()
+        .map(|follower| (follower.index.clone(), &follower.status))
+        .collect()
 }
 
 #[cfg(test)]
@@ -85,15 +168,19 @@ mod tests {
 
     /// Returns a follower of the cluster east with this status and `tandem` object.
     pub(crate) fn sample(index: &str, status: &str, own: &Value) -> Follower {
-        let status =
-            json!({"status": status, "reason": "", "leader_alias": "east", "leader_index": index, "follower_index": index, "tandem": own});
-        Follower::list(&serde_json::from_value(json!({index: status})).unwrap()).unwrap().remove(0)
+        let status = json!({"status": status, "reason": "", "leader_alias": "east", "leader_index": index, "follower_index": index, "tandem": own});
+        Follower::list(&serde_json::from_value(json!({index: status})).unwrap())
+            .unwrap()
+            .remove(0)
     }
 
     #[test]
     fn the_failure_of_a_syncing_shard_is_shown() {
         let lag = json!({"operations": 0, "bytes": 0, "seconds": 0.0});
         let own = json!({"lag": lag, "leader": "reachable", "last_failure": {"type": "exception", "reason": "full", "at_millis": 1}});
-        assert_eq!(note(&sample("a", "SYNCING", &own)).unwrap(), "a is interrupted: full");
+        assert_eq!(
+            note(&sample("a", "SYNCING", &own)).unwrap(),
+            "a is interrupted: full"
+        );
     }
 }

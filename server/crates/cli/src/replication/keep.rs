@@ -31,8 +31,20 @@ impl Keep {
             "If another copy was promoted, its old leader takes writes again, and the two drift apart.".to_owned(),
             "A voter from an old copy may have forgotten who leads. Bring the other voters back instead, if you can.".to_owned(),
         ];
-        if self.consent.is_given(&Plan { subject, fields: json!({"cluster_name": name}), steps, warnings }, output)? {
-            output.print_line(&api.call("POST", &format!("{API}/_votes/_keep"), None).await?, &format!("{name} at {url} is kept"));
+        if self.consent.is_given(
+            &Plan {
+                subject,
+                fields: json!({"cluster_name": name}),
+                steps,
+                warnings,
+            },
+            output,
+        )? {
+            output.print_line(
+                &api.call("POST", &format!("{API}/_votes/_keep"), None)
+                    .await?,
+                &format!("{name} at {url} is kept"),
+            );
         }
         Ok(ExitCode::SUCCESS)
     }

@@ -1,4 +1,5 @@
-//! `tandem replication`: manages followers, and automates the runbook of docs/reference/replication/failover.md.
+//! `tandem replication`: manages followers, and automates the runbook of
+//! docs/reference/replication/failover.md.
 
 mod change;
 mod define;
@@ -59,7 +60,8 @@ pub struct Arguments {
 
 #[derive(Debug, clap::Subcommand)]
 enum Verb {
-    /// Shows followers with their lag, and who follows this cluster; exit code 3 if one is not healthy, or two clusters lead
+    /// Shows followers with their lag, and who follows this cluster; exit code 3 if one is not
+    /// healthy, or two clusters lead
     Status(watch::Status),
     /// Makes this cluster follow indices of another, and waits until they are copied
     Start(start::Start),
@@ -71,7 +73,8 @@ enum Verb {
     Stop(change::Stop),
     /// Fails over: followers catch up if their leader is reachable, and open for writes
     Promote(promote::Promote),
-    /// Makes this cluster the leader again: it catches up, is promoted, and the other cluster follows
+    /// Makes this cluster the leader again: it catches up, is promoted, and the other cluster
+    /// follows
     Failback(Box<switch::Switch>),
     /// Makes this follower the leader, and its leader the follower, without losing a write
     Switchover(Box<switch::Switch>),
@@ -102,9 +105,15 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         Verb::Resume(resume) => Box::pin(resume.run(&api, output)).await,
         Verb::Stop(stop) => Box::pin(stop.run(&api, output)).await,
         Verb::Promote(promote) => Box::pin(promote.run(&api, output)).await,
-        Verb::Failback(switch) => Box::pin(switch.run("_failback", &api, &arguments.target, output)).await,
-        Verb::Switchover(switch) => Box::pin(switch.run("_switchover", &api, &arguments.target, output)).await,
-        Verb::Rejoin(switch) => Box::pin(switch.run("_rejoin", &api, &arguments.target, output)).await,
+        Verb::Failback(switch) => {
+            Box::pin(switch.run("_failback", &api, &arguments.target, output)).await
+        }
+        Verb::Switchover(switch) => {
+            Box::pin(switch.run("_switchover", &api, &arguments.target, output)).await
+        }
+        Verb::Rejoin(switch) => {
+            Box::pin(switch.run("_rejoin", &api, &arguments.target, output)).await
+        }
         Verb::Promotions => Box::pin(promotions::list(&api, output)).await,
         Verb::Separate(separate) => Box::pin(separate.run(&api, output)).await,
         Verb::Keep(keep) => Box::pin(keep.run(&api, output)).await,
@@ -127,13 +136,19 @@ struct Selection {
 
 impl Selection {
     fn patterns(&self) -> Vec<String> {
-        if self.all { vec!["*".to_owned()] } else { self.indices.clone() }
+        if self.all {
+            vec!["*".to_owned()]
+        } else {
+            self.indices.clone()
+        }
     }
 
-    /// Returns the selected followers that belong to no group, and the selected groups: the one in `--group`, or all with `--all`.
+    /// Returns the selected followers that belong to no group, and the selected groups: the one in
+    /// `--group`, or all with `--all`.
     ///
     /// # Errors
-    /// A name or pattern matches no follower, or a member of a group; the group is not followed here.
+    /// A name or pattern matches no follower, or a member of a group; the group is not followed
+    /// here.
     async fn choose(&self, api: &Api, group: Option<&str>) -> Result<(Vec<Follower>, Vec<Group>)> {
         if let Some(name) = group {
             let group = Group::named(api, name).await?;
@@ -147,14 +162,29 @@ impl Selection {
         }
         let mut followers = Follower::all(api).await?;
         let patterns = self.patterns();
-        let mut groups = if self.all { Group::fetch_each(api, &Group::definitions(api).await?).await? } else { Vec::new() };
+        let mut groups = if self.all {
+            Group::fetch_each(api, &Group::definitions(api).await?).await?
+        } else {
+            Vec::new()
+        };
         groups.retain(Group::is_followed);
         if groups.is_empty() {
             require_each(&patterns, &followers)?;
         }
-        followers.retain(|follower| patterns.iter().any(|pattern| matches(pattern, &follower.index)));
-        followers.retain(|follower| !groups.iter().any(|group| follower.group() == Some(group.name.as_str())));
-        match followers.iter().find_map(|follower| Some((&follower.index, follower.group()?))) {
+        followers.retain(|follower| {
+            patterns
+                .iter()
+                .any(|pattern| matches(pattern, &follower.index))
+        });
+        followers.retain(|follower| {
+            !groups
+                .iter()
+                .any(|group| follower.group() == Some(group.name.as_str()))
+        });
+        match followers
+            .iter()
+            .find_map(|follower| Some((&follower.index, follower.group()?)))
+        {
             Some((index, PAIR_GROUP)) => Err(Error::illegal_argument(format!(
                 "[{index}] belongs to the pair, whose indices are paused and resumed together, with --all, and promoted by `tandem dr failover`"
             ))),
@@ -169,28 +199,43 @@ impl Selection {
 
 /// Requires indices or `--all`, or else one of the `other` options.
 fn one_selection(other: &[&'static str]) -> clap::ArgGroup {
-    clap::ArgGroup::new("selection").args(["indices", "all"]).args(other.iter().copied()).required(true).multiple(true)
+    clap::ArgGroup::new("selection")
+        .args(["indices", "all"])
+        .args(other.iter().copied())
+        .required(true)
+        .multiple(true)
 }
 
 fn require_each(patterns: &[String], followers: &[Follower]) -> Result<()> {
-    let Some(pattern) = patterns.iter().find(|pattern| !followers.iter().any(|follower| matches(pattern, &follower.index))) else {
+    let Some(pattern) = patterns.iter().find(|pattern| {
+        !followers
+            .iter()
+            .any(|follower| matches(pattern, &follower.index))
+    }) else {
         return Ok(());
     };
     let reason = if followers.is_empty() {
         "this cluster has no follower indices; is --url that of the follower cluster?".to_owned()
     } else {
-        format!("[{pattern}] matches no follower index; there are {}", words::listed(&names(followers)))
+        format!(
+            "[{pattern}] matches no follower index; there are {}",
+            words::listed(&names(followers))
+        )
     };
     Err(Error::ResourceNotFound { reason })
 }
 
 fn names(followers: &[Follower]) -> Vec<&str> {
-    followers.iter().map(|follower| follower.index.as_str()).collect()
+    followers
+        .iter()
+        .map(|follower| follower.index.as_str())
+        .collect()
 }
 
 /// As in the API, a backing index also matches by the name of its data stream.
 fn matches(pattern: &str, index: &str) -> bool {
-    pattern::matches(pattern, index) || split_backing_name(index).is_some_and(|(stream, _)| pattern::matches(pattern, stream))
+    pattern::matches(pattern, index)
+        || split_backing_name(index).is_some_and(|(stream, _)| pattern::matches(pattern, stream))
 }
 
 /// The path of a verb of one index, such as `_pause`.
@@ -201,8 +246,14 @@ fn path_of(index: &str, verb: &str) -> String {
 /// Returns the open indices and backing indices that `*` matches.
 async fn open_indices(api: &Api) -> Result<Vec<String>> {
     let found = api.get("/_resolve/index/*").await?;
-    let backing = items(&found["data_streams"]).iter().flat_map(|stream| items(&stream["backing_indices"])).map(text);
-    let plain = items(&found["indices"]).iter().map(|index| text(&index["name"])).filter(|name| !name.starts_with('.'));
+    let backing = items(&found["data_streams"])
+        .iter()
+        .flat_map(|stream| items(&stream["backing_indices"]))
+        .map(text);
+    let plain = items(&found["indices"])
+        .iter()
+        .map(|index| text(&index["name"]))
+        .filter(|name| !name.starts_with('.'));
     Ok(plain.chain(backing).map(str::to_owned).collect())
 }
 
@@ -240,15 +291,30 @@ impl Rule {
     /// Returns the rules of a cluster; none if the user may not list them.
     async fn all(api: &Api) -> Result<Vec<Rule>> {
         let listed: Option<RulesJson> = if_permitted(api.read(RULES).await)?;
-        let rule = |rule: RuleJson| Rule { name: rule.name, alias: rule.leader_alias, is_paused: rule.paused == Some(true) };
-        Ok(listed.into_iter().flat_map(|listed| listed.rules).map(rule).collect())
+        let rule = |rule: RuleJson| Rule {
+            name: rule.name,
+            alias: rule.leader_alias,
+            is_paused: rule.paused == Some(true),
+        };
+        Ok(listed
+            .into_iter()
+            .flat_map(|listed| listed.rules)
+            .map(rule)
+            .collect())
     }
 
-    /// Calls `_pause` or `_resume`. A failure is reported but does not abort the command, because the indices matter more.
+    /// Calls `_pause` or `_resume`. A failure is reported but does not abort the command, because
+    /// the indices matter more.
     async fn change(&self, api: &Api, verb: &str) {
         let body = json!({"leader_alias": self.alias, "name": self.name});
-        if let Err(error) = api.call("POST", &format!("{RULES}/{verb}"), Some(&body)).await {
-            super::complain(&format!("{verb} of the auto-follow rule {} has failed: {error}", self.name));
+        if let Err(error) = api
+            .call("POST", &format!("{RULES}/{verb}"), Some(&body))
+            .await
+        {
+            super::complain(&format!(
+                "{verb} of the auto-follow rule {} has failed: {error}",
+                self.name
+            ));
         }
     }
 }

@@ -14,7 +14,10 @@ use tandem_common::Result;
 pub(super) fn add_two_leaders(page: &mut Page, splits: &[SplitJson]) {
     for found in TwoLeaders::among(splits) {
         page.gap();
-        page.toned(Tone::Bad, &format!("{}; see tandem doctor", found.sentence()));
+        page.toned(
+            Tone::Bad,
+            &format!("{}; see tandem doctor", found.sentence()),
+        );
     }
 }
 
@@ -24,12 +27,21 @@ pub(super) async fn list(api: &Api, output: Output) -> Result<ExitCode> {
     let mut page = Page::default();
     let row = |one: &PromotionRecordJson| {
         let group = one.group.clone().unwrap_or_default();
-        let cells =
-            vec![one.at.clone(), one.cause.clone(), one.leader_alias.clone(), group, grouped(one.promoted as u64), listed(&one.indices)];
+        let cells = vec![
+            one.at.clone(),
+            one.cause.clone(),
+            one.leader_alias.clone(),
+            group,
+            grouped(one.promoted as u64),
+            listed(&one.indices),
+        ];
         (Tone::Plain, cells)
     };
     let rows: Vec<_> = response.promotions.iter().map(row).collect();
-    page.table(&["TIME", "CAUSE", "FROM", "GROUP", ">PROMOTED", "INDICES"], &rows);
+    page.table(
+        &["TIME", "CAUSE", "FROM", "GROUP", ">PROMOTED", "INDICES"],
+        &rows,
+    );
     if rows.is_empty() {
         page.line("No promotion is recorded in this cluster.");
     }
@@ -52,13 +64,20 @@ impl Separate {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         let paths: Vec<String> = match &self.group {
             Some(name) => vec![Group::path(name, "_separate")],
-            None => self.indices.iter().map(|index| path_of(index, "_separate")).collect(),
+            None => self
+                .indices
+                .iter()
+                .map(|index| path_of(index, "_separate"))
+                .collect(),
         };
         let mut response = Value::Null;
         for path in &paths {
             response = api.call("POST", path, None).await?;
         }
-        output.print_line(&response, "Separated. Both clusters may take writes, and that is no longer reported.");
+        output.print_line(
+            &response,
+            "Separated. Both clusters may take writes, and that is no longer reported.",
+        );
         Ok(ExitCode::SUCCESS)
     }
 }

@@ -39,20 +39,33 @@ pub(super) struct Start {
 impl Start {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         let asked = self.selection.patterns();
-        let (mut patterns, names): (Vec<&str>, Vec<&str>) = asked.iter().map(String::as_str).partition(|name| name.contains('*'));
+        let (mut patterns, names): (Vec<&str>, Vec<&str>) = asked
+            .iter()
+            .map(String::as_str)
+            .partition(|name| name.contains('*'));
         if self.leader_index.is_some() && (asked.len() > 1 || names.is_empty()) {
-            return Err(Error::illegal_argument("--leader-index needs exactly one index, by its name"));
+            return Err(Error::illegal_argument(
+                "--leader-index needs exactly one index, by its name",
+            ));
         }
         if !self.settings.is_empty() && !patterns.is_empty() {
-            return Err(Error::illegal_argument("--setting needs indices by their names, not patterns"));
+            return Err(Error::illegal_argument(
+                "--setting needs indices by their names, not patterns",
+            ));
         }
         let is_meant = |index: &str| asked.iter().any(|pattern| matches(pattern, index));
         let mut before = Follower::all(api).await?;
-        before.retain(|follower| follower.state != ReplicationState::Failed && is_meant(&follower.index));
+        before.retain(|follower| {
+            follower.state != ReplicationState::Failed && is_meant(&follower.index)
+        });
         let mut existing = open_indices(api).await?;
-        existing.retain(|index| is_meant(index) && !before.iter().any(|follower| follower.index == *index));
+        existing.retain(|index| {
+            is_meant(index) && !before.iter().any(|follower| follower.index == *index)
+        });
         let plan = self.plan(&asked, &existing);
-        if (self.consent.dry_run || !existing.is_empty()) && !self.consent.is_given(&plan, output)? {
+        if (self.consent.dry_run || !existing.is_empty())
+            && !self.consent.is_given(&plan, output)?
+        {
             return Ok(ExitCode::SUCCESS);
         }
 
@@ -63,9 +76,18 @@ impl Start {
             outcomes.unchanged(&follower.index, &format!("{result} already"));
             wanted.push(follower.index.clone());
         }
-        let calls: Vec<(&str, Value)> =
-            names.iter().filter(|name| !wanted.iter().any(|index| index == **name)).map(|name| (*name, self.body(name))).collect();
-        wanted.extend(outcomes.call(api, "PUT", "_start", &calls, &result).await.into_iter().map(str::to_owned));
+        let calls: Vec<(&str, Value)> = names
+            .iter()
+            .filter(|name| !wanted.iter().any(|index| index == **name))
+            .map(|name| (*name, self.body(name)))
+            .collect();
+        wanted.extend(
+            outcomes
+                .call(api, "PUT", "_start", &calls, &result)
+                .await
+                .into_iter()
+                .map(str::to_owned),
+        );
         // A missing index may be a data stream, which can only be started by pattern.
         if self.leader_index.is_none() && self.settings.is_empty() {
             for name in names {
@@ -94,41 +116,77 @@ impl Start {
     }
 
     fn plan(&self, asked: &[String], existing: &[String]) -> Plan {
-        let mut plan = Plan { fields: json!({"existing": existing}), ..Plan::default() };
-        plan.steps.push(format!("Follow {} of {}.", self.leader_index.clone().unwrap_or_else(|| asked.join(", ")), self.from));
+        let mut plan = Plan {
+            fields: json!({"existing": existing}),
+            ..Plan::default()
+        };
+        plan.steps.push(format!(
+            "Follow {} of {}.",
+            self.leader_index
+                .clone()
+                .unwrap_or_else(|| asked.join(", ")),
+            self.from
+        ));
         if !existing.is_empty() {
             let names = listed(&existing.iter().map(String::as_str).collect::<Vec<_>>());
             plan.steps.push(format!("Bring what exists here to the leader's state by delta resync, if the two share a history: {names}."));
-            plan.warnings.push("Such an index takes no more writes here.".to_owned());
-            plan.warnings.push(format!("Its writes that {} lacks are dropped, and kept for `tandem dr lost-writes`.", self.from));
+            plan.warnings
+                .push("Such an index takes no more writes here.".to_owned());
+            plan.warnings.push(format!(
+                "Its writes that {} lacks are dropped, and kept for `tandem dr lost-writes`.",
+                self.from
+            ));
         }
         plan
     }
 
     fn is_same(&self, follower: &Follower) -> bool {
-        follower.alias() == self.from && follower.details.leader_index == self.leader_index.as_deref().unwrap_or(&follower.index)
+        follower.alias() == self.from
+            && follower.details.leader_index
+                == self.leader_index.as_deref().unwrap_or(&follower.index)
     }
 
     fn body(&self, index: &str) -> Value {
         let mut body = self.roles.body(&self.from);
         body["leader_index"] = self.leader_index.as_deref().unwrap_or(index).into();
-        body["settings"] = Value::Object(self.settings.iter().map(|(key, value)| (key.clone(), value.as_str().into())).collect());
+        body["settings"] = Value::Object(
+            self.settings
+                .iter()
+                .map(|(key, value)| (key.clone(), value.as_str().into()))
+                .collect(),
+        );
         body
     }
 
-    /// Starts following the matching leader indices that are not followed yet. Returns the new followers.
-    async fn start_matching(&self, api: &Api, pattern: &str, outcomes: &mut Outcomes) -> Result<Vec<String>> {
+    /// Starts following the matching leader indices that are not followed yet. Returns the new
+    /// followers.
+    async fn start_matching(
+        &self,
+        api: &Api,
+        pattern: &str,
+        outcomes: &mut Outcomes,
+    ) -> Result<Vec<String>> {
         let matching = async || -> Result<Vec<String>> {
             let followers = Follower::all(api).await?.into_iter();
-            let running = followers.filter(|follower| follower.state != ReplicationState::Failed && self.is_same(follower));
-            Ok(running.map(|follower| follower.index).filter(|index| matches(pattern, index)).collect())
+            let running = followers.filter(|follower| {
+                follower.state != ReplicationState::Failed && self.is_same(follower)
+            });
+            Ok(running
+                .map(|follower| follower.index)
+                .filter(|index| matches(pattern, index))
+                .collect())
         };
         let before = matching().await?;
         let mut body = self.roles.body(&self.from);
         (body["pattern"], body["filters"]) = (pattern.into(), json!({"exclude_index": before}));
-        let task: BulkBegunJson = match api.request("POST", &format!("{API}/_bulk_start"), Some(&body)).await {
+        let task: BulkBegunJson = match api
+            .request("POST", &format!("{API}/_bulk_start"), Some(&body))
+            .await
+        {
             Ok(task) => task,
-            Err(error) if error.is_resource_not_found() && !before.is_empty() => return Ok(Vec::new()),
+            Err(error) if error.is_resource_not_found() && !before.is_empty() => {
+                return Ok(Vec::new());
+            }
             Err(error) => {
                 outcomes.failed(pattern, &error.to_string());
                 return Ok(Vec::new());
@@ -141,10 +199,16 @@ impl Start {
         let mut status: BulkTaskJson = api.poll_as(&path).await?;
         while status.num_pending > 0 {
             if clock::now() >= deadline {
-                return Err(Error::Timeout { reason: format!("the time is up; the start goes on, see GET {path}") });
+                return Err(Error::Timeout {
+                    reason: format!("the time is up; the start goes on, see GET {path}"),
+                });
             }
             let done = status.num_success.saturating_add(status.num_failed as u64);
-            progress.update(Unit::Things("indices"), done, done.saturating_add(status.num_pending));
+            progress.update(
+                Unit::Things("indices"),
+                done,
+                done.saturating_add(status.num_pending),
+            );
             clock::sleep(POLL_INTERVAL).await;
             status = api.poll_as(&path).await?;
         }
@@ -152,8 +216,15 @@ impl Start {
             outcomes.failed(&failure.index, &failure.failure_reason);
         }
         if status.num_cancelled > 0 {
-            outcomes.failed(pattern, "the task was cancelled before it had started every index");
+            outcomes.failed(
+                pattern,
+                "the task was cancelled before it had started every index",
+            );
         }
-        Ok(matching().await?.into_iter().filter(|index| !before.contains(index)).collect())
+        Ok(matching()
+            .await?
+            .into_iter()
+            .filter(|index| !before.contains(index))
+            .collect())
     }
 }

@@ -1,4 +1,5 @@
-//! `tandem dr undelete`: one view of what a cluster keeps, whether its leader has deleted it or a rejoin has retired it.
+//! `tandem dr undelete`: one view of what a cluster keeps, whether its leader has deleted it or a
+//! rejoin has retired it.
 
 use super::deleted::{self, Restore};
 use super::retired;
@@ -28,7 +29,8 @@ enum Verb {
         /// Its id, the name that it had, or a pattern of indices such as 'logs-*'
         #[arg(value_parser = parse_name, allow_hyphen_values = true)]
         id: String,
-        /// Purge retired indices instead. Nobody has asked for their deletion, and they never expire
+        /// Purge retired indices instead. Nobody has asked for their deletion, and they never
+        /// expire
         #[arg(long)]
         retired: bool,
         #[command(flatten)]
@@ -48,8 +50,16 @@ impl Undelete {
         match self.verb.as_ref().unwrap_or(&Verb::List) {
             Verb::List => list(api, output).await?,
             Verb::Restore(restore) => Box::pin(restore_either(api, restore, output)).await?,
-            Verb::Purge { id, retired: true, consent } => Box::pin(retired::purge(api, id, consent, output)).await?,
-            Verb::Purge { id, retired: false, consent } => Box::pin(deleted::purge(api, id, consent, output)).await?,
+            Verb::Purge {
+                id,
+                retired: true,
+                consent,
+            } => Box::pin(retired::purge(api, id, consent, output)).await?,
+            Verb::Purge {
+                id,
+                retired: false,
+                consent,
+            } => Box::pin(deleted::purge(api, id, consent, output)).await?,
         }
         Ok(ExitCode::SUCCESS)
     }
@@ -71,7 +81,9 @@ async fn list(api: &Api, output: Output) -> Result<()> {
     }
     if deleted.is_empty() && retired.is_empty() {
         page.line("This cluster keeps nothing that can be restored. What a leader deletes is kept by its standby.");
-        page.line("Deleted documents come back from an archive: see `tandem archive deletions --help`.");
+        page.line(
+            "Deleted documents come back from an archive: see `tandem archive deletions --help`.",
+        );
     }
     output.print(&Kept { deleted, retired }, &page);
     Ok(())
@@ -81,18 +93,30 @@ async fn restore_either(api: &Api, restore: &Restore, output: Output) -> Result<
     let all_deleted = deleted::fetch(api).await?;
     let all_retired = retired::fetch(api).await?;
     let wanted = &restore.id;
-    let deleted: Vec<&String> = all_deleted.iter().filter(|one| one.id == *wanted || one.name == *wanted).map(|one| &one.id).collect();
-    let retired: Vec<&String> = all_retired.iter().filter(|one| one.id == *wanted || one.index == *wanted).map(|one| &one.id).collect();
+    let deleted: Vec<&String> = all_deleted
+        .iter()
+        .filter(|one| one.id == *wanted || one.name == *wanted)
+        .map(|one| &one.id)
+        .collect();
+    let retired: Vec<&String> = all_retired
+        .iter()
+        .filter(|one| one.id == *wanted || one.index == *wanted)
+        .map(|one| &one.id)
+        .collect();
 
     if retired.is_empty() {
         return deleted::restore(api, &all_deleted, restore, output).await;
     }
     if !deleted.is_empty() {
         let ids = listed(&[deleted, retired].concat());
-        return Err(Error::illegal_argument(format!("a deleted and a retired index were called [{wanted}]; name one by its id: {ids}")));
+        return Err(Error::illegal_argument(format!(
+            "a deleted and a retired index were called [{wanted}]; name one by its id: {ids}"
+        )));
     }
     if restore.overwrite {
-        return Err(Error::illegal_argument("--overwrite is for cluster metadata; an index is never replaced"));
+        return Err(Error::illegal_argument(
+            "--overwrite is for cluster metadata; an index is never replaced",
+        ));
     }
     retired::restore(api, &all_retired, restore, output).await
 }

@@ -42,7 +42,12 @@ impl Status {
         }
         let overview = self.fetch_overview(api).await?;
         if overview.is_empty() && !self.indices.is_empty() {
-            return Err(Error::ResourceNotFound { reason: format!("[{}] neither follows nor is followed", self.indices.join(", ")) });
+            return Err(Error::ResourceNotFound {
+                reason: format!(
+                    "[{}] neither follows nor is followed",
+                    self.indices.join(", ")
+                ),
+            });
         }
         output.print(&OverviewOutput::from(&overview), &page(&overview, &[]));
         Ok(trouble_if(!health::is_healthy(&overview)))
@@ -55,7 +60,8 @@ impl Status {
         }
     }
 
-    /// Polls until standard output is closed. After the first successful poll, errors are shown and polling continues.
+    /// Polls until standard output is closed. After the first successful poll, errors are shown and
+    /// polling continues.
     async fn watch(&self, api: &Api, output: Output) -> Result<()> {
         let terminal = Term::stdout();
         let mut drawn = 0;
@@ -69,7 +75,11 @@ impl Status {
             screen.gap();
             let mut json: Value = match found {
                 Ok(overview) => {
-                    let rates: Vec<Option<f64>> = overview.followers.iter().map(|follower| rate(follower, now, before.as_ref()?)).collect();
+                    let rates: Vec<Option<f64>> = overview
+                        .followers
+                        .iter()
+                        .map(|follower| rate(follower, now, before.as_ref()?))
+                        .collect();
                     screen.append(&page(&overview, &rates));
                     let json = to_json(&OverviewOutput::from(&overview));
                     before = Some((now, overview.followers));
@@ -113,8 +123,26 @@ fn page(overview: &Overview, rates: &[Option<f64>]) -> Page {
 }
 
 /// Returns the operations per second that a follower has applied since the previous poll.
-fn rate(follower: &Follower, now: Instant, (then, before): &(Instant, Vec<Follower>)) -> Option<f64> {
-    let earlier = before.iter().find(|earlier| earlier.index == follower.index).filter(|earlier| earlier.is_syncing())?;
-    let checkpoint = |follower: &Follower| follower.details.syncing_details.as_ref().map(|details| details.follower_checkpoint);
-    Some(checkpoint(follower)?.saturating_sub(checkpoint(earlier)?).max(0) as f64 / (now - *then).as_secs_f64())
+fn rate(
+    follower: &Follower,
+    now: Instant,
+    (then, before): &(Instant, Vec<Follower>),
+) -> Option<f64> {
+    let earlier = before
+        .iter()
+        .find(|earlier| earlier.index == follower.index)
+        .filter(|earlier| earlier.is_syncing())?;
+    let checkpoint = |follower: &Follower| {
+        follower
+            .details
+            .syncing_details
+            .as_ref()
+            .map(|details| details.follower_checkpoint)
+    };
+    Some(
+        checkpoint(follower)?
+            .saturating_sub(checkpoint(earlier)?)
+            .max(0) as f64
+            / (now - *then).as_secs_f64(),
+    )
 }

@@ -1,8 +1,9 @@
 //! Decides whether standard input is the body of a request that names none.
 //!
-//! A silent pipe may be a slow producer, or merely inherited, as under `ssh`, cron or a test harness. Sending a request without its
-//! body can widen it to everything, and waiting for an inherited pipe hangs a script. So the decision goes by who holds the pipe, and
-//! by what the request would do without a body.
+//! A silent pipe may be a slow producer, or merely inherited, as under `ssh`, cron or a test
+//! harness. Sending a request without its body can widen it to everything, and waiting for an
+//! inherited pipe hangs a script. So the decision goes by who holds the pipe, and by what the
+//! request would do without a body.
 
 use super::{ANSWER_WAIT_MAX, Arguments};
 use crate::complain;
@@ -56,8 +57,17 @@ const READING_NO_BODY: [&str; 14] = [
     "_verify",
     "voting_config_exclusions",
 ];
-/// The segments of paths where a request without a body overwrites or gives up everything that it can reach.
-const WIDE_WITHOUT_BODY: [&str; 7] = ["_alter", "_discard", "_promote", "_replay", "_restore", "_restore_documents", "_update_by_query"];
+/// The segments of paths where a request without a body overwrites or gives up everything that it
+/// can reach.
+const WIDE_WITHOUT_BODY: [&str; 7] = [
+    "_alter",
+    "_discard",
+    "_promote",
+    "_replay",
+    "_restore",
+    "_restore_documents",
+    "_update_by_query",
+];
 
 /// What a body is to a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -94,7 +104,8 @@ pub(super) async fn is_piped(arguments: &Arguments) -> Result<bool> {
     let body_use = body_use(&method, &arguments.path);
     let origin = blocking::run(|| Ok(stdin::origin())).await?;
     let is_in_pipeline = origin == Origin::Producer;
-    let is_expected = arguments.takes_lines() || (is_in_pipeline && matches!(body_use, BodyUse::Optional | BodyUse::Limiting));
+    let is_expected = arguments.takes_lines()
+        || (is_in_pipeline && matches!(body_use, BodyUse::Optional | BodyUse::Limiting));
     let wait = match body_use {
         _ if is_expected => ANSWER_WAIT_MAX,
         BodyUse::Refused if is_in_pipeline => PIPE_WAIT_WRITE,
@@ -109,9 +120,13 @@ pub(super) async fn is_piped(arguments: &Arguments) -> Result<bool> {
         first = clock::timeout(wait.saturating_sub(PIPE_WAIT_WRITE), &mut peeked).await;
     }
     if let Some(first) = first.transpose()? {
-        let is_body = begins_as_json(&first, &method) || (arguments.content_type.is_some() && !first.is_empty());
+        let is_body = begins_as_json(&first, &method)
+            || (arguments.content_type.is_some() && !first.is_empty());
         // A producer that has failed leaves an empty pipe, or a message.
-        if !is_body && body_use == BodyUse::Limiting && matches!(origin, Origin::Producer | Origin::OwnPipe) {
+        if !is_body
+            && body_use == BodyUse::Limiting
+            && matches!(origin, Origin::Producer | Origin::OwnPipe)
+        {
             return Err(Error::illegal_argument(
                 "the pipe on standard input has no JSON, and a body would change what the request does, so it is not sent; \
                  `</dev/null` sends it without one",
@@ -135,7 +150,10 @@ pub(super) async fn is_piped(arguments: &Arguments) -> Result<bool> {
 
 /// Other input is left for a loop such as `while read name`.
 fn begins_as_json(first: &[u8], method: &str) -> bool {
-    let text = first.strip_prefix(BYTE_ORDER_MARK).unwrap_or(first).trim_ascii_start();
+    let text = first
+        .strip_prefix(BYTE_ORDER_MARK)
+        .unwrap_or(first)
+        .trim_ascii_start();
     let is_commented = text.starts_with(b"//") || text.starts_with(b"/*");
     text.starts_with(b"{") || is_commented || (method == "PATCH" && text.starts_with(b"["))
 }
@@ -154,8 +172,16 @@ mod tests {
             ("PUT", "/orders", BodyUse::Optional),
             ("DELETE", "/orders", BodyUse::Refused),
             ("DELETE", "/_search/scroll", BodyUse::Optional),
-            ("POST", "/orders/_update_by_query?refresh", BodyUse::Limiting),
-            ("POST", "/_snapshot/backups/monday/_restore", BodyUse::Limiting),
+            (
+                "POST",
+                "/orders/_update_by_query?refresh",
+                BodyUse::Limiting,
+            ),
+            (
+                "POST",
+                "/_snapshot/backups/monday/_restore",
+                BodyUse::Limiting,
+            ),
             ("POST", "/orders/_alter/_cancel", BodyUse::None),
         ];
         for (method, path, expected) in table {

@@ -1,4 +1,5 @@
-//! `tandem security`: imports and exports OpenSearch's security files, hashes passwords, and resets the admin password.
+//! `tandem security`: imports and exports OpenSearch's security files, hashes passwords, and resets
+//! the admin password.
 
 mod password;
 mod security_admin;
@@ -17,14 +18,21 @@ pub struct Arguments {
 
 #[derive(Debug, clap::Subcommand)]
 enum Verb {
-    /// Merges YAML files into the cluster's users, roles and sign-in configuration, after showing the changes
+    /// Merges YAML files into the cluster's users, roles and sign-in configuration, after showing
+    /// the changes
     Import(transfer::Import),
     /// Writes them as YAML files, with hashes and keys
     Export(transfer::Export),
-    /// Replaces or exports them with the options of securityadmin.sh: -cd, -f, -t, -backup, -h, -p, -cacert, -cert, -key; also --api-tokens
+    /// Replaces or exports them with the options of securityadmin.sh: -cd, -f, -t, -backup, -h, -p,
+    /// -cacert, -cert, -key; also --api-tokens
     #[command(disable_help_flag = true, arg = clap::Arg::new("help").long("help").action(clap::ArgAction::Help).help("Print help"))]
     Admin {
-        #[arg(trailing_var_arg = true, allow_hyphen_values = true, required = true, value_name = "OPTION")]
+        #[arg(
+            trailing_var_arg = true,
+            allow_hyphen_values = true,
+            required = true,
+            value_name = "OPTION"
+        )]
         options: Vec<String>,
     },
     /// Prints the hash of a password, for internal_users.yml
@@ -34,7 +42,11 @@ enum Verb {
 }
 
 /// Runs the command. `config` loads the configuration of the node on this machine.
-pub(crate) async fn run(arguments: &Arguments, config: &(dyn Fn() -> Result<Config> + Sync), output: Output) -> Result<ExitCode> {
+pub(crate) async fn run(
+    arguments: &Arguments,
+    config: &(dyn Fn() -> Result<Config> + Sync),
+    output: Output,
+) -> Result<ExitCode> {
     match &arguments.verb {
         Verb::Import(import) => import.run(output).await,
         Verb::Export(export) => export.run(output).await,

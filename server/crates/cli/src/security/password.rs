@@ -20,7 +20,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Hash {
-    /// The password, which other users of this machine can then see; default: the first line of standard input
+    /// The password, which other users of this machine can then see; default: the first line of
+    /// standard input
     #[arg(long, short)]
     password: Option<String>,
     /// The environment variable that holds the password
@@ -39,7 +40,8 @@ impl Hash {
     pub(super) fn run(&self, output: Output) -> Result<ExitCode> {
         let password = match (&self.password, &self.env) {
             (Some(password), _) => password.clone(),
-            (None, Some(name)) => std::env::var(name).map_err(|_| Error::illegal_argument(format!("the variable {name} is not set")))?,
+            (None, Some(name)) => std::env::var(name)
+                .map_err(|_| Error::illegal_argument(format!("the variable {name} is not set")))?,
             (None, None) => {
                 if std::io::stdin().is_terminal() {
                     complain("type the password; it is visible");
@@ -59,28 +61,42 @@ impl Hash {
 }
 
 impl Reset {
-    pub(super) async fn run(&self, config: &(dyn Fn() -> Result<Config> + Sync), output: Output) -> Result<ExitCode> {
+    pub(super) async fn run(
+        &self,
+        config: &(dyn Fn() -> Result<Config> + Sync),
+        output: Output,
+    ) -> Result<ExitCode> {
         let data = match &self.data {
             Some(data) => data.clone(),
             None => config()?.data_path(),
         };
         let request = data.join(passwords::RESET_FILE);
         if !request.parent().is_some_and(fs::exists) {
-            let reason = format!("[{}] is not the data directory of a node with security, or is closed to you; see --data", data.display());
+            let reason = format!(
+                "[{}] is not the data directory of a node with security, or is closed to you; see --data",
+                data.display()
+            );
             return Err(Error::illegal_argument(reason));
         }
         let password = passwords::generate();
         write_secret(&request, passwords::hash(&password)?.as_bytes())?;
-        // The node may run as a different user, so make the file readable. Other users cannot enter the data directory.
+        // The node may run as a different user, so make the file readable. Other users cannot enter
+        // the data directory.
         if let Err(error) = set_mode(&request, 0o644)
             && fs::exists(&request)
         {
             return Err(error.into());
         }
-        write_secret(&data.join(PASSWORD_FILE), format!("{password}\n").as_bytes())?;
+        write_secret(
+            &data.join(PASSWORD_FILE),
+            format!("{password}\n").as_bytes(),
+        )?;
         output.print_line(&json!({"password": password}), &password);
         if !wait_until(POLL_INTERVAL, RESET_WAIT, || !fs::exists(&request)).await {
-            return Err(Error::Timeout { reason: "this password applies only once the node runs and has a cluster manager".into() });
+            return Err(Error::Timeout {
+                reason: "this password applies only once the node runs and has a cluster manager"
+                    .into(),
+            });
         }
         complain("this is now the password of admin");
         Ok(ExitCode::SUCCESS)

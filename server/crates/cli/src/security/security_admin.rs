@@ -1,11 +1,12 @@
-//! Translates the options of OpenSearch's `securityadmin.sh`, so that deployment jobs only change the name of the program.
+//! Translates the options of OpenSearch's `securityadmin.sh`, so that deployment jobs only change
+//! the name of the program.
 
 use super::transfer::{Export, Import};
 use clap::Parser;
 use tandem_common::{Error, Result};
 
-/// The ignored options: those about OpenSearch's security index or its checks before an upload. `-nhnv` is ignored too, so the host name is
-/// always verified.
+/// The ignored options: those about OpenSearch's security index or its checks before an upload.
+/// `-nhnv` is ignored too, so the host name is always verified.
 const WITHOUT_EFFECT: [&str; 7] = ["-icl", "-nhnv", "-nrhn", "-arc", "-ff", "-dg", "-rev"];
 
 #[derive(Debug, Parser)]
@@ -25,7 +26,11 @@ pub(super) fn translate(options: &[String]) -> Result<Translated> {
         if WITHOUT_EFFECT.contains(&option) || option == "--accept-red-cluster" {
             continue;
         }
-        let mut value = || options.next().ok_or_else(|| Error::illegal_argument(format!("[{option}] needs a value")));
+        let mut value = || {
+            options
+                .next()
+                .ok_or_else(|| Error::illegal_argument(format!("[{option}] needs a value")))
+        };
         match option {
             "-h" | "--hostname" => host = value()?,
             "-p" | "--port" => port = value()?,
@@ -41,7 +46,11 @@ pub(super) fn translate(options: &[String]) -> Result<Translated> {
                 verb = "export";
                 words.extend(["--dir", value()?]);
             }
-            _ => return Err(Error::illegal_argument(format!("the option [{option}] of securityadmin.sh is not supported"))),
+            _ => {
+                return Err(Error::illegal_argument(format!(
+                    "the option [{option}] of securityadmin.sh is not supported"
+                )));
+            }
         }
     }
     let url = format!("https://{host}:{port}");
@@ -50,7 +59,8 @@ pub(super) fn translate(options: &[String]) -> Result<Translated> {
         words.extend(["--replace", "--yes"]);
     }
     let arguments = [verb, "--url", url.as_str()].into_iter().chain(words);
-    Translated::try_parse_from(arguments).map_err(|error| Error::illegal_argument(error.to_string()))
+    Translated::try_parse_from(arguments)
+        .map_err(|error| Error::illegal_argument(error.to_string()))
 }
 
 #[cfg(test)]
@@ -59,11 +69,25 @@ mod tests {
 
     #[test]
     fn the_usual_command_lines_are_understood() {
-        let translated = |line: &str| translate(&line.split(' ').map(str::to_owned).collect::<Vec<_>>());
-        assert!(matches!(translated("-cd dir -icl -nhnv -cacert a -cert b -key c -h node -p 9201"), Ok(Translated::Import(_))));
-        assert!(matches!(translated("-f users.yml -t internalusers"), Ok(Translated::Import(_))));
-        assert!(matches!(translated("-backup dir -icl"), Ok(Translated::Export(_))));
-        assert!(["-cd", "-icl", "-cd dir -ks store.jks"].iter().all(|line| translated(line).is_err()));
+        let translated =
+            |line: &str| translate(&line.split(' ').map(str::to_owned).collect::<Vec<_>>());
+        assert!(matches!(
+            translated("-cd dir -icl -nhnv -cacert a -cert b -key c -h node -p 9201"),
+            Ok(Translated::Import(_))
+        ));
+        assert!(matches!(
+            translated("-f users.yml -t internalusers"),
+            Ok(Translated::Import(_))
+        ));
+        assert!(matches!(
+            translated("-backup dir -icl"),
+            Ok(Translated::Export(_))
+        ));
+        assert!(
+            ["-cd", "-icl", "-cd dir -ks store.jks"]
+                .iter()
+                .all(|line| translated(line).is_err())
+        );
         assert!(Translated::try_parse_from(["import", "-cd", "dir"]).is_ok());
     }
 }

@@ -31,7 +31,8 @@ struct Place {
     /// One file instead of a folder
     #[arg(short, long)]
     file: Option<PathBuf>,
-    /// Its type: config, internalusers, roles, rolesmapping, actiongroups, tenants, nodesdn or audit
+    /// Its type: config, internalusers, roles, rolesmapping, actiongroups, tenants, nodesdn or
+    /// audit
     #[arg(short = 't', long = "type", value_name = "TYPE", requires = "file")]
     kind: Option<String>,
 }
@@ -43,7 +44,8 @@ pub(super) struct Import {
     /// Also delete the entries that their file lacks, except the user admin
     #[arg(long)]
     replace: bool,
-    /// What happens to the valid API tokens of a user who is deleted; default: the import is refused
+    /// What happens to the valid API tokens of a user who is deleted; default: the import is
+    /// refused
     #[arg(long, value_name = "ACTION", value_parser = ["revoke", "keep"], requires = "replace")]
     api_tokens: Option<String>,
     /// Only show the changes
@@ -66,7 +68,10 @@ pub(super) struct Export {
 
 impl Place {
     fn folder(&self) -> PathBuf {
-        self.folder.clone().or_else(|| self.dir.clone()).unwrap_or_default()
+        self.folder
+            .clone()
+            .or_else(|| self.dir.clone())
+            .unwrap_or_default()
     }
 }
 
@@ -77,21 +82,38 @@ impl Import {
             None => files::read_folder(&self.place.folder())?,
         };
         if contents.is_empty() {
-            return Err(Error::illegal_argument(format!("[{}] has no security file, such as roles.yml", self.place.folder().display())));
+            return Err(Error::illegal_argument(format!(
+                "[{}] has no security file, such as roles.yml",
+                self.place.folder().display()
+            )));
         }
         let contents = Value::Object(contents);
         let target = leader::target_unless_named(&self.target).await?;
-        let plan = succeeded(target.json("POST", &self.path(true), Some(&contents)).await?);
-        // A deployment job may import the same files into both clusters, which leaves a standby nothing to change.
-        let is_harmless = plan.as_ref().is_ok_and(|plan| self.dry_run || items(&plan["changes"]).is_empty());
+        let plan = succeeded(
+            target
+                .json("POST", &self.path(true), Some(&contents))
+                .await?,
+        );
+        // A deployment job may import the same files into both clusters, which leaves a standby
+        // nothing to change.
+        let is_harmless = plan
+            .as_ref()
+            .is_ok_and(|plan| self.dry_run || items(&plan["changes"]).is_empty());
         if !is_harmless && self.target.is_explicit() {
             Box::pin(leader::target(&target, RunsAt::Leader)).await?;
         }
         let plan = plan.map_err(with_option)?;
-        items(&plan["notes"]).iter().for_each(|note| complain(text(note)));
+        items(&plan["notes"])
+            .iter()
+            .for_each(|note| complain(text(note)));
         let mut changes = Page::default();
         for change in items(&plan["changes"]) {
-            changes.line(&format!("{} {} {}", text(&change["operation"]).to_lowercase(), text(&change["type"]), text(&change["name"])));
+            changes.line(&format!(
+                "{} {} {}",
+                text(&change["operation"]).to_lowercase(),
+                text(&change["type"]),
+                text(&change["name"])
+            ));
         }
         if items(&plan["changes"]).is_empty() {
             output.print_line(&plan, "nothing to change");
@@ -105,8 +127,15 @@ impl Import {
             if !self.yes && !is_confirmed()? {
                 return Err(Error::illegal_argument("nothing was changed"));
             }
-            let done = succeeded(target.json("POST", &self.path(false), Some(&contents)).await?)?;
-            output.print_line(&done, &format!("changes applied: {}", items(&done["changes"]).len()));
+            let done = succeeded(
+                target
+                    .json("POST", &self.path(false), Some(&contents))
+                    .await?,
+            )?;
+            output.print_line(
+                &done,
+                &format!("changes applied: {}", items(&done["changes"]).len()),
+            );
         }
         Ok(ExitCode::SUCCESS)
     }
@@ -128,22 +157,40 @@ fn with_option(error: Error) -> Error {
     if error.status() != 409 {
         return error;
     }
-    Error::named(error.type_name(), 409, error.to_string().replace("api_tokens=", "--api-tokens "))
+    Error::named(
+        error.type_name(),
+        409,
+        error.to_string().replace("api_tokens=", "--api-tokens "),
+    )
 }
 
 impl Export {
     pub(super) async fn run(&self, output: Output) -> Result<ExitCode> {
         let contents = succeeded(self.target.json("POST", EXPORT, None).await?)?;
-        let exported = FILES.into_iter().filter(|(kind, _)| contents.get(*kind).is_some());
+        let exported = FILES
+            .into_iter()
+            .filter(|(kind, _)| contents.get(*kind).is_some());
         let chosen: Vec<(&str, PathBuf)> = match &self.place.file {
             Some(file) => {
-                let is_meant = |kind: &str, name: &str| self.place.kind.as_deref().map_or(file.ends_with(name), |given| given == kind);
-                exported.filter(|(kind, name)| is_meant(kind, name)).map(|(kind, _)| (kind, file.clone())).collect()
+                let is_meant = |kind: &str, name: &str| {
+                    self.place
+                        .kind
+                        .as_deref()
+                        .map_or(file.ends_with(name), |given| given == kind)
+                };
+                exported
+                    .filter(|(kind, name)| is_meant(kind, name))
+                    .map(|(kind, _)| (kind, file.clone()))
+                    .collect()
             }
-            None => exported.map(|(kind, name)| (kind, self.place.folder().join(name))).collect(),
+            None => exported
+                .map(|(kind, name)| (kind, self.place.folder().join(name)))
+                .collect(),
         };
         if chosen.is_empty() {
-            return Err(Error::illegal_argument("--type must name what to export, such as internalusers or roles"));
+            return Err(Error::illegal_argument(
+                "--type must name what to export, such as internalusers or roles",
+            ));
         }
         let mut written = Vec::new();
         let mut page = Page::default();
@@ -158,7 +205,8 @@ impl Export {
     }
 }
 
-/// Asks for confirmation on a terminal. Without a terminal, as in a deployment job, it does not ask.
+/// Asks for confirmation on a terminal. Without a terminal, as in a deployment job, it does not
+/// ask.
 fn is_confirmed() -> Result<bool> {
     if !std::io::stdin().is_terminal() {
         return Ok(true);

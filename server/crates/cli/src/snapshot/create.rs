@@ -39,20 +39,30 @@ pub(super) struct Create {
 
 impl Create {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
-        let name = self.name.clone().unwrap_or_else(|| name_at(clock::wall_millis()));
+        let name = self
+            .name
+            .clone()
+            .unwrap_or_else(|| name_at(clock::wall_millis()));
         if name.starts_with('<') {
-            return Err(Error::illegal_argument("a name with date math could not be found again; leave it out to get the time"));
+            return Err(Error::illegal_argument(
+                "a name with date math could not be found again; leave it out to get the time",
+            ));
         }
         let path = path_of(&self.repository, &name);
         let shown = format!("{}/{name}", self.repository);
-        let mut body = json!({"include_global_state": !self.no_global_state, "partial": self.partial});
+        let mut body =
+            json!({"include_global_state": !self.no_global_state, "partial": self.partial});
         if let Some(indices) = &self.indices {
             body["indices"] = indices.as_str().into();
         }
         warn_if_archive_is_encrypted(api, &self.repository).await;
         api.call("PUT", &path, Some(&body)).await?;
         if self.no_wait {
-            let status = api.command(&format!("snapshot status {} {}", quoted(&self.repository), quoted(&name)));
+            let status = api.command(&format!(
+                "snapshot status {} {}",
+                quoted(&self.repository),
+                quoted(&name)
+            ));
             output.print_line(
                 &json!({"snapshot": name, "state": "IN_PROGRESS"}),
                 &format!("{shown} has begun; to see how far it is: {status}"),
@@ -63,25 +73,48 @@ impl Create {
         let state = text(&snapshot["state"]);
         let indices = counted(items(&snapshot["indices"]).len() as u64, "index");
         let took = millis(number(&snapshot["duration_in_millis"]));
-        let sizes = [number(&status["stats"]["total"]["size_in_bytes"]), copied(&status).0].map(units::format_bytes);
-        let sizes = if status.is_null() { String::new() } else { format!(", {}, of which {} were copied", sizes[0], sizes[1]) };
+        let sizes = [
+            number(&status["stats"]["total"]["size_in_bytes"]),
+            copied(&status).0,
+        ]
+        .map(units::format_bytes);
+        let sizes = if status.is_null() {
+            String::new()
+        } else {
+            format!(", {}, of which {} were copied", sizes[0], sizes[1])
+        };
         let mut page = Page::default();
         match state {
             "SUCCESS" => page.line(&format!("{shown} is taken in {took}: {indices}{sizes}")),
-            "PARTIAL" => page.toned(tone(state), &format!("{shown} is partial: {indices}{sizes}")),
-            _ => page.toned(tone(state), &format!("{shown} has failed: {}", text(&snapshot["reason"]))),
+            "PARTIAL" => page.toned(
+                tone(state),
+                &format!("{shown} is partial: {indices}{sizes}"),
+            ),
+            _ => page.toned(
+                tone(state),
+                &format!("{shown} has failed: {}", text(&snapshot["reason"])),
+            ),
         }
         for failure in items(&snapshot["failures"]) {
-            page.line(&format!("  {}[{}]: {}", text(&failure["index"]), failure["shard_id"], text(&failure["reason"])));
+            page.line(&format!(
+                "  {}[{}]: {}",
+                text(&failure["index"]),
+                failure["shard_id"],
+                text(&failure["reason"])
+            ));
         }
         output.print(&snapshot, &page);
         Ok(failure_if(state != "SUCCESS"))
     }
 }
 
-/// Whoever has encrypted the archive may believe that of snapshots too. A status that cannot be read stops no snapshot.
+/// Whoever has encrypted the archive may believe that of snapshots too. A status that cannot be
+/// read stops no snapshot.
 async fn warn_if_archive_is_encrypted(api: &Api, repository: &str) {
-    let status = api.within(ARCHIVE_STATUS_TIMEOUT).read::<ArchiveStatusJson>(crate::archive::API).await;
+    let status = api
+        .within(ARCHIVE_STATUS_TIMEOUT)
+        .read::<ArchiveStatusJson>(crate::archive::API)
+        .await;
     if status.is_ok_and(|status| status.encrypted == Some(true)) {
         crate::complain(&format!(
             "snapshots are not encrypted, unlike the archive: whoever can read {repository} can read these documents"
@@ -95,8 +128,13 @@ async fn wait(api: &Api, path: &str, shown: &str) -> Result<(Value, Value)> {
     let deadline = clock::now() + WORK_WAIT_MAX;
     while clock::now() < deadline {
         let snapshot = api.poll(path).await?["snapshots"][0].clone();
-        // `_status` may fail: it needs its own permission, and is rejected for a snapshot with very many shards.
-        let status = api.get(&format!("{path}/_status")).await.unwrap_or_default()["snapshots"][0].clone();
+        // `_status` may fail: it needs its own permission, and is rejected for a snapshot with very
+        // many shards.
+        let status = api
+            .get(&format!("{path}/_status"))
+            .await
+            .unwrap_or_default()["snapshots"][0]
+            .clone();
         if snapshot["state"] != "IN_PROGRESS" {
             return Ok((snapshot, status));
         }
@@ -104,7 +142,9 @@ async fn wait(api: &Api, path: &str, shown: &str) -> Result<(Value, Value)> {
         progress.update(Unit::Bytes, done, total);
         clock::sleep(POLL_INTERVAL).await;
     }
-    Err(Error::Timeout { reason: format!("{shown} is still running") })
+    Err(Error::Timeout {
+        reason: format!("{shown} is still running"),
+    })
 }
 
 fn name_at(wall_millis: i64) -> String {

@@ -1,4 +1,5 @@
-//! The hosts that a process has contacted before its first join, for log messages and client errors.
+//! The hosts that a process has contacted before its first join, for log messages and client
+//! errors.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -23,7 +24,8 @@ pub(crate) struct Contacts {
     warned: Mutex<Option<(Instant, Option<String>)>>,
     /// What is missing for a new cluster to form, or for an old one to be joined.
     awaited: Mutex<Option<String>>,
-    /// The Raft ids of this node and its seed hosts, while it is ready to bootstrap a cluster of just these.
+    /// The Raft ids of this node and its seed hosts, while it is ready to bootstrap a cluster of
+    /// just these.
     seed_nodes: Mutex<Vec<u64>>,
 }
 
@@ -76,21 +78,35 @@ impl Contacts {
     /// Returns the error for a process that has not joined. It lists every host that was contacted.
     pub(crate) fn not_discovered(&self) -> Error {
         let outcomes = self.outcomes.borrow();
-        let hosts = outcomes.iter().flatten().map(|(address, failure)| failure.clone().unwrap_or_else(|| format!("[{address}] answers")));
+        let hosts = outcomes.iter().flatten().map(|(address, failure)| {
+            failure
+                .clone()
+                .unwrap_or_else(|| format!("[{address}] answers"))
+        });
         let reason: Vec<String> =
-            std::iter::once("this node has not joined a cluster yet".to_owned()).chain(self.awaited.lock().clone()).chain(hosts).collect();
-        Error::ClusterManagerNotDiscovered { reason: reason.join("; ") }
+            std::iter::once("this node has not joined a cluster yet".to_owned())
+                .chain(self.awaited.lock().clone())
+                .chain(hosts)
+                .collect();
+        Error::ClusterManagerNotDiscovered {
+            reason: reason.join("; "),
+        }
     }
 
-    /// Logs [`Self::not_discovered`]: immediately if no host responds or something else is awaited, and then periodically.
+    /// Logs [`Self::not_discovered`]: immediately if no host responds or something else is awaited,
+    /// and then periodically.
     pub(super) fn warn(&self) {
         let now = clock::now();
         let mut warned = self.warned.lock();
         let awaited = self.awaited.lock().clone();
-        let has_changed =
-            now >= self.started + START_GRACE && awaited.is_some() && warned.as_ref().is_none_or(|(_, told)| *told != awaited);
+        let has_changed = now >= self.started + START_GRACE
+            && awaited.is_some()
+            && warned.as_ref().is_none_or(|(_, told)| *told != awaited);
         let is_news = has_changed || (warned.is_none() && is_isolated(&self.outcomes.borrow()));
-        if !self.has_joined() && (is_news || now >= warned.as_ref().map_or(self.started, |(at, _)| *at) + WARN_INTERVAL) {
+        if !self.has_joined()
+            && (is_news
+                || now >= warned.as_ref().map_or(self.started, |(at, _)| *at) + WARN_INTERVAL)
+        {
             *warned = Some((now, awaited));
             log::warn!(reason = %self.not_discovered(), "cluster manager not discovered yet");
         }
@@ -98,5 +114,7 @@ impl Contacts {
 }
 
 fn is_isolated(outcomes: &Option<Outcomes>) -> bool {
-    outcomes.as_ref().is_some_and(|outcomes| !outcomes.is_empty() && outcomes.values().all(Option::is_some))
+    outcomes
+        .as_ref()
+        .is_some_and(|outcomes| !outcomes.is_empty() && outcomes.values().all(Option::is_some))
 }

@@ -1,15 +1,16 @@
-//! Fault detection: a node has failed when its connection closes or its heartbeats stop, and it answers no probe.
+//! Fault detection: a node has failed when its connection closes or its heartbeats stop, and it
+//! answers no probe.
 //!
-//! The cluster manager checks every member and removes those that failed. Every voter checks the cluster manager and starts an election
-//! when it has failed.
+//! The cluster manager checks every member and removes those that failed. Every voter checks the
+//! cluster manager and starts an election when it has failed.
 
 use crate::raft::Leader;
 use crate::service::ClusterService;
 use std::time::Duration;
 use tandem_common::env::{clock, rng};
 use tandem_common::settings::catalogue::{
-    FOLLOWER_CHECK_INTERVAL, FOLLOWER_CHECK_RETRIES, FOLLOWER_CHECK_TIMEOUT, LEADER_CHECK_INTERVAL, LEADER_CHECK_RETRIES,
-    LEADER_CHECK_TIMEOUT,
+    FOLLOWER_CHECK_INTERVAL, FOLLOWER_CHECK_RETRIES, FOLLOWER_CHECK_TIMEOUT, LEADER_CHECK_INTERVAL,
+    LEADER_CHECK_RETRIES, LEADER_CHECK_TIMEOUT,
 };
 use tandem_common::{Action, Context, Reconciler, Tasks, log};
 use tandem_proto::cluster as wire;
@@ -25,7 +26,8 @@ const QUICK: Duration = Duration::from_millis(500);
 const QUICK_FAILURES_MAX: u32 = 3;
 /// The minimum wait between losing the cluster manager and standing for election, in milliseconds.
 const ELECT_PAUSE: u64 = 30;
-/// The random extra wait grows by this much per attempt, so that voters with slow disks do not preempt each other's elections forever.
+/// The random extra wait grows by this much per attempt, so that voters with slow disks do not
+/// preempt each other's elections forever.
 const ELECT_SPREAD: u64 = 70;
 const ELECT_SPREAD_MAX: u64 = 1_000;
 const ACTION: Action = Action("internal:coordination/fault_detection/follower_check");
@@ -50,12 +52,29 @@ struct CheckSettings {
 impl Check {
     fn settings(self, service: &ClusterService) -> CheckSettings {
         let (interval, timeout, retries) = match self {
-            Check::Leader => (LEADER_CHECK_INTERVAL, LEADER_CHECK_TIMEOUT, LEADER_CHECK_RETRIES),
-            Check::Follower => (FOLLOWER_CHECK_INTERVAL, FOLLOWER_CHECK_TIMEOUT, FOLLOWER_CHECK_RETRIES),
+            Check::Leader => (
+                LEADER_CHECK_INTERVAL,
+                LEADER_CHECK_TIMEOUT,
+                LEADER_CHECK_RETRIES,
+            ),
+            Check::Follower => (
+                FOLLOWER_CHECK_INTERVAL,
+                FOLLOWER_CHECK_TIMEOUT,
+                FOLLOWER_CHECK_RETRIES,
+            ),
         };
         let state = service.state();
-        let [interval, timeout] = [interval, timeout].map(|setting| setting.get(&state).unwrap_or(HEARTBEAT_INTERVAL).max(ASK_PAUSE));
-        CheckSettings { interval, timeout: timeout + service.lateness.probe_allowance(), retries: retries.get(&state) }
+        let [interval, timeout] = [interval, timeout].map(|setting| {
+            setting
+                .get(&state)
+                .unwrap_or(HEARTBEAT_INTERVAL)
+                .max(ASK_PAUSE)
+        });
+        CheckSettings {
+            interval,
+            timeout: timeout + service.lateness.probe_allowance(),
+            retries: retries.get(&state),
+        }
     }
 }
 
@@ -68,20 +87,30 @@ async fn await_failure(
     on_heartbeat: impl Fn(&wire::Beat),
 ) -> &'static str {
     loop {
-        let CheckSettings { interval: silence, timeout: limit, .. } = check.settings(service);
+        let CheckSettings {
+            interval: silence,
+            timeout: limit,
+            ..
+        } = check.settings(service);
         // A suspended process keeps its connections open but does not respond.
         let watching = clock::timeout(silence, service.peers.watch(address)).await;
         let reason = match watching {
             None => "followers check retry count exceeded",
             Some(Ok(mut beats)) => {
-                // A node that lost its disk restarts with a new id at the same address, and also sends heartbeats.
-                if ask(service, address, limit).await.is_some_and(|node| !is_it(&node)) {
+                // A node that lost its disk restarts with a new id at the same address, and also
+                // sends heartbeats.
+                if ask(service, address, limit)
+                    .await
+                    .is_some_and(|node| !is_it(&node))
+                {
                     return "another process has its address";
                 }
                 loop {
                     match clock::timeout(check.settings(service).interval, beats.next()).await {
                         Some(Some(Ok(beat))) => {
-                            service.lateness.record(Duration::from_millis(beat.lateness_millis.into()));
+                            service
+                                .lateness
+                                .record(Duration::from_millis(beat.lateness_millis.into()));
                             on_heartbeat(&beat);
                         }
                         Some(_) => break "disconnected",
@@ -91,7 +120,8 @@ async fn await_failure(
             }
             Some(Err(_)) => "disconnected",
         };
-        // Only the connection may have failed, so the node is probed. The settings may change at any time.
+        // Only the connection may have failed, so the node is probed. The settings may change at
+        // any time.
         for attempt in 1.. {
             match probe(service, address, check).await {
                 Some(node) if is_it(&node) => break,
@@ -103,16 +133,25 @@ async fn await_failure(
     }
 }
 
-/// As [`ask`], for the whole timeout unless it is refused. The transport closes a silent connection after some seconds, and the next call
-/// may then fail at once, so one quick failure is no refusal.
+/// As [`ask`], for the whole timeout unless it is refused. The transport closes a silent connection
+/// after some seconds, and the next call may then fail at once, so one quick failure is no refusal.
 async fn probe(service: &ClusterService, address: &str, check: Check) -> Option<DiscoveryNode> {
     let began = clock::now();
     let mut quick_failures = 0;
-    let time_left = || check.settings(service).timeout.saturating_sub(clock::now() - began);
+    let time_left = || {
+        check
+            .settings(service)
+            .timeout
+            .saturating_sub(clock::now() - began)
+    };
     loop {
         let asked = clock::now();
         let node = ask(service, address, time_left()).await;
-        quick_failures = if clock::now() < asked + QUICK { quick_failures + 1 } else { 0 };
+        quick_failures = if clock::now() < asked + QUICK {
+            quick_failures + 1
+        } else {
+            0
+        };
         if node.is_some() || quick_failures >= QUICK_FAILURES_MAX || time_left() <= QUICK {
             return node;
         }
@@ -121,14 +160,28 @@ async fn probe(service: &ClusterService, address: &str, check: Check) -> Option<
 }
 
 /// Probes `address` and returns the node that responds, if any.
-pub(super) async fn ask(service: &ClusterService, address: &str, limit: Duration) -> Option<DiscoveryNode> {
-    discover(service, address, limit).await.map(|(node, _)| node)
+pub(super) async fn ask(
+    service: &ClusterService,
+    address: &str,
+    limit: Duration,
+) -> Option<DiscoveryNode> {
+    discover(service, address, limit)
+        .await
+        .map(|(node, _)| node)
 }
 
 /// As [`ask`], with the whole response.
-pub(crate) async fn discover(service: &ClusterService, address: &str, limit: Duration) -> Option<(DiscoveryNode, wire::DiscoverResponse)> {
+pub(crate) async fn discover(
+    service: &ClusterService,
+    address: &str,
+    limit: Duration,
+) -> Option<(DiscoveryNode, wire::DiscoverResponse)> {
     let node = tandem_common::json::to_bytes(&*service.node).ok()?;
-    let response = service.peers.discover(address, wire::DiscoverRequest { node }, limit).await.ok()?;
+    let response = service
+        .peers
+        .discover(address, wire::DiscoverRequest { node }, limit)
+        .await
+        .ok()?;
     Some((serde_json::from_slice(&response.node).ok()?, response))
 }
 
@@ -137,8 +190,12 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
     let members = service.clone();
     let manager = service.clone();
     let of_members = tasks.clone();
-    tasks.spawn("watch-members", async move { watch_members(members, of_members).await });
-    tasks.spawn("watch-cluster-manager", async move { watch_manager(manager).await });
+    tasks.spawn("watch-members", async move {
+        watch_members(members, of_members).await
+    });
+    tasks.spawn("watch-cluster-manager", async move {
+        watch_manager(manager).await
+    });
 }
 
 /// Runs one follower check per other member while this node is the cluster manager.
@@ -151,7 +208,11 @@ async fn watch_members(service: ClusterService, tasks: Tasks) {
         changes.borrow_and_update();
         let manager = service.is_manager();
         watched.reconcile(
-            state.nodes.values().filter(|node| manager && node.id != service.node.id).map(|node| ((node.id.clone(), node.session), node)),
+            state
+                .nodes
+                .values()
+                .filter(|node| manager && node.id != service.node.id)
+                .map(|node| ((node.id.clone(), node.session), node)),
             |_, node| watch_member(service.clone(), node.clone()),
         );
         tokio::select! {
@@ -163,11 +224,24 @@ async fn watch_members(service: ClusterService, tasks: Tasks) {
 
 async fn watch_member(service: ClusterService, node: DiscoveryNode) {
     let is_it = |found: &DiscoveryNode| found.id == node.id && found.session == node.session;
-    let reason =
-        await_failure(&service, &node.transport_address, Check::Follower, is_it, |beat| service.disks.note_heartbeat(&node.id, beat)).await;
+    let reason = await_failure(
+        &service,
+        &node.transport_address,
+        Check::Follower,
+        is_it,
+        |beat| service.disks.note_heartbeat(&node.id, beat),
+    )
+    .await;
     log::warn!(node = node.name, reason, "a node has left the cluster");
-    let left = NodeLeft { node: node.id, session: node.session, reason: reason.to_owned() };
-    if let Err(error) = service.submit(&Context::background(ACTION), Command::NodeLeft(left)).await {
+    let left = NodeLeft {
+        node: node.id,
+        session: node.session,
+        reason: reason.to_owned(),
+    };
+    if let Err(error) = service
+        .submit(&Context::background(ACTION), Command::NodeLeft(left))
+        .await
+    {
         log::warn!(node = node.name, %error, "the loss of a node could not be recorded");
     }
 }
@@ -178,7 +252,9 @@ async fn watch_manager(service: ClusterService) {
     loop {
         let leader = service.raft.leader();
         changes.borrow_and_update();
-        let address = leader.filter(|leader| !leader.is_me).and_then(|leader| service.address_of(leader.id));
+        let address = leader
+            .filter(|leader| !leader.is_me)
+            .and_then(|leader| service.address_of(leader.id));
         let (Some(leader), Some(address)) = (leader, address) else {
             if changes.changed().await.is_err() {
                 return;

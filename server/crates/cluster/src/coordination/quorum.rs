@@ -1,7 +1,9 @@
-//! A raft leader that has lost its quorum stops sending, and resumes when a quorum is reachable again.
+//! A raft leader that has lost its quorum stops sending, and resumes when a quorum is reachable
+//! again.
 //!
-//! Followers that still receive its heartbeats would never elect another leader. But it may hold the longest log, so that no other node can
-//! win. It therefore keeps probing the voters, with a request that resets no election timer.
+//! Followers that still receive its heartbeats would never elect another leader. But it may hold
+//! the longest log, so that no other node can win. It therefore keeps probing the voters, with a
+//! request that resets no election timer.
 
 use super::fault_detection;
 use crate::disk_health;
@@ -34,35 +36,58 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
 
 /// Whether a quorum answers a probe.
 async fn is_reachable(service: &ClusterService) -> bool {
-    answers(service, BTreeSet::from([service.node.id.raft_id()]), &|_, _| true).await
+    answers(
+        service,
+        BTreeSet::from([service.node.id.raft_id()]),
+        &|_, _| true,
+    )
+    .await
 }
 
-/// Whether the other voters that answer a probe, and whose disks work, are a quorum without this node.
+/// Whether the other voters that answer a probe, and whose disks work, are a quorum without this
+/// node.
 pub(crate) async fn remains_without_this_node(service: &ClusterService) -> bool {
     service.has_quorum_without(&[]).await
 }
 
 impl ClusterService {
-    /// Whether the voters that answer a probe, and whose disks work, are a quorum without this node and these others.
+    /// Whether the voters that answer a probe, and whose disks work, are a quorum without this node
+    /// and these others.
     #[tandem_common::boxed]
     pub async fn has_quorum_without(&self, others: &[NodeId]) -> bool {
         let counts = |node: &NodeId, response: &DiscoverResponse| {
-            !others.contains(node) && !disk_health::decode(&response.disk_fault).is_some_and(DiskFault::is_outage)
+            !others.contains(node)
+                && !disk_health::decode(&response.disk_fault).is_some_and(DiskFault::is_outage)
         };
         answers(self, BTreeSet::new(), &counts).await
     }
 }
 
-async fn answers(service: &ClusterService, mut heard: BTreeSet<u64>, counts: &(dyn Fn(&NodeId, &DiscoverResponse) -> bool + Sync)) -> bool {
+async fn answers(
+    service: &ClusterService,
+    mut heard: BTreeSet<u64>,
+    counts: &(dyn Fn(&NodeId, &DiscoverResponse) -> bool + Sync),
+) -> bool {
     let configurations = service.raft.voting_configurations();
     let (mut others, _) = service.raft.members();
     others.remove(&service.node.id.raft_id());
     let limit = PROBE_LIMIT + service.lateness.probe_allowance();
-    let probe = |id| async move { fault_detection::discover(service, &service.address_of(id)?, limit).await };
+    let probe = |id| async move {
+        fault_detection::discover(service, &service.address_of(id)?, limit).await
+    };
     let mut probes: FuturesUnordered<_> = others.into_iter().map(probe).collect();
-    while !configurations.iter().all(|voters| is_majority(&heard, voters)) {
-        let Some(response) = probes.next().await else { return false };
-        heard.extend(response.filter(|(node, response)| counts(&node.id, response)).map(|(node, _)| node.id.raft_id()));
+    while !configurations
+        .iter()
+        .all(|voters| is_majority(&heard, voters))
+    {
+        let Some(response) = probes.next().await else {
+            return false;
+        };
+        heard.extend(
+            response
+                .filter(|(node, response)| counts(&node.id, response))
+                .map(|(node, _)| node.id.raft_id()),
+        );
     }
     true
 }
@@ -87,7 +112,11 @@ mod tests {
             (set(&[1, 2]), set(&[1, 2, 3, 4, 5]), false),
             (set(&[9]), set(&[1]), false),
         ] {
-            assert_eq!(is_majority(&heard, &voters), expected, "{heard:?} of {voters:?}");
+            assert_eq!(
+                is_majority(&heard, &voters),
+                expected,
+                "{heard:?} of {voters:?}"
+            );
         }
     }
 }

@@ -1,7 +1,8 @@
 //! Rejoins a node that was removed while the cluster manager changed.
 //!
-//! A removed node receives no more log entries. So its cluster state still lists it, which keeps discovery idle, and it requests its lease
-//! from a cluster manager of the past, or knows of none. Only its peers can name the present one.
+//! A removed node receives no more log entries. So its cluster state still lists it, which keeps
+//! discovery idle, and it requests its lease from a cluster manager of the past, or knows of none.
+//! Only its peers can name the present one.
 
 use super::discovery::{DiscoveryConfig, is_another_cluster, probe_all};
 use super::lease;
@@ -15,7 +16,8 @@ use tandem_common::{Tasks, log};
 /// The pause between two searches for the cluster manager.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Starts the task that searches for the cluster manager whenever this node counts itself a member but gets no lease.
+/// Starts the task that searches for the cluster manager whenever this node counts itself a member
+/// but gets no lease.
 pub(crate) fn start(service: &ClusterService, config: DiscoveryConfig, tasks: &Tasks) {
     let service = service.clone();
     tasks.spawn("rejoin-cluster", async move {
@@ -33,7 +35,8 @@ pub(crate) fn start(service: &ClusterService, config: DiscoveryConfig, tasks: &T
     });
 }
 
-/// Returns the addresses of the cluster managers that the peers name, except the one from which this node requests its lease.
+/// Returns the addresses of the cluster managers that the peers name, except the one from which
+/// this node requests its lease.
 async fn other_managers(service: &ClusterService, config: &DiscoveryConfig) -> BTreeSet<String> {
     let responses: Vec<_> = probe_all(service, config).collect().await;
     let state = service.state();

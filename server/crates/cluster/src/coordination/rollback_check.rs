@@ -1,8 +1,12 @@
-//! Detects a Raft log that was rolled back, by a restored disk or by lost writes, before the node takes part in Raft.
+//! Detects a Raft log that was rolled back, by a restored disk or by lost writes, before the node
+//! takes part in Raft.
 //!
-//! Every log entry records how far each node had acknowledged the log, so a restarting node asks its peers for its own position.
+//! Every log entry records how far each node had acknowledged the log, so a restarting node asks
+//! its peers for its own position.
 
-use super::discovery::{DiscoveryConfig, another_cluster, is_another_cluster, probe_all, refuse_old_cluster};
+use super::discovery::{
+    DiscoveryConfig, another_cluster, is_another_cluster, probe_all, refuse_old_cluster,
+};
 use super::quorum::is_majority;
 use crate::raft::{LogPosition, MissingEntries, not_discovered};
 use crate::service::ClusterService;
@@ -17,10 +21,12 @@ use tandem_state::command::unsafe_bootstrap::cluster_uuid_in;
 /// How long to wait for each further response once a quorum has responded.
 const LAST_WAIT: Duration = Duration::from_millis(300);
 
-/// Lets this node take part in Raft, unless a peer reports that it acknowledged more than its log holds.
+/// Lets this node take part in Raft, unless a peer reports that it acknowledged more than its log
+/// holds.
 ///
 /// # Errors
-/// No quorum answers yet; a peer is too old; `illegal_state_exception` for a rollback, unless `discovery.accept_old_metadata` is set.
+/// No quorum answers yet; a peer is too old; `illegal_state_exception` for a rollback, unless
+/// `discovery.accept_old_metadata` is set.
 pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig) -> Result<()> {
     let (voters, _) = service.raft.members();
     // Entries that the node knows it has lost are no rollback.
@@ -36,7 +42,11 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
     loop {
         let enough = managed || is_majority(&heard, &voters);
         // A slow peer may be the only one that knows the position.
-        let next = if enough { clock::timeout(LAST_WAIT, responses.next()).await.flatten() } else { responses.next().await };
+        let next = if enough {
+            clock::timeout(LAST_WAIT, responses.next()).await.flatten()
+        } else {
+            responses.next().await
+        };
         let Some((node, response)) = next else {
             if enough {
                 break;
@@ -66,8 +76,11 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
         }
         log::warn!(%forgotten, "this node joins anyway, as configured");
     }
-    let missing =
-        missing.or(lost).map(if config.accept_old_metadata { MissingEntries::Admitted } else { MissingEntries::AwaitingSnapshot });
+    let missing = missing.or(lost).map(if config.accept_old_metadata {
+        MissingEntries::Admitted
+    } else {
+        MissingEntries::AwaitingSnapshot
+    });
     service.raft.take_part(!managed, missing).await;
     Ok(())
 }
@@ -81,7 +94,10 @@ fn copy_error(original: &str) -> Error {
 }
 
 fn rollback_error(remembered: Option<LogPosition>, confirmed: LogPosition) -> Error {
-    let end = remembered.map_or_else(|| "is empty".to_owned(), |position| format!("ends at entry [{position}]"));
+    let end = remembered.map_or_else(
+        || "is empty".to_owned(),
+        |position| format!("ends at entry [{position}]"),
+    );
     let reason = format!(
         "the metadata of this node are older than what it has confirmed to its cluster: its Raft log {end}, but it has confirmed entry \
          [{confirmed}]. Its data folder was restored from a copy, or its disk has lost writes. If other nodes have copies of its shards, \

@@ -19,7 +19,11 @@ pub(super) async fn run(service: ClusterService) {
     let pace = async {
         loop {
             service.lateness.tick().await;
-            let delay = service.disks.delay().max(*voters_delay.lock()).max(service.lateness.message_delay());
+            let delay = service
+                .disks
+                .delay()
+                .max(*voters_delay.lock())
+                .max(service.lateness.message_delay());
             service.raft.pace_elections(delay).await;
         }
     };
@@ -36,20 +40,27 @@ pub(super) async fn run(service: ClusterService) {
     tokio::join!(pace, ask_voters);
 }
 
-/// Returns how long the fastest voters that make a quorum with this node take to write; zero if too few answer.
+/// Returns how long the fastest voters that make a quorum with this node take to write; zero if too
+/// few answer.
 async fn quorum_delay(service: &ClusterService) -> Duration {
     let (mut others, _) = service.raft.members();
     let needed = others.len() / 2;
     if !others.remove(&service.node.id.raft_id()) || needed == 0 || !service.raft.takes_part() {
         return Duration::ZERO;
     }
-    let ask = |id| async move { fault_detection::discover(service, &service.address_of(id)?, PROBE_TIMEOUT).await };
+    let ask = |id| async move {
+        fault_detection::discover(service, &service.address_of(id)?, PROBE_TIMEOUT).await
+    };
     let mut responses: FuturesUnordered<_> = others.into_iter().map(ask).collect();
     let mut delays = Vec::new();
-    while delays.get(needed - 1).is_none_or(|delay| *delay >= SLOW_WRITE)
+    while delays
+        .get(needed - 1)
+        .is_none_or(|delay| *delay >= SLOW_WRITE)
         && let Some(response) = responses.next().await
     {
-        delays.extend(response.map(|(_, response)| Duration::from_millis(response.disk_delay_millis)));
+        delays.extend(
+            response.map(|(_, response)| Duration::from_millis(response.disk_delay_millis)),
+        );
         delays.sort_unstable();
     }
     delays.get(needed - 1).copied().unwrap_or_default()
@@ -58,7 +69,9 @@ async fn quorum_delay(service: &ClusterService) -> Duration {
 /// Withdraws while this node cannot write its Raft log and the other voters can do without it.
 async fn review_withdrawal(service: &ClusterService) {
     // On a full disk the log usually has room. If it has none, the node cannot renew its lease.
-    let stops_raft = |fault: &DiskFault| fault.is_outage() || (fault.stops_writes() && !service.lease.is_fresh());
+    let stops_raft = |fault: &DiskFault| {
+        fault.is_outage() || (fault.stops_writes() && !service.lease.is_fresh())
+    };
     let mut fault = service.disk_fault().filter(stops_raft);
     if fault.is_some() && !quorum::remains_without_this_node(service).await {
         fault = None;
@@ -68,7 +81,9 @@ async fn review_withdrawal(service: &ClusterService) {
         service.raft.set_withdrawn(fault.is_some());
         service.disks.withdrawn_for.send_replace(fault);
         if before.is_none() {
-            log::warn!("this node takes no writes and is no cluster manager until its disk works again");
+            log::warn!(
+                "this node takes no writes and is no cluster manager until its disk works again"
+            );
         }
     }
 }

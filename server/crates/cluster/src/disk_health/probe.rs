@@ -9,7 +9,9 @@ use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock;
 use tandem_common::env::fs::{self, DiskSpace, File};
-use tandem_common::settings::catalogue::{FS_HEALTH_ENABLED, FS_HEALTH_INTERVAL, FS_SLOW_THRESHOLD, FS_STALL_THRESHOLD};
+use tandem_common::settings::catalogue::{
+    FS_HEALTH_ENABLED, FS_HEALTH_INTERVAL, FS_SLOW_THRESHOLD, FS_STALL_THRESHOLD,
+};
 use tandem_common::{Result, Settings, log};
 use tandem_state::DiskFault;
 
@@ -19,7 +21,8 @@ const FILE: &str = "disk-probe";
 const SUSPECT_INTERVAL: Duration = Duration::from_millis(500);
 /// If a tick comes this late, the process was paused or had no processor.
 const PAUSE_MIN: Duration = Duration::from_millis(1_500);
-/// The lowest threshold for a stall. It leaves a probe the time to show progress beside a long sync.
+/// The lowest threshold for a stall. It leaves a probe the time to show progress beside a long
+/// sync.
 const STALL_MIN: Duration = Duration::from_secs(1);
 
 pub(super) async fn run(service: ClusterService, folder: PathBuf, configured: Settings) {
@@ -51,7 +54,14 @@ pub(super) async fn run(service: ClusterService, folder: PathBuf, configured: Se
             || errors != probed_errors
             || activity.oldest_call >= SUSPECT_INTERVAL
             || activity.last_sync.max(activity.sync_latency) >= thresholds.slow;
-        if running.is_none() && probed_at.elapsed() >= if is_suspect { SUSPECT_INTERVAL.min(interval) } else { interval } {
+        if running.is_none()
+            && probed_at.elapsed()
+                >= if is_suspect {
+                    SUSPECT_INTERVAL.min(interval)
+                } else {
+                    interval
+                }
+        {
             probed_at = clock::now();
             probed_errors = errors;
             running = Some(probe(&service, folder.clone()).boxed());
@@ -61,16 +71,30 @@ pub(super) async fn run(service: ClusterService, folder: PathBuf, configured: Se
             running = None;
             detector.note_probe(outcome);
         }
-        publish(&service, detector.judge(&activity, awake_since.elapsed(), thresholds));
+        publish(
+            &service,
+            detector.judge(&activity, awake_since.elapsed(), thresholds),
+        );
     }
 }
 
 /// Returns `None` if the checks are off. The settings of the cluster override those of this node.
 fn thresholds(service: &ClusterService, configured: &Settings) -> Option<Thresholds> {
     let state = service.state();
-    let source = |key: &str| [&state.transient, &state.persistent].into_iter().find(|set| set.get(key).is_some()).unwrap_or(configured);
-    let [slow, stall] = [FS_SLOW_THRESHOLD, FS_STALL_THRESHOLD].map(|setting| setting.get(source(setting.key)).unwrap_or(Duration::MAX));
-    FS_HEALTH_ENABLED.get(source(FS_HEALTH_ENABLED.key)).then_some(Thresholds { slow, stall: stall.max(STALL_MIN) })
+    let source = |key: &str| {
+        [&state.transient, &state.persistent]
+            .into_iter()
+            .find(|set| set.get(key).is_some())
+            .unwrap_or(configured)
+    };
+    let [slow, stall] = [FS_SLOW_THRESHOLD, FS_STALL_THRESHOLD]
+        .map(|setting| setting.get(source(setting.key)).unwrap_or(Duration::MAX));
+    FS_HEALTH_ENABLED
+        .get(source(FS_HEALTH_ENABLED.key))
+        .then_some(Thresholds {
+            slow,
+            stall: stall.max(STALL_MIN),
+        })
 }
 
 async fn probe(service: &ClusterService, folder: PathBuf) -> ProbeOutcome {

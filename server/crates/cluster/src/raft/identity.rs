@@ -1,7 +1,8 @@
 //! The identity that a copied data folder has taken.
 //!
-//! The logs of the copied nodes may end at different entries, so none can rewrite its state alone. Each stores the new UUID beside its log,
-//! and shows its state as it will be, until the first join makes it so in the log. Blocking.
+//! The logs of the copied nodes may end at different entries, so none can rewrite its state alone.
+//! Each stores the new UUID beside its log, and shows its state as it will be, until the first join
+//! makes it so in the log. Blocking.
 
 use serde::{Deserialize, Serialize};
 use std::path::Path;
@@ -21,11 +22,19 @@ pub(crate) struct Identity {
 }
 
 impl Identity {
-    /// Returns the identity `name` for a copy of the cluster `original`, which has this many nodes. Several must arrive at the same one.
+    /// Returns the identity `name` for a copy of the cluster `original`, which has this many nodes.
+    /// Several must arrive at the same one.
     pub(crate) fn of_copy(name: &str, original: &str, nodes: usize) -> Self {
         let (high, low) = hash::murmur3_128(format!("{original}/{name}").as_bytes());
-        let uuid = if nodes > 1 { ids::text_id(((u128::from(high) << 64) | u128::from(low)).to_be_bytes()) } else { ids::random_text_id() };
-        Self { name: name.to_owned(), uuid: Some(uuid) }
+        let uuid = if nodes > 1 {
+            ids::text_id(((u128::from(high) << 64) | u128::from(low)).to_be_bytes())
+        } else {
+            ids::random_text_id()
+        };
+        Self {
+            name: name.to_owned(),
+            uuid: Some(uuid),
+        }
     }
 
     pub(crate) fn read(folder: &Path) -> Result<Self> {
@@ -39,7 +48,11 @@ impl Identity {
     /// Returns a state of the log as the rest of the node may see it.
     pub(super) fn shown(&self, state: &ClusterState) -> ClusterState {
         let mut shown = state.clone();
-        if let Some(uuid) = self.uuid.as_ref().filter(|uuid| **uuid != state.cluster_uuid) {
+        if let Some(uuid) = self
+            .uuid
+            .as_ref()
+            .filter(|uuid| **uuid != state.cluster_uuid)
+        {
             take_identity(&mut shown, uuid, &mut Facts::new(0, 0));
         }
         shown

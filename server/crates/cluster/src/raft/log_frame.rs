@@ -1,8 +1,9 @@
 //! The format of the Raft log's file.
 //!
-//! A frame has: magic, length, the file's durable offset when the frame was written, CRC, payload. A bad frame at the end is an
-//! unacknowledged torn write and is discarded. A bad frame below the durable offset of a later frame is corruption. The node then refuses
-//! to start, because a node that has lost acknowledged entries or votes must not vote.
+//! A frame has: magic, length, the file's durable offset when the frame was written, CRC, payload.
+//! A bad frame at the end is an unacknowledged torn write and is discarded. A bad frame below the
+//! durable offset of a later frame is corruption. The node then refuses to start, because a node
+//! that has lost acknowledged entries or votes must not vote.
 
 use super::TypeConfig;
 use openraft::{Entry, LogId, Vote};
@@ -35,11 +36,14 @@ pub(super) fn scan(bytes: &[u8], path: &Path, mut take: impl FnMut(Frame<'static
     while at < bytes.len() {
         match read_frame(bytes, at) {
             Some((payload, _)) => {
-                let frame = serde_json::from_slice(payload).map_err(|error| damaged(path, at, &error.to_string()))?;
+                let frame = serde_json::from_slice(payload)
+                    .map_err(|error| damaged(path, at, &error.to_string()))?;
                 at += HEADER_BYTES + payload.len();
                 take(frame);
             }
-            None if was_durable_beyond(bytes, at) => return Err(damaged(path, at, "a frame that was durable cannot be read")),
+            None if was_durable_beyond(bytes, at) => {
+                return Err(damaged(path, at, "a frame that was durable cannot be read"));
+            }
             None => break,
         }
     }
@@ -47,18 +51,28 @@ pub(super) fn scan(bytes: &[u8], path: &Path, mut take: impl FnMut(Frame<'static
 }
 
 fn damaged(path: &Path, offset: usize, what: &str) -> Error {
-    Error::Corrupt { reason: format!("[{}] is damaged at offset [{offset}]: {what}", path.display()) }
+    Error::Corrupt {
+        reason: format!(
+            "[{}] is damaged at offset [{offset}]: {what}",
+            path.display()
+        ),
+    }
 }
 
 /// Whether a later valid frame shows that offset `at` was already durable.
 fn was_durable_beyond(bytes: &[u8], at: usize) -> bool {
-    (at + 1..bytes.len()).any(|later| read_frame(bytes, later).is_some_and(|(_, durable)| durable > at as u64))
+    (at + 1..bytes.len())
+        .any(|later| read_frame(bytes, later).is_some_and(|(_, durable)| durable > at as u64))
 }
 
 /// Returns the payload and the durable offset of the frame at `at`, if it is valid.
 fn read_frame(bytes: &[u8], at: usize) -> Option<(&[u8], u64)> {
     let header = bytes.get(at..at + HEADER_BYTES)?;
-    let word = |from: usize| Some(u32::from_le_bytes(header.get(from..from + 4)?.try_into().ok()?));
+    let word = |from: usize| {
+        Some(u32::from_le_bytes(
+            header.get(from..from + 4)?.try_into().ok()?,
+        ))
+    };
     if word(0)? != MAGIC {
         return None;
     }
@@ -86,10 +100,13 @@ fn checksum(length: usize, durable: u64, payload: &[u8]) -> u32 {
 
 /// Appends a frame to `into`. `durable` is the offset up to which the file is synced.
 pub(super) fn encode(frame: &Frame<'_>, durable: u64, into: &mut Vec<u8>) -> Result<()> {
-    let payload = serde_json::to_vec(frame).map_err(|error| Error::internal(format!("raft log: {error}")))?;
+    let payload =
+        serde_json::to_vec(frame).map_err(|error| Error::internal(format!("raft log: {error}")))?;
 
     if payload.len() > FRAME_BYTES_MAX {
-        return Err(Error::internal("a change of the cluster state is too large for the raft log"));
+        return Err(Error::internal(
+            "a change of the cluster state is too large for the raft log",
+        ));
     }
 
     into.extend_from_slice(&MAGIC.to_le_bytes());

@@ -1,21 +1,27 @@
 //! The raft log and the vote on disk.
 //!
-//! The log is one file of [frames](super::log_frame). A batch is acknowledged after one write and one `fdatasync`.
-//! The log holds only metadata and is small, so all entries are also kept in memory.
+//! The log is one file of [frames](super::log_frame). A batch is acknowledged after one write and
+//! one `fdatasync`. The log holds only metadata and is small, so all entries are also kept in
+//! memory.
 //!
-//! Zero-filled space for thousands of changes is preallocated after the end of the log. On a full disk, the cluster can therefore still
-//! elect a cluster manager and commit the changes that free space. If the preallocated space runs out too, writes wait.
+//! Zero-filled space for thousands of changes is preallocated after the end of the log. On a full
+//! disk, the cluster can therefore still elect a cluster manager and commit the changes that free
+//! space. If the preallocated space runs out too, writes wait.
 //!
-//! After an I/O error the contents of the file are unknown. Writes then wait until a new file has been written from memory.
+//! After an I/O error the contents of the file are unknown. Writes then wait until a new file has
+//! been written from memory.
 //!
-//! openraft purges the log while it still installs the snapshot that replaces it. A purge is therefore written only once the snapshot is
-//! durable, at the latest before the next entry.
+//! openraft purges the log while it still installs the snapshot that replaces it. A purge is
+//! therefore written only once the snapshot is durable, at the latest before the next entry.
 
 use super::log_frame::{Frame, encode, scan};
 use super::snapshot_file::SnapshotFile;
 use super::{LogPosition, TypeConfig, lost_entries, retry_until_disk_works};
 use openraft::storage::{LogFlushed, RaftLogStorage};
-use openraft::{Entry, LogId, LogIdOptionExt as _, LogState, OptionalSend, RaftLogId, RaftLogReader, StorageError, StorageIOError, Vote};
+use openraft::{
+    Entry, LogId, LogIdOptionExt as _, LogState, OptionalSend, RaftLogId, RaftLogReader,
+    StorageError, StorageIOError, Vote,
+};
 use parking_lot::Mutex;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -37,7 +43,8 @@ const PREALLOCATED_BYTES: u64 = 2 << 20;
 #[derive(Clone)]
 pub(super) struct LogStore {
     inner: Arc<Mutex<Inner>>,
-    /// Held while `inner` is locked over I/O. Readers wait here, so that a stalled disk blocks no thread of the runtime.
+    /// Held while `inner` is locked over I/O. Readers wait here, so that a stalled disk blocks no
+    /// thread of the runtime.
     io_lock: Arc<RwLock<()>>,
     syncs: SyncQueue,
     lost: Option<LogPosition>,
@@ -59,7 +66,8 @@ struct Inner {
     vote: Option<Vote<u64>>,
     /// The last committed entry.
     committed: Option<LogId<u64>>,
-    /// Set by a failed write or sync. The file's contents are then unknown, so it has to be replaced.
+    /// Set by a failed write or sync. The file's contents are then unknown, so it has to be
+    /// replaced.
     failed: bool,
 }
 
@@ -72,7 +80,12 @@ impl LogStore {
         if let Some(found) = fs::read_if_exists(&path)? {
             bytes = found;
             // Strip the preallocated zeros. No frame ends in a zero byte.
-            bytes.truncate(bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1));
+            bytes.truncate(
+                bytes
+                    .iter()
+                    .rposition(|byte| *byte != 0)
+                    .map_or(0, |last| last + 1),
+            );
         } else {
             File::create_new(&path)?;
         }
@@ -109,7 +122,8 @@ impl LogStore {
             // Overwrite with zeros rather than truncate, to keep the preallocated space.
             file.write_all_at(&vec![0; bytes.len() - length as usize], length)?;
         }
-        // A killed process may have left its last frames only in the page cache, and this process relies on them.
+        // A killed process may have left its last frames only in the page cache, and this process
+        // relies on them.
         file.sync_all()?;
 
         let mut inner = Inner {
@@ -133,21 +147,35 @@ impl LogStore {
         }
 
         // A snapshot may reach beyond the log, as after a crash while it was installed.
-        if let Some(last) = inner.snapshot.last().filter(|last| inner.end().next_index() <= last.index) {
+        if let Some(last) = inner
+            .snapshot
+            .last()
+            .filter(|last| inner.end().next_index() <= last.index)
+        {
             inner.purge_in_memory(last);
         }
 
         let lost = lost_entries::beyond(folder, inner.end())?.map(LogPosition::from);
-        Ok(Self { inner: Arc::new(Mutex::new(inner)), io_lock: Arc::default(), syncs: SyncQueue::of(folder), lost })
+        Ok(Self {
+            inner: Arc::new(Mutex::new(inner)),
+            io_lock: Arc::default(),
+            syncs: SyncQueue::of(folder),
+            lost,
+        })
     }
 }
 
 impl Inner {
     fn end(&self) -> Option<LogId<u64>> {
-        self.entries.values().next_back().map(|entry| *entry.get_log_id()).or(self.purged)
+        self.entries
+            .values()
+            .next_back()
+            .map(|entry| *entry.get_log_id())
+            .or(self.purged)
     }
 
-    /// Preallocates the file to at least `length` plus [`PREALLOCATED_BYTES`]. Errors are ignored: the write itself reports a full disk.
+    /// Preallocates the file to at least `length` plus [`PREALLOCATED_BYTES`]. Errors are ignored:
+    /// the write itself reports a full disk.
     fn reserve(&mut self, length: u64) {
         if length + PREALLOCATED_BYTES > self.reserved {
             let room = length + 2 * PREALLOCATED_BYTES;
@@ -163,7 +191,9 @@ impl Inner {
     /// [`Error::DiskFull`] leaves the log unchanged. After any other error, call [`Self::repair`].
     fn append_frames(&mut self, frames: &[Frame<'_>]) -> Result<()> {
         if self.failed {
-            return Err(Error::Io { reason: "the raft log has failed".into() });
+            return Err(Error::Io {
+                reason: "the raft log has failed".into(),
+            });
         }
 
         let mut bytes = Vec::new();
@@ -173,7 +203,10 @@ impl Inner {
 
         let end = self.length + bytes.len() as u64;
         self.reserve(end);
-        let written = self.file.write_all_at(&bytes, self.length).map_err(Error::from);
+        let written = self
+            .file
+            .write_all_at(&bytes, self.length)
+            .map_err(Error::from);
         self.failed = !matches!(written, Ok(()) | Err(Error::DiskFull { .. }));
         written?;
         self.length = end;
@@ -194,12 +227,21 @@ impl Inner {
     fn append(&mut self, entries: &[Entry<TypeConfig>]) -> Result<()> {
         self.write_purge()?;
         if self.is_purge_pending {
-            return Err(Error::internal("an entry of the raft log cannot follow a snapshot that is not on disk"));
+            return Err(Error::internal(
+                "an entry of the raft log cannot follow a snapshot that is not on disk",
+            ));
         }
 
-        let frames: Vec<Frame<'_>> = entries.iter().map(|entry| Frame::Entry(Cow::Borrowed(entry))).collect();
+        let frames: Vec<Frame<'_>> = entries
+            .iter()
+            .map(|entry| Frame::Entry(Cow::Borrowed(entry)))
+            .collect();
         self.write(&frames)?;
-        self.entries.extend(entries.iter().map(|entry| (entry.log_id.index, entry.clone())));
+        self.entries.extend(
+            entries
+                .iter()
+                .map(|entry| (entry.log_id.index, entry.clone())),
+        );
         Ok(())
     }
 
@@ -221,7 +263,12 @@ impl Inner {
 
     /// Writes a pending purge, if the snapshot that replaces the entries is durable.
     fn write_purge(&mut self) -> Result<()> {
-        let Some(up_to) = self.purged.filter(|up_to| self.is_purge_pending && self.snapshot.covers(*up_to)) else { return Ok(()) };
+        let Some(up_to) = self
+            .purged
+            .filter(|up_to| self.is_purge_pending && self.snapshot.covers(*up_to))
+        else {
+            return Ok(());
+        };
 
         self.write(&[Frame::Purge(up_to)])?;
         self.is_purge_pending = false;
@@ -236,7 +283,8 @@ impl Inner {
         Ok(())
     }
 
-    /// Repairs a log that was purged `up_to` an entry that the snapshot does not cover. It keeps what still continues the snapshot.
+    /// Repairs a log that was purged `up_to` an entry that the snapshot does not cover. It keeps
+    /// what still continues the snapshot.
     fn undo_purge(&mut self, up_to: LogId<u64>) -> Result<()> {
         lost_entries::record(&self.folder, self.end().map_or(up_to, |end| end.max(up_to)))?;
 
@@ -257,15 +305,29 @@ impl Inner {
         let mut bytes = Vec::new();
         // The vote is there twice, as in `save_vote`: it may be the last frame.
         let vote = || self.vote.map(Frame::Vote);
-        let facts = [self.purged.map(Frame::Purge), vote(), vote(), self.committed.map(Frame::Committed)].into_iter().flatten();
-        for frame in facts.chain(self.entries.values().map(|entry| Frame::Entry(Cow::Borrowed(entry)))) {
+        let facts = [
+            self.purged.map(Frame::Purge),
+            vote(),
+            vote(),
+            self.committed.map(Frame::Committed),
+        ]
+        .into_iter()
+        .flatten();
+        for frame in facts.chain(
+            self.entries
+                .values()
+                .map(|entry| Frame::Entry(Cow::Borrowed(entry))),
+        ) {
             let durable = bytes.len() as u64;
             encode(&frame, durable, &mut bytes)?;
         }
 
         let path = self.folder.join("log");
-        let replaced = fs::write_durably(&path, &bytes).and_then(|()| File::open(&path)).map_err(Error::from);
-        self.file = replaced.inspect_err(|error| self.failed |= !matches!(error, Error::DiskFull { .. }))?;
+        let replaced = fs::write_durably(&path, &bytes)
+            .and_then(|()| File::open(&path))
+            .map_err(Error::from);
+        self.file = replaced
+            .inspect_err(|error| self.failed |= !matches!(error, Error::DiskFull { .. }))?;
         self.failed = false;
 
         let length = bytes.len() as u64;
@@ -279,13 +341,19 @@ impl Inner {
         if !self.failed {
             return Ok(());
         }
-        if self.purged.is_some_and(|up_to| !self.snapshot.covers(up_to)) {
-            return Err(Error::Io { reason: "the raft log has failed, and waits for its snapshot to be written".into() });
+        if self
+            .purged
+            .is_some_and(|up_to| !self.snapshot.covers(up_to))
+        {
+            return Err(Error::Io {
+                reason: "the raft log has failed, and waits for its snapshot to be written".into(),
+            });
         }
         self.compact()
     }
 
-    /// Writes the vote twice. If the first frame gets corrupted, the second keeps it from being mistaken for a torn write.
+    /// Writes the vote twice. If the first frame gets corrupted, the second keeps it from being
+    /// mistaken for a torn write.
     fn save_vote(&mut self, vote: Vote<u64>) -> Result<()> {
         self.write(&[Frame::Vote(vote)])?;
         self.vote = Some(vote);
@@ -294,11 +362,15 @@ impl Inner {
 }
 
 impl LogStore {
-    /// If `me` won its last election, marks the vote as uncommitted and returns true. Otherwise openraft would resume leading at once, but
-    /// a restarted node must check with its peers first. The vote itself stands.
+    /// If `me` won its last election, marks the vote as uncommitted and returns true. Otherwise
+    /// openraft would resume leading at once, but a restarted node must check with its peers first.
+    /// The vote itself stands.
     pub(super) fn step_down(&self, me: u64) -> bool {
         let mut inner = self.inner.lock();
-        let led = inner.vote.as_mut().filter(|vote| vote.is_committed() && vote.leader_id().voted_for() == Some(me));
+        let led = inner
+            .vote
+            .as_mut()
+            .filter(|vote| vote.is_committed() && vote.leader_id().voted_for() == Some(me));
         led.map(|vote| vote.committed = false).is_some()
     }
 
@@ -319,7 +391,12 @@ impl LogStore {
 
     /// Returns the entries from an index on.
     pub(super) fn entries_from(&self, index: u64) -> Vec<Entry<TypeConfig>> {
-        self.inner.lock().entries.range(index..).map(|(_, entry)| entry.clone()).collect()
+        self.inner
+            .lock()
+            .entries
+            .range(index..)
+            .map(|(_, entry)| entry.clone())
+            .collect()
     }
 
     /// Returns the term of the last vote.
@@ -333,7 +410,10 @@ impl LogStore {
     }
 
     /// Runs `work` on the log through the sync queue, retrying while the disk is full or failing.
-    async fn run<T: Send + 'static>(&self, work: impl Fn(&mut Inner) -> Result<T> + Send + Sync + 'static) -> Result<T> {
+    async fn run<T: Send + 'static>(
+        &self,
+        work: impl Fn(&mut Inner) -> Result<T> + Send + Sync + 'static,
+    ) -> Result<T> {
         let work = Arc::new(move |inner: &mut Inner| inner.repair().and_then(|()| work(inner)));
         let _io_guard = self.io_lock.write().await;
         retry_until_disk_works("the raft log", || {
@@ -366,7 +446,13 @@ impl RaftLogReader<TypeConfig> for LogStore {
         range: RB,
     ) -> Result<Vec<Entry<TypeConfig>>, StorageError<u64>> {
         let _io_guard = self.io_lock.read().await;
-        Ok(self.inner.lock().entries.range(range).map(|(_, entry)| entry.clone()).collect())
+        Ok(self
+            .inner
+            .lock()
+            .entries
+            .range(range)
+            .map(|(_, entry)| entry.clone())
+            .collect())
     }
 }
 
@@ -375,7 +461,10 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn get_log_state(&mut self) -> Result<LogState<TypeConfig>, StorageError<u64>> {
         let inner = self.inner.lock();
-        Ok(LogState { last_purged_log_id: inner.purged, last_log_id: inner.end() })
+        Ok(LogState {
+            last_purged_log_id: inner.purged,
+            last_log_id: inner.end(),
+        })
     }
 
     async fn get_log_reader(&mut self) -> Self {
@@ -384,7 +473,9 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn save_vote(&mut self, vote: &Vote<u64>) -> Result<(), StorageError<u64>> {
         let vote = *vote;
-        self.run(move |inner| inner.save_vote(vote)).await.map_err(|error| write_error(&error))
+        self.run(move |inner| inner.save_vote(vote))
+            .await
+            .map_err(|error| write_error(&error))
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote<u64>>, StorageError<u64>> {
@@ -392,13 +483,18 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 
     /// Not synced: after a power failure, the commit index may lag until a leader updates it.
-    async fn save_committed(&mut self, committed: Option<LogId<u64>>) -> Result<(), StorageError<u64>> {
+    async fn save_committed(
+        &mut self,
+        committed: Option<LogId<u64>>,
+    ) -> Result<(), StorageError<u64>> {
         let inner = Arc::clone(&self.inner);
         let _io_guard = self.io_lock.write().await;
         let saved = self.syncs.run_ahead(move || {
             let mut inner = inner.lock();
             inner.committed = committed;
-            committed.map_or(Ok(()), |committed| inner.append_frames(&[Frame::Committed(committed)]))
+            committed.map_or(Ok(()), |committed| {
+                inner.append_frames(&[Frame::Committed(committed)])
+            })
         });
 
         match saved.await {
@@ -412,7 +508,11 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         Ok(self.inner.lock().committed)
     }
 
-    async fn append<I>(&mut self, entries: I, callback: LogFlushed<TypeConfig>) -> Result<(), StorageError<u64>>
+    async fn append<I>(
+        &mut self,
+        entries: I,
+        callback: LogFlushed<TypeConfig>,
+    ) -> Result<(), StorageError<u64>>
     where
         I: IntoIterator<Item = Entry<TypeConfig>> + OptionalSend,
         I::IntoIter: OptionalSend,
@@ -432,11 +532,15 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 
     async fn truncate(&mut self, log_id: LogId<u64>) -> Result<(), StorageError<u64>> {
-        self.run(move |inner| inner.truncate(log_id.index)).await.map_err(|error| write_error(&error))
+        self.run(move |inner| inner.truncate(log_id.index))
+            .await
+            .map_err(|error| write_error(&error))
     }
 
     async fn purge(&mut self, log_id: LogId<u64>) -> Result<(), StorageError<u64>> {
-        self.run(move |inner| inner.purge(log_id)).await.map_err(|error| write_error(&error))
+        self.run(move |inner| inner.purge(log_id))
+            .await
+            .map_err(|error| write_error(&error))
     }
 }
 
@@ -449,16 +553,26 @@ mod tests {
     use tandem_common::env::disk::{Failure, Fault, TestDisk};
 
     fn entry(index: u64) -> Entry<TypeConfig> {
-        Entry { log_id: LogId::new(CommittedLeaderId::new(1, 7), index), payload: EntryPayload::Blank }
+        Entry {
+            log_id: LogId::new(CommittedLeaderId::new(1, 7), index),
+            payload: EntryPayload::Blank,
+        }
     }
 
     fn open(folder: &Path) -> Result<LogStore> {
-        LogStore::open(folder, SnapshotFile::new(folder.join("snapshot.json"), None))
+        LogStore::open(
+            folder,
+            SnapshotFile::new(folder.join("snapshot.json"), None),
+        )
     }
 
     /// Opens the log beside a snapshot of its first three entries.
     fn open_with_snapshot(folder: &Path) -> LogStore {
-        LogStore::open(folder, SnapshotFile::new(folder.join("snapshot.json"), Some(entry(3).log_id))).unwrap()
+        LogStore::open(
+            folder,
+            SnapshotFile::new(folder.join("snapshot.json"), Some(entry(3).log_id)),
+        )
+        .unwrap()
     }
 
     fn indices(store: &LogStore) -> Vec<u64> {
@@ -514,9 +628,16 @@ mod tests {
             let bad = tempfile::tempdir().unwrap();
             let mut bytes = good.clone();
             bytes[at as usize] ^= 4;
-            File::create(&bad.path().join("log")).unwrap().write_all(&bytes).unwrap();
+            File::create(&bad.path().join("log"))
+                .unwrap()
+                .write_all(&bytes)
+                .unwrap();
             match open(bad.path()) {
-                Ok(store) => assert_eq!(store.inner.lock().vote, Some(vote), "offset {at} of {from} to {to}"),
+                Ok(store) => assert_eq!(
+                    store.inner.lock().vote,
+                    Some(vote),
+                    "offset {at} of {from} to {to}"
+                ),
                 Err(error) => assert!(matches!(error, Error::Corrupt { .. }), "{error}"),
             }
         }
@@ -530,7 +651,10 @@ mod tests {
         let store = open(folder.path()).unwrap();
         assert_eq!(store.inner.lock().vote, Some(vote));
         store.inner.lock().save_vote(Vote::new(4, 8)).unwrap();
-        assert_eq!(open(folder.path()).unwrap().inner.lock().vote, Some(Vote::new(4, 8)));
+        assert_eq!(
+            open(folder.path()).unwrap().inner.lock().vote,
+            Some(Vote::new(4, 8))
+        );
     }
 
     #[tokio::test]
@@ -539,14 +663,31 @@ mod tests {
         written(folder.path());
         let store = open(folder.path()).unwrap();
         let disk = TestDisk::install(folder.path()).unwrap();
-        disk.set_fault(Some(Fault { failure: Failure::NoSpace, at: 0, lasting: true, kind: None }));
+        disk.set_fault(Some(Fault {
+            failure: Failure::NoSpace,
+            at: 0,
+            lasting: true,
+            kind: None,
+        }));
         let mut waiting = std::pin::pin!(store.run(|inner| inner.append(&[entry(6), entry(7)])));
-        assert!(clock::timeout(Duration::from_millis(600), &mut waiting).await.is_none(), "it was written to a full disk");
-        assert!(disk.refused().len() > 1, "it is tried again: {:?}", disk.refused());
+        assert!(
+            clock::timeout(Duration::from_millis(600), &mut waiting)
+                .await
+                .is_none(),
+            "it was written to a full disk"
+        );
+        assert!(
+            disk.refused().len() > 1,
+            "it is tried again: {:?}",
+            disk.refused()
+        );
         disk.set_fault(None);
         waiting.await.unwrap();
         drop(disk);
-        assert_eq!(indices(&open(folder.path()).unwrap()), [1, 2, 3, 4, 5, 6, 7]);
+        assert_eq!(
+            indices(&open(folder.path()).unwrap()),
+            [1, 2, 3, 4, 5, 6, 7]
+        );
     }
 
     #[test]
@@ -566,7 +707,10 @@ mod tests {
         inner.save_vote(vote).unwrap();
         inner.compact().unwrap();
         drop(inner);
-        assert!(reserved() >= PREALLOCATED_BYTES, "after it was written anew");
+        assert!(
+            reserved() >= PREALLOCATED_BYTES,
+            "after it was written anew"
+        );
         assert_eq!(open(folder.path()).unwrap().inner.lock().vote, Some(vote));
     }
 
@@ -574,7 +718,10 @@ mod tests {
     fn a_torn_last_frame_is_discarded() {
         let folder = tempfile::tempdir().unwrap();
         let length = written(folder.path());
-        File::open(&folder.path().join("log")).unwrap().set_len(length - 3).unwrap();
+        File::open(&folder.path().join("log"))
+            .unwrap()
+            .set_len(length - 3)
+            .unwrap();
         let store = open(folder.path()).unwrap();
         assert_eq!(indices(&store), [1, 2, 3, 4]);
         store.inner.lock().append(&[entry(5)]).unwrap();
@@ -590,9 +737,15 @@ mod tests {
             let mut bytes = fs::read(&path).unwrap();
             bytes[offset as usize] ^= 0x40;
             let bad = tempfile::tempdir().unwrap();
-            File::create(&bad.path().join("log")).unwrap().write_all(&bytes).unwrap();
+            File::create(&bad.path().join("log"))
+                .unwrap()
+                .write_all(&bytes)
+                .unwrap();
             let error = open(bad.path()).err().expect("damage must be found");
-            assert!(error.to_string().contains("log] is damaged at offset ["), "{error}");
+            assert!(
+                error.to_string().contains("log] is damaged at offset ["),
+                "{error}"
+            );
         }
     }
 

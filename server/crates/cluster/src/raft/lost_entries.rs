@@ -1,7 +1,9 @@
-//! Remembers how far the Raft log reached before it was purged for a snapshot that never got to the disk.
+//! Remembers how far the Raft log reached before it was purged for a snapshot that never got to the
+//! disk.
 //!
-//! Releases up to 0.10.5 leave such a log if they are killed while they install a snapshot. The node may have acknowledged the entries, so
-//! it must know of their loss, across restarts, until it has them again. Blocking.
+//! Releases up to 0.10.5 leave such a log if they are killed while they install a snapshot. The
+//! node may have acknowledged the entries, so it must know of their loss, across restarts, until it
+//! has them again. Blocking.
 
 use openraft::LogId;
 use std::path::Path;
@@ -18,10 +20,14 @@ pub(super) fn record(folder: &Path, end: LogId<u64>) -> Result<()> {
         fs::write_durably(&folder.join(OLD_LOG_FILE), &fs::read(&folder.join("log"))?)?;
     }
     let earlier: Option<LogId<u64>> = checked_file::read(&folder.join(POSITION_FILE))?;
-    checked_file::write(&folder.join(POSITION_FILE), &earlier.map_or(end, |earlier| earlier.max(end)))
+    checked_file::write(
+        &folder.join(POSITION_FILE),
+        &earlier.map_or(end, |earlier| earlier.max(end)),
+    )
 }
 
-/// Returns the recorded position if it is beyond `end`, the present end of the log. Otherwise the record is removed.
+/// Returns the recorded position if it is beyond `end`, the present end of the log. Otherwise the
+/// record is removed.
 pub(super) fn beyond(folder: &Path, end: Option<LogId<u64>>) -> Result<Option<LogId<u64>>> {
     let lost: Option<LogId<u64>> = checked_file::read(&folder.join(POSITION_FILE))?;
     if lost.is_some() && lost <= end {

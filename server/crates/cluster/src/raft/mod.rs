@@ -2,8 +2,8 @@
 //!
 //! - *What it is*: [`RaftNode`].
 //! - *Types to know*: [`log_store::LogStore`], [`state_machine::StateMachine`].
-//! - **Invariants**: no openraft type leaves this module. Log entries and the vote are synced before they are acknowledged. Waiting
-//!   commands are batched into one entry.
+//! - **Invariants**: no openraft type leaves this module. Log entries and the vote are synced
+//!   before they are acknowledged. Waiting commands are batched into one entry.
 //! - *How it fails*: `cluster_manager_not_discovered` while there is no Raft leader.
 //! - *How it is tested*: a crash at each file operation, torn and corrupt logs.
 
@@ -87,18 +87,21 @@ openraft::declare_raft_types!(
 
 /// How often the Raft leader sends a heartbeat.
 const HEARTBEAT_INTERVAL_MILLIS: u64 = 100;
-/// The minimum election timeout. Voters also reject other candidates for this long after a heartbeat.
+/// The minimum election timeout. Voters also reject other candidates for this long after a
+/// heartbeat.
 const ELECTION_TIMEOUT_MIN_MILLIS: u64 = 400;
 /// The maximum election timeout.
 const ELECTION_TIMEOUT_MAX_MILLIS: u64 = 600;
-/// How many entries stay in the log behind a snapshot, so that a node that lags a little needs no snapshot.
+/// How many entries stay in the log behind a snapshot, so that a node that lags a little needs no
+/// snapshot.
 const ENTRIES_KEPT_BEHIND_SNAPSHOT: u64 = 100;
 
 /// The timeout for a small message.
 const CALL_TIMEOUT: Duration = Duration::from_secs(1);
 /// The timeout for a vote, which the voter has to write first.
 const VOTE_TIMEOUT: Duration = pacing::WRITE_DURATION_MAX;
-/// The timeout for a snapshot chunk. The response to the last chunk waits until the snapshot is installed.
+/// The timeout for a snapshot chunk. The response to the last chunk waits until the snapshot is
+/// installed.
 const SNAPSHOT_CHUNK_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The retry interval while the disk is full or failing.
@@ -106,8 +109,12 @@ const DISK_RETRY_INTERVAL: Duration = Duration::from_millis(250);
 /// The shutdown timeout. Raft does not stop while it waits for disk space.
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Retries `attempt` while the disk is full or failing. Giving up would end the process, whose data may still be readable.
-async fn retry_until_disk_works<T, A: Future<Output = Result<T>>>(what: &str, attempt: impl FnMut() -> A) -> Result<T> {
+/// Retries `attempt` while the disk is full or failing. Giving up would end the process, whose data
+/// may still be readable.
+async fn retry_until_disk_works<T, A: Future<Output = Result<T>>>(
+    what: &str,
+    attempt: impl FnMut() -> A,
+) -> Result<T> {
     let mut has_logged = false;
     let is_disk_error = |error: &Error| {
         let (reason, awaited) = match error {
@@ -122,7 +129,12 @@ async fn retry_until_disk_works<T, A: Future<Output = Result<T>>>(what: &str, at
         true
     };
 
-    retry(Backoff::constant(DISK_RETRY_INTERVAL), attempt, is_disk_error).await
+    retry(
+        Backoff::constant(DISK_RETRY_INTERVAL),
+        attempt,
+        is_disk_error,
+    )
+    .await
 }
 
 /// This node's Raft instance.
@@ -156,8 +168,14 @@ pub(crate) struct Leader {
 }
 
 impl RaftNode {
-    /// Opens the log under `folder`. A node with existing Raft state stays silent until [`Self::take_part`] is called.
-    pub(crate) async fn open(node: &NodeId, folder: &Path, peers: Peers, snapshot_entries: u32) -> Result<Self> {
+    /// Opens the log under `folder`. A node with existing Raft state stays silent until
+    /// [`Self::take_part`] is called.
+    pub(crate) async fn open(
+        node: &NodeId,
+        folder: &Path,
+        peers: Peers,
+        snapshot_entries: u32,
+    ) -> Result<Self> {
         let (publish, state) = watch::channel(Arc::new(ClusterState::default()));
         let (publish_confirmed, confirmed) = watch::channel(Confirmed::new());
         let folder = folder.to_owned();
@@ -180,7 +198,11 @@ impl RaftNode {
             enable_elect: false,
             ..Config::default()
         };
-        let config = Arc::new(config.validate().map_err(|error| Error::internal(format!("raft configuration: {error}")))?);
+        let config = Arc::new(
+            config
+                .validate()
+                .map_err(|error| Error::internal(format!("raft configuration: {error}")))?,
+        );
 
         let own_id = node.raft_id();
         let was_leader_before_restart = log.step_down(own_id);
@@ -191,10 +213,16 @@ impl RaftNode {
         }
 
         let participation = Arc::new(Participation::silent());
-        let network = network::Network { peers, participation: Arc::clone(&participation), state: state.clone() };
+        let network = network::Network {
+            peers,
+            participation: Arc::clone(&participation),
+            state: state.clone(),
+        };
         let trials = Arc::new(Trials::new(machine.publish_applied.subscribe()));
         let latest = Arc::clone(&machine.latest);
-        let raft = Raft::new(own_id, config, network, log.clone(), machine).await.map_err(fatal)?;
+        let raft = Raft::new(own_id, config, network, log.clone(), machine)
+            .await
+            .map_err(fatal)?;
         let raft = Self {
             raft,
             log,
@@ -222,7 +250,8 @@ impl RaftNode {
         self.log_end_at_start
     }
 
-    /// How far the log had reached before this node started, if it was purged for a snapshot that is missing.
+    /// How far the log had reached before this node started, if it was purged for a snapshot that
+    /// is missing.
     pub(crate) fn lost_log_end(&self) -> Option<LogPosition> {
         self.lost_log_end
     }
@@ -232,8 +261,9 @@ impl RaftNode {
         self.participation.is_active()
     }
 
-    /// Lets this node take part in Raft. If the cluster is `leaderless` and this node led before its restart, it stands for election at
-    /// once. `missing` names entries that the node acknowledged but no longer has in its log.
+    /// Lets this node take part in Raft. If the cluster is `leaderless` and this node led before
+    /// its restart, it stands for election at once. `missing` names entries that the node
+    /// acknowledged but no longer has in its log.
     pub(crate) async fn take_part(&self, leaderless: bool, missing: Option<MissingEntries>) {
         self.participation.activate(missing);
         self.update_election_timer();
@@ -258,12 +288,16 @@ impl RaftNode {
 
     /// Bootstraps a cluster with these voters. One node does this, once.
     pub(crate) async fn begin_cluster(&self, voters: BTreeMap<u64, String>) -> Result<()> {
-        let members: BTreeMap<u64, BasicNode> = voters.into_iter().map(|(id, address)| (id, BasicNode::new(address))).collect();
+        let members: BTreeMap<u64, BasicNode> = voters
+            .into_iter()
+            .map(|(id, address)| (id, BasicNode::new(address)))
+            .collect();
         self.raft.initialize(members).await.map_err(fatal)
     }
 
-    /// Returns the locally applied cluster state. It leaves the channel alone: a second borrow of that, as from a closure of `wait_for`,
-    /// deadlocks with a publication that waits for the first.
+    /// Returns the locally applied cluster state. It leaves the channel alone: a second borrow of
+    /// that, as from a closure of `wait_for`, deadlocks with a publication that waits for the
+    /// first.
     pub(crate) fn latest(&self) -> Arc<ClusterState> {
         Arc::clone(&self.latest.read())
     }
@@ -273,19 +307,23 @@ impl RaftNode {
         &self.state
     }
 
-    /// Whether this node is the Raft leader, that is, the cluster manager. False once no quorum has acknowledged it for twice the maximum
-    /// election timeout.
+    /// Whether this node is the Raft leader, that is, the cluster manager. False once no quorum has
+    /// acknowledged it for twice the maximum election timeout.
     pub(crate) fn is_manager(&self) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow();
-        metrics.state == ServerState::Leader && !self.has_lost_quorum(&metrics) && !self.participation.is_withdrawn()
+        metrics.state == ServerState::Leader
+            && !self.has_lost_quorum(&metrics)
+            && !self.participation.is_withdrawn()
     }
 
-    /// Returns the current term if this node is the leader but has no recent acknowledgement from a quorum.
+    /// Returns the current term if this node is the leader but has no recent acknowledgement from a
+    /// quorum.
     pub(crate) fn term_without_quorum(&self) -> Option<u64> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow();
-        let unacknowledged = metrics.millis_since_quorum_ack.is_none() || self.has_lost_quorum(&metrics);
+        let unacknowledged =
+            metrics.millis_since_quorum_ack.is_none() || self.has_lost_quorum(&metrics);
         (metrics.state == ServerState::Leader && unacknowledged).then_some(metrics.current_term)
     }
 
@@ -294,7 +332,8 @@ impl RaftNode {
         self.participation.mute(term);
     }
 
-    /// Stops leading and standing for election for good, so that the other voters elect one of them.
+    /// Stops leading and standing for election for good, so that the other voters elect one of
+    /// them.
     pub(crate) fn resign(&self) {
         self.participation.resign();
         self.update_election_timer();
@@ -306,7 +345,8 @@ impl RaftNode {
         self.update_election_timer();
     }
 
-    /// Sets how long a write to the log takes here or in a quorum, and stands for election if the [stretched timeout](pacing) is over.
+    /// Sets how long a write to the log takes here or in a quorum, and stands for election if the
+    /// [stretched timeout](pacing) is over.
     pub(crate) async fn pace_elections(&self, write: Duration) {
         self.participation.pacing.lock().set_write_duration(write);
         self.update_election_timer();
@@ -316,7 +356,8 @@ impl RaftNode {
             self.participation.pacing.lock().note_heartbeat();
         }
 
-        // During a write openraft handles no messages, so silence then says nothing about the leader.
+        // During a write openraft handles no messages, so silence then says nothing about the
+        // leader.
         if self.participation.pacing.lock().has_expired() && !self.log.is_writing() {
             self.elect().await;
         }
@@ -328,19 +369,25 @@ impl RaftNode {
     }
 
     fn update_election_timer(&self) {
-        self.raft.runtime_config().elect(self.participation.may_stand_for_election() && !self.participation.pacing.lock().is_slow());
+        self.raft.runtime_config().elect(
+            self.participation.may_stand_for_election()
+                && !self.participation.pacing.lock().is_slow(),
+        );
     }
 
     fn has_lost_quorum(&self, metrics: &openraft::RaftMetrics<u64, BasicNode>) -> bool {
-        metrics
-            .millis_since_quorum_ack
-            .is_some_and(|millis| Duration::from_millis(millis) > self.participation.pacing.lock().quorum_timeout())
+        metrics.millis_since_quorum_ack.is_some_and(|millis| {
+            Duration::from_millis(millis) > self.participation.pacing.lock().quorum_timeout()
+        })
     }
 
     /// The raft leader, if one is known.
     pub(crate) fn leader(&self) -> Option<Leader> {
         let id = self.raft.metrics().borrow().current_leader?;
-        Some(Leader { id, is_me: id == self.own_id })
+        Some(Leader {
+            id,
+            is_me: id == self.own_id,
+        })
     }
 
     /// Returns a channel that signals possible changes of leader or membership.
@@ -353,19 +400,32 @@ impl RaftNode {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow();
         let membership = metrics.membership_config.membership();
-        let all = membership.nodes().map(|(id, node)| (*id, node.addr.clone())).collect();
+        let all = membership
+            .nodes()
+            .map(|(id, node)| (*id, node.addr.clone()))
+            .collect();
         (membership.voter_ids().collect(), all)
     }
 
-    /// Returns the voter sets that each need a quorum: one set, or the old and the new in a joint configuration.
+    /// Returns the voter sets that each need a quorum: one set, or the old and the new in a joint
+    /// configuration.
     pub(crate) fn voting_configurations(&self) -> Vec<BTreeSet<u64>> {
-        self.raft.metrics().borrow().membership_config.membership().get_joint_config().clone()
+        self.raft
+            .metrics()
+            .borrow()
+            .membership_config
+            .membership()
+            .get_joint_config()
+            .clone()
     }
 
     /// Returns the term and candidate of this node's last vote, unless it voted for itself.
     pub(crate) fn voted_for_another(&self) -> Option<(u64, u64)> {
         let vote = self.raft.metrics().borrow().vote;
-        vote.leader_id.voted_for().filter(|node| *node != self.own_id).map(|node| (vote.leader_id.term, node))
+        vote.leader_id
+            .voted_for()
+            .filter(|node| *node != self.own_id)
+            .map(|node| (vote.leader_id.term, node))
     }
 
     /// Returns the current Raft term.
@@ -378,10 +438,19 @@ impl RaftNode {
         let (_, known) = self.members();
         match known.get(&id) {
             Some(old) if old == address => Ok(()),
-            Some(_) => self.change_membership(ChangeMembers::SetNodes(BTreeMap::from([(id, BasicNode::new(address))]))).await,
+            Some(_) => {
+                self.change_membership(ChangeMembers::SetNodes(BTreeMap::from([(
+                    id,
+                    BasicNode::new(address),
+                )])))
+                .await
+            }
             None => {
                 let learner = BasicNode::new(address);
-                self.raft.add_learner(id, learner, false).await.map_err(|error| refused(&error))?;
+                self.raft
+                    .add_learner(id, learner, false)
+                    .await
+                    .map_err(|error| refused(&error))?;
                 Ok(())
             }
         }
@@ -389,16 +458,21 @@ impl RaftNode {
 
     /// Replaces the voters. Former voters become learners.
     pub(crate) async fn set_voters(&self, voters: BTreeSet<u64>) -> Result<()> {
-        self.change_membership(ChangeMembers::ReplaceAllVoters(voters)).await
+        self.change_membership(ChangeMembers::ReplaceAllVoters(voters))
+            .await
     }
 
     /// Removes a learner.
     pub(crate) async fn remove_member(&self, id: u64) -> Result<()> {
-        self.change_membership(ChangeMembers::RemoveNodes(BTreeSet::from([id]))).await
+        self.change_membership(ChangeMembers::RemoveNodes(BTreeSet::from([id])))
+            .await
     }
 
     async fn change_membership(&self, change: ChangeMembers<u64, BasicNode>) -> Result<()> {
-        self.raft.change_membership(change, true).await.map_err(|error| refused(&error))?;
+        self.raft
+            .change_membership(change, true)
+            .await
+            .map_err(|error| refused(&error))?;
         Ok(())
     }
 
@@ -417,7 +491,8 @@ impl RaftNode {
         }
     }
 
-    /// Confirms with a quorum that this node is still the leader. Fails at once if it has already lost its quorum.
+    /// Confirms with a quorum that this node is still the leader. Fails at once if it has already
+    /// lost its quorum.
     pub(crate) async fn confirm_leadership(&self) -> Result<()> {
         if !self.is_manager() {
             return Err(not_discovered());
@@ -430,20 +505,42 @@ impl RaftNode {
         Ok(())
     }
 
-    /// Commits a batch and returns one outcome per submission, in order. A command that fails its [trial] stays out of the log.
+    /// Commits a batch and returns one outcome per submission, in order. A command that fails its
+    /// [trial] stays out of the log.
     pub(crate) async fn propose(&self, submissions: Vec<Submission>) -> Result<BatchOutcome> {
         let confirmed = self.confirmed_now();
-        let batch = Batch { submissions, seed: rng::next_u64(), at_millis: clock::wall_millis(), confirmed, proposer: Some(self.proposer) };
+        let batch = Batch {
+            submissions,
+            seed: rng::next_u64(),
+            at_millis: clock::wall_millis(),
+            confirmed,
+            proposer: Some(self.proposer),
+        };
 
         // While `expected` lives, later batches are tried on top of this one.
-        let Tried { batch, refusals, expected } = self.trials.run(batch).await?;
-        let written = if batch.submissions.is_empty() { BatchOutcome::default() } else { self.write(batch).await? };
+        let Tried {
+            batch,
+            refusals,
+            expected,
+        } = self.trials.run(batch).await?;
+        let written = if batch.submissions.is_empty() {
+            BatchOutcome::default()
+        } else {
+            self.write(batch).await?
+        };
         drop(expected);
 
-        // The log has outcomes only for the commands that were not refused. Restore the original order.
+        // The log has outcomes only for the commands that were not refused. Restore the original
+        // order.
         let mut applied = written.outcomes.into_iter();
-        let outcomes = refusals.into_iter().filter_map(|refusal| refusal.map(Err).or_else(|| applied.next())).collect();
-        Ok(BatchOutcome { outcomes, version: written.version })
+        let outcomes = refusals
+            .into_iter()
+            .filter_map(|refusal| refusal.map(Err).or_else(|| applied.next()))
+            .collect();
+        Ok(BatchOutcome {
+            outcomes,
+            version: written.version,
+        })
     }
 
     async fn write(&self, batch: Batch) -> Result<BatchOutcome> {
@@ -461,11 +558,18 @@ impl RaftNode {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow();
         let nodes = metrics.replication.iter().flatten();
-        nodes.filter_map(|(id, last)| Some((*id, LogPosition::from((*last)?)))).collect()
+        nodes
+            .filter_map(|(id, last)| Some((*id, LogPosition::from((*last)?))))
+            .collect()
     }
 
     /// Handles a Raft message from another node, once this node takes part.
-    pub(crate) async fn answer(&self, kind: RaftKind, message: &[u8], data: Vec<u8>) -> Result<Vec<u8>> {
+    pub(crate) async fn answer(
+        &self,
+        kind: RaftKind,
+        message: &[u8],
+        data: Vec<u8>,
+    ) -> Result<Vec<u8>> {
         self.participation.wait_until_active().await?;
 
         // Any message but a request for votes shows that a leader is alive.
@@ -475,26 +579,44 @@ impl RaftNode {
             self.participation.pacing.lock().note_heartbeat();
         }
 
-        let broken = |error: serde_json::Error| Error::illegal_argument(format!("a message of Raft cannot be read: {error}"));
+        let broken = |error: serde_json::Error| {
+            Error::illegal_argument(format!("a message of Raft cannot be read: {error}"))
+        };
         let response = match kind {
-            RaftKind::Unspecified => return Err(Error::illegal_argument("an unknown message of Raft")),
-            RaftKind::Append => serde_json::to_vec(&self.raft.append_entries(serde_json::from_slice(message).map_err(broken)?).await),
+            RaftKind::Unspecified => {
+                return Err(Error::illegal_argument("an unknown message of Raft"));
+            }
+            RaftKind::Append => serde_json::to_vec(
+                &self
+                    .raft
+                    .append_entries(serde_json::from_slice(message).map_err(broken)?)
+                    .await,
+            ),
             RaftKind::Vote => {
                 let request: VoteRequest<u64> = serde_json::from_slice(message).map_err(broken)?;
-                if !self.participation.may_vote_for(request.last_log_id.map(LogPosition::from)) {
+                if !self
+                    .participation
+                    .may_vote_for(request.last_log_id.map(LogPosition::from))
+                {
                     return Err(not_discovered());
                 }
                 serde_json::to_vec(&self.raft.vote(request).await)
             }
             RaftKind::Snapshot => {
-                let mut request: InstallSnapshotRequest<TypeConfig> = serde_json::from_slice(message).map_err(broken)?;
+                let mut request: InstallSnapshotRequest<TypeConfig> =
+                    serde_json::from_slice(message).map_err(broken)?;
                 request.data = data;
                 serde_json::to_vec(&self.raft.install_snapshot(request).await)
             }
         };
 
         // The message may have brought the entries that this node was missing.
-        let last_applied = self.raft.metrics().borrow().last_applied.map(LogPosition::from);
+        let last_applied = self
+            .raft
+            .metrics()
+            .borrow()
+            .last_applied
+            .map(LogPosition::from);
         if self.participation.note_log_end(last_applied) {
             self.update_election_timer();
         }
@@ -516,7 +638,9 @@ impl RaftNode {
             }
         };
 
-        Error::Io { reason: format!("the metadata of the cluster cannot be written any more: {reason}") }
+        Error::Io {
+            reason: format!("the metadata of the cluster cannot be written any more: {reason}"),
+        }
     }
 
     /// Takes a snapshot of what is applied, and purges the log up to it.
@@ -525,10 +649,24 @@ impl RaftNode {
         let version = self.state.borrow().version;
 
         // The metrics may lag behind the applied state. Every version takes at least one entry.
-        let is_applied = |metrics: &openraft::RaftMetrics<u64, BasicNode>| metrics.last_applied.map(|id| id.index) >= Some(version);
-        let Some(applied) = metrics.wait_for(is_applied).await.ok().and_then(|metrics| metrics.last_applied) else { return };
+        let is_applied = |metrics: &openraft::RaftMetrics<u64, BasicNode>| {
+            metrics.last_applied.map(|id| id.index) >= Some(version)
+        };
+        let Some(applied) = metrics
+            .wait_for(is_applied)
+            .await
+            .ok()
+            .and_then(|metrics| metrics.last_applied)
+        else {
+            return;
+        };
 
-        if self.raft.trigger().snapshot().await.is_ok() && metrics.wait_for(|metrics| metrics.snapshot >= Some(applied)).await.is_ok() {
+        if self.raft.trigger().snapshot().await.is_ok()
+            && metrics
+                .wait_for(|metrics| metrics.snapshot >= Some(applied))
+                .await
+                .is_ok()
+        {
             // This fails only if Raft has stopped.
             let _ = self.raft.trigger().purge_log(applied.index).await;
         }
@@ -550,7 +688,9 @@ fn refused(error: &dyn std::fmt::Display) -> Error {
 }
 
 pub(crate) fn not_discovered() -> Error {
-    Error::ClusterManagerNotDiscovered { reason: "the cluster manager is not known".into() }
+    Error::ClusterManagerNotDiscovered {
+        reason: "the cluster manager is not known".into(),
+    }
 }
 
 fn fatal(error: impl std::fmt::Display) -> Error {

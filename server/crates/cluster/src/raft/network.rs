@@ -1,17 +1,24 @@
 //! The Raft transport. Messages are sent as JSON, snapshot data as raw bytes.
 //!
-//! openraft keeps one call per follower in flight and sends no heartbeat meanwhile, so a slow link or disk could cause an election. To
-//! prevent that, a slow append stays in flight across openraft's calls. Until it completes, each call returns a heartbeat's response.
+//! openraft keeps one call per follower in flight and sends no heartbeat meanwhile, so a slow link
+//! or disk could cause an election. To prevent that, a slow append stays in flight across
+//! openraft's calls. Until it completes, each call returns a heartbeat's response.
 
 use super::participation::Participation;
-use super::{CALL_TIMEOUT, HEARTBEAT_INTERVAL_MILLIS, SNAPSHOT_CHUNK_TIMEOUT, TypeConfig, VOTE_TIMEOUT, not_discovered};
+use super::{
+    CALL_TIMEOUT, HEARTBEAT_INTERVAL_MILLIS, SNAPSHOT_CHUNK_TIMEOUT, TypeConfig, VOTE_TIMEOUT,
+    not_discovered,
+};
 use crate::transport::Peers;
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt as _, Shared};
-use openraft::error::{InstallSnapshotError, NetworkError, RPCError, RaftError, RemoteError, Unreachable};
+use openraft::error::{
+    InstallSnapshotError, NetworkError, RPCError, RaftError, RemoteError, Unreachable,
+};
 use openraft::network::{Backoff, RPCOption, RaftNetwork, RaftNetworkFactory};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, InstallSnapshotRequest, InstallSnapshotResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendEntriesResponse, InstallSnapshotRequest, InstallSnapshotResponse,
+    VoteRequest, VoteResponse,
 };
 use openraft::{BasicNode, LogId, Vote};
 use serde::Serialize;
@@ -44,7 +51,8 @@ pub(super) struct Network {
 /// Sends messages to one peer.
 struct Link {
     target: u64,
-    /// The address from the Raft membership. An address that the peer has announced since takes precedence.
+    /// The address from the Raft membership. An address that the peer has announced since takes
+    /// precedence.
     address: String,
     network: Network,
 }
@@ -71,13 +79,30 @@ impl RaftNetworkFactory<TypeConfig> for Network {
     type Network = Connection;
 
     async fn new_client(&mut self, target: u64, node: &BasicNode) -> Connection {
-        Connection { link: Arc::new(Link { target, address: node.addr.clone(), network: self.clone() }), in_flight: None }
+        Connection {
+            link: Arc::new(Link {
+                target,
+                address: node.addr.clone(),
+                network: self.clone(),
+            }),
+            in_flight: None,
+        }
     }
 }
 
 impl Link {
-    async fn send(&self, kind: RaftKind, vote: Vote<u64>, message: &impl Serialize, data: Bytes) -> tandem_common::Result<Bytes> {
-        let Network { peers, participation, state } = &self.network;
+    async fn send(
+        &self,
+        kind: RaftKind,
+        vote: Vote<u64>,
+        message: &impl Serialize,
+        data: Bytes,
+    ) -> tandem_common::Result<Bytes> {
+        let Network {
+            peers,
+            participation,
+            state,
+        } = &self.network;
         participation.wait_until_active().await?;
         if participation.is_muted(vote.leader_id.term) {
             return Err(not_discovered());
@@ -89,36 +114,58 @@ impl Link {
             _ => CALL_TIMEOUT + participation.pacing.lock().allowance(),
         };
 
-        // A stored level may be lower until it is raised. Nodes that are too old for this release must refuse the message even then.
+        // A stored level may be lower until it is raised. Nodes that are too old for this release
+        // must refuse the message even then.
         let feature_level = state.borrow().feature_level.max(OLDEST_PEER);
         let message = to_bytes(message)?;
-        let request =
-            RaftRequest { target: self.target, kind: kind.into(), message, data, cluster_uuid: peers.cluster_uuid(), feature_level };
+        let request = RaftRequest {
+            target: self.target,
+            kind: kind.into(),
+            message,
+            data,
+            cluster_uuid: peers.cluster_uuid(),
+            feature_level,
+        };
 
-        let address = peers.address_or_stored(self.target, Some(&self.address)).ok_or_else(not_discovered)?;
+        let address = peers
+            .address_or_stored(self.target, Some(&self.address))
+            .ok_or_else(not_discovered)?;
         Ok(peers.raft(&address, request, timeout).await?.message)
     }
 
     async fn append(&self, rpc: &Append) -> tandem_common::Result<Bytes> {
-        self.send(RaftKind::Append, rpc.vote, rpc, Bytes::new()).await
+        self.send(RaftKind::Append, rpc.vote, rpc, Bytes::new())
+            .await
     }
 
     /// Waits for a response and parses it.
-    async fn receive<A, E>(&self, response: impl Future<Output = tandem_common::Result<Bytes>>) -> RpcResult<A, E>
+    async fn receive<A, E>(
+        &self,
+        response: impl Future<Output = tandem_common::Result<Bytes>>,
+    ) -> RpcResult<A, E>
     where
         A: DeserializeOwned,
         E: std::error::Error + DeserializeOwned,
     {
         let response = response.await.map_err(|error| Unreachable::new(&error))?;
-        let outcome: Result<A, E> = serde_json::from_slice(&response).map_err(|error| NetworkError::new(&error))?;
+        let outcome: Result<A, E> =
+            serde_json::from_slice(&response).map_err(|error| NetworkError::new(&error))?;
         Ok(outcome.map_err(|error| RemoteError::new(self.target, error))?)
     }
 
-    /// Sends heartbeats without a log position, to keep a follower from standing for election. Never returns.
+    /// Sends heartbeats without a log position, to keep a follower from standing for election.
+    /// Never returns.
     async fn keep_alive(&self, vote: Vote<u64>) -> Infallible {
         loop {
             // The concurrent main call reports failures.
-            let _ = self.append(&Append { vote, prev_log_id: None, leader_commit: None, entries: Vec::new() }).await;
+            let _ = self
+                .append(&Append {
+                    vote,
+                    prev_log_id: None,
+                    leader_commit: None,
+                    entries: Vec::new(),
+                })
+                .await;
             clock::sleep(KEEP_ALIVE_INTERVAL).await;
         }
     }
@@ -127,7 +174,8 @@ impl Link {
 impl InFlight {
     /// Sends as many entries as fit in one message.
     fn begin(link: Arc<Link>, mut rpc: Append) -> Self {
-        // The first entry always goes, however large. The size of the last decides nothing, so it is not measured.
+        // The first entry always goes, however large. The size of the last decides nothing, so it
+        // is not measured.
         let mut count = 1;
         let mut bytes = 0;
         for entry in rpc.entries.iter().take(rpc.entries.len().saturating_sub(1)) {
@@ -143,28 +191,53 @@ impl InFlight {
         let previous = rpc.prev_log_id;
         let last = rpc.entries.last().map(|entry| entry.log_id);
         let response = async move { link.append(&rpc).await };
-        Self { vote, previous, last, response: response.boxed().shared() }
+        Self {
+            vote,
+            previous,
+            last,
+            response: response.boxed().shared(),
+        }
     }
 
     fn is_start_of(&self, rpc: &Append) -> bool {
-        (self.vote, self.previous) == (rpc.vote, rpc.prev_log_id) && rpc.entries.iter().any(|entry| Some(entry.log_id) == self.last)
+        (self.vote, self.previous) == (rpc.vote, rpc.prev_log_id)
+            && rpc
+                .entries
+                .iter()
+                .any(|entry| Some(entry.log_id) == self.last)
     }
 }
 
-/// Turns a success into a partial success up to `last`, because openraft's request may have had more entries than were sent.
-fn matched_up_to(response: AppendEntriesResponse<u64>, last: Option<LogId<u64>>) -> AppendEntriesResponse<u64> {
-    if response.is_success() { AppendEntriesResponse::PartialSuccess(last) } else { response }
+/// Turns a success into a partial success up to `last`, because openraft's request may have had
+/// more entries than were sent.
+fn matched_up_to(
+    response: AppendEntriesResponse<u64>,
+    last: Option<LogId<u64>>,
+) -> AppendEntriesResponse<u64> {
+    if response.is_success() {
+        AppendEntriesResponse::PartialSuccess(last)
+    } else {
+        response
+    }
 }
 
 impl RaftNetwork<TypeConfig> for Connection {
-    async fn append_entries(&mut self, rpc: Append, _: RPCOption) -> RpcResult<AppendEntriesResponse<u64>> {
+    async fn append_entries(
+        &mut self,
+        rpc: Append,
+        _: RPCOption,
+    ) -> RpcResult<AppendEntriesResponse<u64>> {
         let link = &self.link;
         if rpc.entries.is_empty() {
             return link.receive(link.append(&rpc)).await;
         }
 
-        // openraft repeats entries that are not acknowledged. Keep waiting for those that are on their way.
-        let heartbeat = Append { entries: Vec::new(), ..rpc };
+        // openraft repeats entries that are not acknowledged. Keep waiting for those that are on
+        // their way.
+        let heartbeat = Append {
+            entries: Vec::new(),
+            ..rpc
+        };
         let sent = match self.in_flight.take() {
             Some(sent) if sent.is_start_of(&rpc) => sent,
             _ => InFlight::begin(Arc::clone(link), rpc),
@@ -205,8 +278,15 @@ impl RaftNetwork<TypeConfig> for Connection {
     }
 
     async fn vote(&mut self, rpc: VoteRequest<u64>, _: RPCOption) -> RpcResult<VoteResponse<u64>> {
-        self.link.network.participation.pacing.lock().note_election();
-        self.link.receive(self.link.send(RaftKind::Vote, rpc.vote, &rpc, Bytes::new())).await
+        self.link
+            .network
+            .participation
+            .pacing
+            .lock()
+            .note_election();
+        self.link
+            .receive(self.link.send(RaftKind::Vote, rpc.vote, &rpc, Bytes::new()))
+            .await
     }
 
     fn backoff(&self) -> Backoff {

@@ -1,7 +1,8 @@
 //! Stretches the election timeout while disks are slow, or the node is overloaded.
 //!
-//! openraft handles nothing while it writes, and its timeouts are fixed. An election takes three writes in a row, so with slow disks each
-//! would be overtaken by the next. Its timer is then switched off, and this one takes its place.
+//! openraft handles nothing while it writes, and its timeouts are fixed. An election takes three
+//! writes in a row, so with slow disks each would be overtaken by the next. Its timer is then
+//! switched off, and this one takes its place.
 
 use super::ELECTION_TIMEOUT_MAX_MILLIS;
 use std::time::Duration;
@@ -27,11 +28,20 @@ pub(super) struct Pacing {
 
 impl Pacing {
     pub(super) fn new() -> Self {
-        Self { write_duration: Duration::ZERO, last_heartbeat: clock::now(), last_election: None, jitter_percent: jitter_percent() }
+        Self {
+            write_duration: Duration::ZERO,
+            last_heartbeat: clock::now(),
+            last_election: None,
+            jitter_percent: jitter_percent(),
+        }
     }
 
     pub(super) fn set_write_duration(&mut self, write: Duration) {
-        self.write_duration = if write >= SLOW_WRITE { write.min(WRITE_DURATION_MAX) } else { Duration::ZERO };
+        self.write_duration = if write >= SLOW_WRITE {
+            write.min(WRITE_DURATION_MAX)
+        } else {
+            Duration::ZERO
+        };
     }
 
     pub(super) fn is_slow(&self) -> bool {
@@ -55,12 +65,16 @@ impl Pacing {
 
     /// How long a leader may go without an acknowledgement from a quorum.
     pub(super) fn quorum_timeout(&self) -> Duration {
-        Duration::from_millis(2 * ELECTION_TIMEOUT_MAX_MILLIS) + self.write_duration * WRITES_PER_TIMEOUT
+        Duration::from_millis(2 * ELECTION_TIMEOUT_MAX_MILLIS)
+            + self.write_duration * WRITES_PER_TIMEOUT
     }
 
     /// Whether the last election may still be waiting for slow disks.
     pub(super) fn is_election_running(&self) -> bool {
-        self.is_slow() && self.last_election.is_some_and(|began| began.elapsed() < self.election_timeout())
+        self.is_slow()
+            && self
+                .last_election
+                .is_some_and(|began| began.elapsed() < self.election_timeout())
     }
 
     /// Whether this timer is in charge, and no leader has been heard for too long.

@@ -1,9 +1,11 @@
 //! Limits what a restarted node may do in Raft.
 //!
-//! Raft is safe only if no node loses an entry that it acknowledged, which happens when a disk is restored from a backup. So the node sends
-//! and answers nothing until the rollback check has passed. An operator may admit it with a shorter log. Until it has caught up, it then
-//! does not stand for election, and does not vote for a candidate whose log ends before the position that the node had acknowledged.
-//! A node whose log was purged for a snapshot that it never stored needs no operator, and does not vote at all until then.
+//! Raft is safe only if no node loses an entry that it acknowledged, which happens when a disk is
+//! restored from a backup. So the node sends and answers nothing until the rollback check has
+//! passed. An operator may admit it with a shorter log. Until it has caught up, it then does not
+//! stand for election, and does not vote for a candidate whose log ends before the position that
+//! the node had acknowledged. A node whose log was purged for a snapshot that it never stored needs
+//! no operator, and does not vote at all until then.
 
 use super::not_discovered;
 use super::pacing::Pacing;
@@ -30,7 +32,11 @@ pub(crate) struct LogPosition {
 
 impl From<LogId<u64>> for LogPosition {
     fn from(id: LogId<u64>) -> Self {
-        Self { term: id.leader_id.term, leader: id.leader_id.node_id, index: id.index }
+        Self {
+            term: id.leader_id.term,
+            leader: id.leader_id.node_id,
+            index: id.index,
+        }
     }
 }
 
@@ -57,7 +63,8 @@ pub(super) struct Participation {
     missing: Mutex<Option<MissingEntries>>,
     /// The term in which this node leads without a quorum and therefore sends nothing.
     muted: Mutex<Option<u64>>,
-    /// Set when the node is about to stop. It still votes and takes entries, but neither leads nor stands for election.
+    /// Set when the node is about to stop. It still votes and takes entries, but neither leads nor
+    /// stands for election.
     resigned: AtomicBool,
     /// The same, for as long as its disk does not work.
     withdrawn: AtomicBool,
@@ -93,8 +100,13 @@ impl Participation {
     /// The wait times out.
     pub(super) async fn wait_until_active(&self) -> Result<()> {
         let mut active = self.active.subscribe();
-        let waited = clock::timeout(ACTIVATION_TIMEOUT, active.wait_for(|is_active| *is_active)).await;
-        if matches!(waited, Some(Ok(_))) { Ok(()) } else { Err(not_discovered()) }
+        let waited =
+            clock::timeout(ACTIVATION_TIMEOUT, active.wait_for(|is_active| *is_active)).await;
+        if matches!(waited, Some(Ok(_))) {
+            Ok(())
+        } else {
+            Err(not_discovered())
+        }
     }
 
     pub(super) fn mute(&self, term: Option<u64>) {
@@ -143,7 +155,10 @@ impl Participation {
     /// Records that the log now reaches `end`. Returns whether the node has just caught up.
     pub(super) fn note_log_end(&self, end: Option<LogPosition>) -> bool {
         let mut missing = self.missing.lock();
-        let Some(MissingEntries::Admitted(acknowledged) | MissingEntries::AwaitingSnapshot(acknowledged)) = *missing else {
+        let Some(
+            MissingEntries::Admitted(acknowledged) | MissingEntries::AwaitingSnapshot(acknowledged),
+        ) = *missing
+        else {
             return false;
         };
 
@@ -161,7 +176,13 @@ mod tests {
 
     #[test]
     fn a_rolled_back_node_rejects_candidates_behind_its_acknowledged_position() {
-        let position = |term, index| Some(LogPosition { term, leader: 1, index });
+        let position = |term, index| {
+            Some(LogPosition {
+                term,
+                leader: 1,
+                index,
+            })
+        };
         let participation = Participation::silent();
         participation.activate(position(3, 20).map(MissingEntries::Admitted));
         assert!(
@@ -169,8 +190,15 @@ mod tests {
                 && !participation.may_vote_for(position(3, 19))
                 && !participation.may_vote_for(position(2, 90))
         );
-        assert!(participation.may_vote_for(position(3, 20)) && participation.may_vote_for(position(4, 10)));
+        assert!(
+            participation.may_vote_for(position(3, 20))
+                && participation.may_vote_for(position(4, 10))
+        );
         assert!(!participation.note_log_end(position(3, 19)) && participation.is_missing_entries());
-        assert!(participation.note_log_end(position(3, 20)) && !participation.is_missing_entries() && participation.may_vote_for(None));
+        assert!(
+            participation.note_log_end(position(3, 20))
+                && !participation.is_missing_entries()
+                && participation.may_vote_for(None)
+        );
     }
 }

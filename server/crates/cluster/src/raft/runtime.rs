@@ -1,5 +1,6 @@
-//! The async runtime for openraft: tokio, with random numbers from `env`. openraft's default uses system randomness, so a simulation seed
-//! would not determine which node stands for election first.
+//! The async runtime for openraft: tokio, with random numbers from `env`. openraft's default uses
+//! system randomness, so a simulation seed would not determine which node stands for election
+//! first.
 
 use super::VOTE_TIMEOUT;
 use openraft::{AsyncRuntime, OptionalSend, TokioRuntime};
@@ -39,7 +40,8 @@ impl AsyncRuntime for SeamRuntime {
     type Sleep = <TokioRuntime as AsyncRuntime>::Sleep;
     type Instant = <TokioRuntime as AsyncRuntime>::Instant;
     type TimeoutError = <TokioRuntime as AsyncRuntime>::TimeoutError;
-    type Timeout<R, T: Future<Output = R> + OptionalSend> = <TokioRuntime as AsyncRuntime>::Timeout<R, T>;
+    type Timeout<R, T: Future<Output = R> + OptionalSend> =
+        <TokioRuntime as AsyncRuntime>::Timeout<R, T>;
     type ThreadLocalRng = SeamRandom;
     type OneshotSender<T: OptionalSend> = <TokioRuntime as AsyncRuntime>::OneshotSender<T>;
     type OneshotReceiverError = <TokioRuntime as AsyncRuntime>::OneshotReceiverError;
@@ -61,13 +63,20 @@ impl AsyncRuntime for SeamRuntime {
         TokioRuntime::sleep_until(deadline)
     }
 
-    /// Raises short timeouts. openraft limits a call to the heartbeat interval and has no setting for that, so nothing could be committed
-    /// over a link with a longer round trip, or on a slow disk. The transport sets the timeout of each call.
-    fn timeout<R, F: Future<Output = R> + OptionalSend>(duration: Duration, future: F) -> Self::Timeout<R, F> {
+    /// Raises short timeouts. openraft limits a call to the heartbeat interval and has no setting
+    /// for that, so nothing could be committed over a link with a longer round trip, or on a slow
+    /// disk. The transport sets the timeout of each call.
+    fn timeout<R, F: Future<Output = R> + OptionalSend>(
+        duration: Duration,
+        future: F,
+    ) -> Self::Timeout<R, F> {
         TokioRuntime::timeout(duration.max(VOTE_TIMEOUT), future)
     }
 
-    fn timeout_at<R, F: Future<Output = R> + OptionalSend>(deadline: Self::Instant, future: F) -> Self::Timeout<R, F> {
+    fn timeout_at<R, F: Future<Output = R> + OptionalSend>(
+        deadline: Self::Instant,
+        future: F,
+    ) -> Self::Timeout<R, F> {
         TokioRuntime::timeout_at(deadline, future)
     }
 

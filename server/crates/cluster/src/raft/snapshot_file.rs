@@ -1,7 +1,8 @@
 //! The Raft snapshot of the cluster state on disk. It is only ever replaced by a newer one.
 //!
-//! openraft builds snapshots in a separate task, even while a newer snapshot from the leader is being installed. The log is then purged up
-//! to the newer snapshot, so the older one must not replace it.
+//! openraft builds snapshots in a separate task, even while a newer snapshot from the leader is
+//! being installed. The log is then purged up to the newer snapshot, so the older one must not
+//! replace it.
 
 use super::retry_until_disk_works;
 use openraft::LogId;
@@ -25,12 +26,18 @@ pub(super) struct SnapshotFile {
 impl SnapshotFile {
     /// The file at `path`, which covers the log up to `last`.
     pub(super) fn new(path: PathBuf, last: Option<LogId<u64>>) -> Self {
-        Self { path, last: Arc::new(Mutex::new(last)), replacing: Arc::default() }
+        Self {
+            path,
+            last: Arc::new(Mutex::new(last)),
+            replacing: Arc::default(),
+        }
     }
 
     /// Reads the file at `path`, if it exists. Blocking.
     pub(super) fn read(path: &Path) -> Result<Option<Vec<u8>>> {
-        fs::read_if_exists(path)?.map(|bytes| checked_file::unseal(path, &bytes)).transpose()
+        fs::read_if_exists(path)?
+            .map(|bytes| checked_file::unseal(path, &bytes))
+            .transpose()
     }
 
     pub(super) fn path(&self) -> &Path {

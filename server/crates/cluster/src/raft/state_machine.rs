@@ -1,14 +1,15 @@
-//! The Raft state machine, sole owner of the cluster state. It applies committed entries and publishes each new state.
+//! The Raft state machine, sole owner of the cluster state. It applies committed entries and
+//! publishes each new state.
 //!
-//! Only snapshots are persisted. Log entries are kept until a snapshot that covers them is on disk. A restart loads the snapshot and
-//! replays the later entries.
+//! Only snapshots are persisted. Log entries are kept until a snapshot that covers them is on disk.
+//! A restart loads the snapshot and replays the later entries.
 
 use super::snapshot_file::SnapshotFile;
 use super::{Batch, BatchOutcome, Confirmed, Identity, LogPosition, TypeConfig};
 use openraft::storage::RaftStateMachine;
 use openraft::{
-    BasicNode, Entry, EntryPayload, ErrorSubject, ErrorVerb, LogId, Membership, OptionalSend, RaftSnapshotBuilder, Snapshot, SnapshotMeta,
-    StorageError, StoredMembership,
+    BasicNode, Entry, EntryPayload, ErrorSubject, ErrorVerb, LogId, Membership, OptionalSend,
+    RaftSnapshotBuilder, Snapshot, SnapshotMeta, StorageError, StoredMembership,
 };
 use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
@@ -37,7 +38,8 @@ pub(super) struct Applied {
     /// The outcomes of recent submissions, which make retries idempotent.
     #[serde(default)]
     recent: RecentOutcomes,
-    /// Each Raft member's acknowledged log position, as of the last entry. A node that restarts with a shorter log was rolled back.
+    /// Each Raft member's acknowledged log position, as of the last entry. A node that restarts
+    /// with a shorter log was rolled back.
     #[serde(default)]
     confirmed: Confirmed,
     #[serde(default)]
@@ -46,8 +48,9 @@ pub(super) struct Applied {
 
 impl Applied {
     fn decode(snapshot: &[u8]) -> Result<Self> {
-        serde_json::from_slice(snapshot)
-            .map_err(|error| Error::Corrupt { reason: format!("a snapshot of the cluster state cannot be read: {error}") })
+        serde_json::from_slice(snapshot).map_err(|error| Error::Corrupt {
+            reason: format!("a snapshot of the cluster state cannot be read: {error}"),
+        })
     }
 }
 
@@ -59,7 +62,11 @@ struct RecentOutcomes {
 
 impl RecentOutcomes {
     fn get(&self, id: u64) -> Option<&Result<()>> {
-        self.outcomes.iter().rev().find(|(known, _)| *known == id).map(|(_, outcome)| outcome)
+        self.outcomes
+            .iter()
+            .rev()
+            .find(|(known, _)| *known == id)
+            .map(|(_, outcome)| outcome)
     }
 
     fn put(&mut self, id: u64, outcome: Result<()>) {
@@ -70,7 +77,8 @@ impl RecentOutcomes {
     }
 }
 
-/// How many outcomes are kept. A retry arrives within seconds, not after thousands of other submissions.
+/// How many outcomes are kept. A retry arrives within seconds, not after thousands of other
+/// submissions.
 const RECENT_OUTCOMES_MAX: usize = 1_000;
 
 /// Applies commands.
@@ -94,7 +102,10 @@ impl StateMachine {
     ) -> Result<Self> {
         fs::create_folders(folder)?;
         let path = folder.join(SNAPSHOT_FILE);
-        let applied = SnapshotFile::read(&path)?.map(|bytes| Applied::decode(&bytes)).transpose()?.unwrap_or_default();
+        let applied = SnapshotFile::read(&path)?
+            .map(|bytes| Applied::decode(&bytes))
+            .transpose()?
+            .unwrap_or_default();
         let file = SnapshotFile::new(path, applied.last);
 
         let machine = Self {
@@ -125,8 +136,10 @@ impl StateMachine {
     }
 
     fn publish_all(&self) {
-        self.publish_applied.send_replace(Arc::new(self.applied.clone()));
-        self.publish_confirmed.send_replace(self.applied.confirmed.clone());
+        self.publish_applied
+            .send_replace(Arc::new(self.applied.clone()));
+        self.publish_confirmed
+            .send_replace(self.applied.confirmed.clone());
         self.publish_state();
     }
 
@@ -135,7 +148,8 @@ impl StateMachine {
 
         // It is freed outside the locks.
         let _previous = Arc::clone(&self.latest.read());
-        // Both change under the lock of the channel, so whoever has seen the state in one finds it in the other.
+        // Both change under the lock of the channel, so whoever has seen the state in one finds it
+        // in the other.
         self.publish.send_modify(|published| {
             *self.latest.write() = Arc::clone(&state);
             *published = state;
@@ -144,9 +158,13 @@ impl StateMachine {
 }
 
 impl Applied {
-    /// Replaces the membership, as if by the entry `last`. The voter adds its address when it joins.
+    /// Replaces the membership, as if by the entry `last`. The voter adds its address when it
+    /// joins.
     pub(super) fn make_sole_voter(&mut self, voter: u64, last: LogId<u64>) {
-        let membership = Membership::new(vec![BTreeSet::from([voter])], BTreeMap::from([(voter, BasicNode::default())]));
+        let membership = Membership::new(
+            vec![BTreeSet::from([voter])],
+            BTreeMap::from([(voter, BasicNode::default())]),
+        );
         self.membership = StoredMembership::new(Some(last), membership);
         self.last = Some(last);
         self.confirmed.clear();
@@ -158,7 +176,8 @@ impl Applied {
             EntryPayload::Blank => BatchOutcome::default(),
             EntryPayload::Membership(membership) => {
                 // The acknowledgements of removed members no longer matter.
-                self.confirmed.retain(|id, _| membership.get_node(id).is_some());
+                self.confirmed
+                    .retain(|id, _| membership.get_node(id).is_some());
                 self.membership = StoredMembership::new(Some(entry.log_id), membership);
                 BatchOutcome::default()
             }
@@ -181,7 +200,9 @@ impl Applied {
                 continue;
             }
 
-            let outcome = self.apply_command(&submission.command, &mut facts).map(|applied| changed |= applied);
+            let outcome = self
+                .apply_command(&submission.command, &mut facts)
+                .map(|applied| changed |= applied);
             self.recent.put(submission.id, outcome.clone());
             outcomes.push(outcome);
         }
@@ -193,7 +214,10 @@ impl Applied {
         if changed && let Some(proposer) = batch.proposer {
             self.state.note_proposer(proposer);
         }
-        BatchOutcome { outcomes, version: self.state.version }
+        BatchOutcome {
+            outcomes,
+            version: self.state.version,
+        }
     }
 
     /// Returns whether a command was applied; false for a chunk that does not complete its command.
@@ -208,10 +232,18 @@ impl Applied {
         Ok(true)
     }
 
-    /// Records acknowledged positions. They precede a committed entry, so they are committed too and are never truncated.
+    /// Records acknowledged positions. They precede a committed entry, so they are committed too
+    /// and are never truncated.
     fn note_confirmed(&mut self, now: Confirmed) {
-        let Applied { confirmed, membership, .. } = self;
-        for (id, position) in now.into_iter().filter(|(id, _)| membership.membership().get_node(id).is_some()) {
+        let Applied {
+            confirmed,
+            membership,
+            ..
+        } = self;
+        for (id, position) in now
+            .into_iter()
+            .filter(|(id, _)| membership.membership().get_node(id).is_some())
+        {
             let known = confirmed.entry(id).or_insert(position);
             *known = position.max(*known);
         }
@@ -219,18 +251,29 @@ impl Applied {
 }
 
 fn completes_large_command(entry: &Entry<TypeConfig>) -> bool {
-    let EntryPayload::Normal(batch) = &entry.payload else { return false };
-    batch.submissions.iter().any(|submission| matches!(&submission.command, Command::Chunk(chunk) if chunk.is_last()))
+    let EntryPayload::Normal(batch) = &entry.payload else {
+        return false;
+    };
+    batch
+        .submissions
+        .iter()
+        .any(|submission| matches!(&submission.command, Command::Chunk(chunk) if chunk.is_last()))
 }
 
 fn machine_error(error: &Error) -> StorageError<u64> {
-    StorageError::from_io_error(ErrorSubject::StateMachine, ErrorVerb::Write, std::io::Error::other(error.to_string()))
+    StorageError::from_io_error(
+        ErrorSubject::StateMachine,
+        ErrorVerb::Write,
+        std::io::Error::other(error.to_string()),
+    )
 }
 
 impl RaftStateMachine<TypeConfig> for StateMachine {
     type SnapshotBuilder = SnapshotBuilder;
 
-    async fn applied_state(&mut self) -> Result<(Option<LogId<u64>>, StoredMembership<u64, BasicNode>), StorageError<u64>> {
+    async fn applied_state(
+        &mut self,
+    ) -> Result<(Option<LogId<u64>>, StoredMembership<u64, BasicNode>), StorageError<u64>> {
         Ok((self.applied.last, self.applied.membership.clone()))
     }
 
@@ -244,14 +287,29 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         let takes_long = entries.iter().any(completes_large_command);
 
         let mut applied = std::mem::take(&mut self.applied);
-        let work = move || Ok((entries.into_iter().map(|entry| applied.apply(entry)).collect(), applied));
-        let result = if takes_long { blocking::run_in(Lane::Express, work).await } else { blocking::here(work) };
-        // A panic stops this node, as a failed disk does. Going on without the entry would leave it with another state than its peers.
+        let work = move || {
+            Ok((
+                entries
+                    .into_iter()
+                    .map(|entry| applied.apply(entry))
+                    .collect(),
+                applied,
+            ))
+        };
+        let result = if takes_long {
+            blocking::run_in(Lane::Express, work).await
+        } else {
+            blocking::here(work)
+        };
+        // A panic stops this node, as a failed disk does. Going on without the entry would leave it
+        // with another state than its peers.
         let (outcomes, applied) = result.map_err(|error| machine_error(&error))?;
         self.applied = applied;
 
-        self.publish_confirmed.send_replace(self.applied.confirmed.clone());
-        self.publish_applied.send_replace(Arc::new(self.applied.clone()));
+        self.publish_confirmed
+            .send_replace(self.applied.confirmed.clone());
+        self.publish_applied
+            .send_replace(Arc::new(self.applied.clone()));
         if self.applied.state.version != before {
             self.publish_state();
         }
@@ -259,10 +317,15 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     }
 
     async fn get_snapshot_builder(&mut self) -> SnapshotBuilder {
-        SnapshotBuilder { file: self.file.clone(), applied: Arc::new(self.applied.clone()) }
+        SnapshotBuilder {
+            file: self.file.clone(),
+            applied: Arc::new(self.applied.clone()),
+        }
     }
 
-    async fn begin_receiving_snapshot(&mut self) -> Result<Box<Cursor<Vec<u8>>>, StorageError<u64>> {
+    async fn begin_receiving_snapshot(
+        &mut self,
+    ) -> Result<Box<Cursor<Vec<u8>>>, StorageError<u64>> {
         Ok(Box::default())
     }
 
@@ -272,20 +335,32 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         snapshot: Box<Cursor<Vec<u8>>>,
     ) -> Result<(), StorageError<u64>> {
         let bytes = snapshot.into_inner();
-        let decoded = blocking::run_in(Lane::Express, move || Ok((Applied::decode(&bytes)?, bytes))).await;
+        let decoded =
+            blocking::run_in(Lane::Express, move || Ok((Applied::decode(&bytes)?, bytes))).await;
         let (applied, bytes) = decoded.map_err(|error| machine_error(&error))?;
 
         // Nobody may see the new state before it is durable.
-        self.file.store(applied.last, &bytes).await.map_err(|error| machine_error(&error))?;
+        self.file
+            .store(applied.last, &bytes)
+            .await
+            .map_err(|error| machine_error(&error))?;
         self.applied = applied;
         self.publish_all();
         Ok(())
     }
 
-    async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<TypeConfig>>, StorageError<u64>> {
+    async fn get_current_snapshot(
+        &mut self,
+    ) -> Result<Option<Snapshot<TypeConfig>>, StorageError<u64>> {
         let file = self.file.clone();
-        let read = move || SnapshotFile::read(file.path())?.map(|bytes| Ok(snapshot_of(&Applied::decode(&bytes)?, bytes))).transpose();
-        blocking::run_in(Lane::Express, read).await.map_err(|error| machine_error(&error))
+        let read = move || {
+            SnapshotFile::read(file.path())?
+                .map(|bytes| Ok(snapshot_of(&Applied::decode(&bytes)?, bytes)))
+                .transpose()
+        };
+        blocking::run_in(Lane::Express, read)
+            .await
+            .map_err(|error| machine_error(&error))
     }
 }
 
@@ -293,9 +368,15 @@ fn snapshot_of(applied: &Applied, bytes: Vec<u8>) -> Snapshot<TypeConfig> {
     let meta = SnapshotMeta {
         last_log_id: applied.last,
         last_membership: applied.membership.clone(),
-        snapshot_id: applied.last.map_or_else(|| "empty".to_owned(), |id| format!("{}-{}", id.leader_id, id.index)),
+        snapshot_id: applied.last.map_or_else(
+            || "empty".to_owned(),
+            |id| format!("{}-{}", id.leader_id, id.index),
+        ),
     };
-    Snapshot { meta, snapshot: Box::new(Cursor::new(bytes)) }
+    Snapshot {
+        meta,
+        snapshot: Box::new(Cursor::new(bytes)),
+    }
 }
 
 /// Writes a snapshot from an immutable copy of the state.
@@ -307,8 +388,13 @@ pub(super) struct SnapshotBuilder {
 impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
     async fn build_snapshot(&mut self) -> Result<Snapshot<TypeConfig>, StorageError<u64>> {
         let applied = Arc::clone(&self.applied);
-        let bytes = blocking::run_in(Lane::Express, move || to_bytes(&applied)).await.map_err(|error| machine_error(&error))?;
-        self.file.store(self.applied.last, &bytes).await.map_err(|error| machine_error(&error))?;
+        let bytes = blocking::run_in(Lane::Express, move || to_bytes(&applied))
+            .await
+            .map_err(|error| machine_error(&error))?;
+        self.file
+            .store(self.applied.last, &bytes)
+            .await
+            .map_err(|error| machine_error(&error))?;
         Ok(snapshot_of(&self.applied, bytes.into()))
     }
 }
@@ -323,7 +409,10 @@ mod tests {
     }
 
     fn entry(index: u64, payload: EntryPayload<TypeConfig>) -> Entry<TypeConfig> {
-        Entry { log_id: LogId::new(CommittedLeaderId::new(1, 7), index), payload }
+        Entry {
+            log_id: LogId::new(CommittedLeaderId::new(1, 7), index),
+            payload,
+        }
     }
 
     #[tokio::test]
@@ -332,11 +421,25 @@ mod tests {
         let there = tempfile::tempdir().unwrap();
         let mut follower = open(here.path());
         let mut leader = open(there.path());
-        follower.apply([entry(1, EntryPayload::Blank)]).await.unwrap();
-        leader.apply((1..10).map(|index| entry(index, EntryPayload::Blank))).await.unwrap();
+        follower
+            .apply([entry(1, EntryPayload::Blank)])
+            .await
+            .unwrap();
+        leader
+            .apply((1..10).map(|index| entry(index, EntryPayload::Blank)))
+            .await
+            .unwrap();
         let mut older = follower.get_snapshot_builder().await;
-        let newer = leader.get_snapshot_builder().await.build_snapshot().await.unwrap();
-        follower.install_snapshot(&newer.meta, newer.snapshot).await.unwrap();
+        let newer = leader
+            .get_snapshot_builder()
+            .await
+            .build_snapshot()
+            .await
+            .unwrap();
+        follower
+            .install_snapshot(&newer.meta, newer.snapshot)
+            .await
+            .unwrap();
         older.build_snapshot().await.unwrap();
         assert_eq!(open(here.path()).end(), leader.end());
     }

@@ -1,4 +1,5 @@
-//! The leads of replication groups on this node: their delivery with the node lease, and the checks that requests must pass.
+//! The leads of replication groups on this node: their delivery with the node lease, and the checks
+//! that requests must pass.
 
 use super::{ClusterService, LEASE_WAIT};
 use crate::coordination::lead::{Held, may_acknowledge, may_serve};
@@ -26,26 +27,37 @@ pub(super) struct LeadLeases {
 
 /// The checks that requests must pass. They cost nothing in a cluster without failover.
 impl ClusterService {
-    /// Checks that this node holds the lead over an index, and waits briefly for one that is about to arrive.
+    /// Checks that this node holds the lead over an index, and waits briefly for one that is about
+    /// to arrive.
     ///
     /// # Errors
     /// The block [`tandem_state::lead::LEAD_BLOCK`].
-    pub fn wait_for_lead<'a>(&'a self, context: &'a Context, index: &'a str) -> impl Future<Output = Result<()>> + Send + 'a {
+    pub fn wait_for_lead<'a>(
+        &'a self,
+        context: &'a Context,
+        index: &'a str,
+    ) -> impl Future<Output = Result<()>> + Send + 'a {
         self.checked(context, index, Self::serves)
     }
 
-    /// Waits briefly while [`Self::check_lead`] would fail for a transient reason, such as a change of the heirs. The caller must run the
-    /// check afterwards, together with its other conditions.
-    pub fn wait_for_in_sync<'a>(&'a self, context: &'a Context, index: &'a str) -> impl Future<Output = ()> + Send + 'a {
+    /// Waits briefly while [`Self::check_lead`] would fail for a transient reason, such as a change
+    /// of the heirs. The caller must run the check afterwards, together with its other conditions.
+    pub fn wait_for_in_sync<'a>(
+        &'a self,
+        context: &'a Context,
+        index: &'a str,
+    ) -> impl Future<Output = ()> + Send + 'a {
         self.checked(context, index, Self::acknowledges).map(drop)
     }
 
-    /// Checks that a write to an index may be acknowledged. Returns the epoch, if the index needs a lead. Call it after the last wait.
+    /// Checks that a write to an index may be acknowledged. Returns the epoch, if the index needs a
+    /// lead. Call it after the last wait.
     ///
     /// # Errors
     /// The block [`tandem_state::lead::LEAD_BLOCK`].
     pub fn check_lead(&self, index: &str) -> Result<Option<u64>> {
-        self.check(index, Self::acknowledges).map_err(|(_, error)| error)
+        self.check(index, Self::acknowledges)
+            .map_err(|(_, error)| error)
     }
 
     /// Checks that this node still holds the lead over an index, regardless of the heirs.
@@ -54,21 +66,25 @@ impl ClusterService {
     /// The block [`tandem_state::lead::LEAD_BLOCK`].
     pub fn check_still_holds_lead(&self, index: &str) -> Result<()> {
         planted!(LeadCheckedBeforeWait, return Ok(()));
-        self.check(index, Self::serves).map_err(|(_, error)| error)?;
+        self.check(index, Self::serves)
+            .map_err(|(_, error)| error)?;
         Ok(())
     }
 
-    /// Like [`Self::check_still_holds_lead`], for a write that is applied and waits for its follower. It goes on waiting during a handover.
+    /// Like [`Self::check_still_holds_lead`], for a write that is applied and waits for its
+    /// follower. It goes on waiting during a handover.
     ///
     /// # Errors
     /// The block [`tandem_state::lead::LEAD_BLOCK`].
     pub fn check_may_finish_write(&self, index: &str) -> Result<()> {
         planted!(LeadCheckedBeforeWait, return Ok(()));
-        self.check(index, Self::finishes).map_err(|(_, error)| error)?;
+        self.check(index, Self::finishes)
+            .map_err(|(_, error)| error)?;
         Ok(())
     }
 
-    /// Returns the epoch in which this cluster leads an index, according to the local cluster state.
+    /// Returns the epoch in which this cluster leads an index, according to the local cluster
+    /// state.
     pub fn lead_epoch(&self, index: &str) -> Option<u64> {
         self.state().lead_over(index)?.open_epoch().ok()
     }
@@ -81,20 +97,39 @@ impl ClusterService {
         let held = self.held(candidacy);
         let now = clock::lease_now();
         may_serve(candidacy, held, now)?;
-        Ok(held.map_or(Duration::ZERO, |held| held.until.saturating_duration_since(now)))
+        Ok(held.map_or(Duration::ZERO, |held| {
+            held.until.saturating_duration_since(now)
+        }))
     }
 
-    /// Waits until the cluster `follower` can no longer be elected as an heir of the group of `index`.
+    /// Waits until the cluster `follower` can no longer be elected as an heir of the group of
+    /// `index`.
     ///
     /// # Errors
     /// A quorum of voters has not stored its removal by the context's deadline.
     #[tandem_common::boxed]
-    pub async fn wait_until_not_in_sync(&self, context: &Context, index: &str, follower: &str) -> Result<()> {
-        let is_in_sync = |candidacy: Candidacy<'_>| candidacy.other() == follower && candidacy.other_may_be_in_sync();
-        if self.wait_until(context, |state| !state.lead_over(index).is_some_and(is_in_sync)).await {
+    pub async fn wait_until_not_in_sync(
+        &self,
+        context: &Context,
+        index: &str,
+        follower: &str,
+    ) -> Result<()> {
+        let is_in_sync = |candidacy: Candidacy<'_>| {
+            candidacy.other() == follower && candidacy.other_may_be_in_sync()
+        };
+        if self
+            .wait_until(context, |state| {
+                !state.lead_over(index).is_some_and(is_in_sync)
+            })
+            .await
+        {
             return Ok(());
         }
-        Err(Error::Timeout { reason: format!("the voters of the group of [{index}] have not stored its in-sync standbys in time") })
+        Err(Error::Timeout {
+            reason: format!(
+                "the voters of the group of [{index}] have not stored its in-sync standbys in time"
+            ),
+        })
     }
 
     fn serves(&self, _state: &ClusterState, candidacy: Candidacy<'_>, _index: &str) -> Checked {
@@ -102,36 +137,75 @@ impl ClusterService {
     }
 
     fn acknowledges(&self, state: &ClusterState, candidacy: Candidacy<'_>, index: &str) -> Checked {
-        let is_complete = state.indices.get(index).is_none_or(|index| state.is_follower_complete(index, candidacy.other()));
-        or_handed_over(may_acknowledge(candidacy, self.held(candidacy), clock::lease_now(), is_complete), state, candidacy, index)
+        let is_complete = state
+            .indices
+            .get(index)
+            .is_none_or(|index| state.is_follower_complete(index, candidacy.other()));
+        or_handed_over(
+            may_acknowledge(
+                candidacy,
+                self.held(candidacy),
+                clock::lease_now(),
+                is_complete,
+            ),
+            state,
+            candidacy,
+            index,
+        )
     }
 
     fn finishes(&self, state: &ClusterState, candidacy: Candidacy<'_>, index: &str) -> Checked {
-        or_handed_over(self.serves(state, candidacy, index), state, candidacy, index)
+        or_handed_over(
+            self.serves(state, candidacy, index),
+            state,
+            candidacy,
+            index,
+        )
     }
 
     fn held(&self, candidacy: Candidacy<'_>) -> Option<Held> {
         self.leads.held.borrow().get(&candidacy.lead.id).copied()
     }
 
-    fn check(&self, index: &str, check: Check) -> std::result::Result<Option<u64>, (Blocked, Error)> {
+    fn check(
+        &self,
+        index: &str,
+        check: Check,
+    ) -> std::result::Result<Option<u64>, (Blocked, Error)> {
         let state = self.state();
-        state.check_validated(index).map_err(|error| (Blocked::Expired, error))?;
+        state
+            .check_validated(index)
+            .map_err(|error| (Blocked::Expired, error))?;
         state.check_not_replaced(index)?;
         if state.leads.groups.is_empty() {
             return Ok(None);
         }
         // The index may have become a follower while the request waited.
-        let followed = || state.candidacy(&state.group_of_follower(index)?.name).filter(|candidacy| state.enforces_lead(*candidacy));
-        let Some(candidacy) = state.lead_over(index).or_else(followed) else { return Ok(None) };
-        check(self, &state, candidacy, index).map(Some).map_err(|blocked| (blocked, candidacy.block(index, blocked)))
+        let followed = || {
+            state
+                .candidacy(&state.group_of_follower(index)?.name)
+                .filter(|candidacy| state.enforces_lead(*candidacy))
+        };
+        let Some(candidacy) = state.lead_over(index).or_else(followed) else {
+            return Ok(None);
+        };
+        check(self, &state, candidacy, index)
+            .map(Some)
+            .map_err(|blocked| (blocked, candidacy.block(index, blocked)))
     }
 
     async fn checked(&self, context: &Context, index: &str, check: Check) -> Result<()> {
-        let passes = || self.check(index, check).is_err_and(|(blocked, _)| blocked.is_brief());
+        let passes = || {
+            self.check(index, check)
+                .is_err_and(|(blocked, _)| blocked.is_brief())
+        };
         match self.check(index, check) {
             Err((blocked, _)) if blocked.is_brief() => {
-                Box::pin(clock::timeout(LEASE_WAIT.min(context.remaining()), self.wait_while(&passes))).await;
+                Box::pin(clock::timeout(
+                    LEASE_WAIT.min(context.remaining()),
+                    self.wait_while(&passes),
+                ))
+                .await;
                 self.check(index, check).map_err(|(_, error)| error)?;
                 Ok(())
             }
@@ -158,10 +232,21 @@ impl ClusterService {
 type Checked = std::result::Result<u64, Blocked>;
 type Check = fn(&ClusterService, &ClusterState, Candidacy<'_>, &str) -> Checked;
 
-/// Lets a write that was admitted before a handover finish, if its answer waits for the successor's confirmation. Whichever cluster leads
-/// next then has the write, and an error would make its client repeat it.
-fn or_handed_over(checked: Checked, state: &ClusterState, candidacy: Candidacy<'_>, index: &str) -> Checked {
-    let waits_for_successor = || state.indices.get(index).is_some_and(|index| state.is_follower_complete(index, candidacy.other()));
+/// Lets a write that was admitted before a handover finish, if its answer waits for the successor's
+/// confirmation. Whichever cluster leads next then has the write, and an error would make its
+/// client repeat it.
+fn or_handed_over(
+    checked: Checked,
+    state: &ClusterState,
+    candidacy: Candidacy<'_>,
+    index: &str,
+) -> Checked {
+    let waits_for_successor = || {
+        state
+            .indices
+            .get(index)
+            .is_some_and(|index| state.is_follower_complete(index, candidacy.other()))
+    };
     match checked {
         Err(Blocked::Yielding) if waits_for_successor() => Ok(candidacy.record().epoch),
         other => other,
@@ -176,7 +261,8 @@ impl ClusterService {
         (self.is_manager() && self.raft.raft_term() == term).then_some(term)
     }
 
-    /// Confirms with a quorum that this node is the cluster manager and has applied every committed entry. Returns the Raft term.
+    /// Confirms with a quorum that this node is the cluster manager and has applied every committed
+    /// entry. Returns the Raft term.
     ///
     /// # Errors
     /// It is not the cluster manager.
@@ -184,11 +270,15 @@ impl ClusterService {
     pub async fn confirm_manager(&self) -> Result<u64> {
         let term = self.manager_term().ok_or_else(not_discovered)?;
         self.raft.confirm_leadership().await?;
-        self.manager_term().filter(|now| *now == term).ok_or_else(not_discovered)
+        self.manager_term()
+            .filter(|now| *now == term)
+            .ok_or_else(not_discovered)
     }
 
-    /// How long a partitioned node may keep acknowledging writes without knowing of a newly committed change.
-    pub const STALE_NODE_LIMIT: Duration = tandem_state::NODE_LEASE.saturating_add(Duration::from_millis(625));
+    /// How long a partitioned node may keep acknowledging writes without knowing of a newly
+    /// committed change.
+    pub const STALE_NODE_LIMIT: Duration =
+        tandem_state::NODE_LEASE.saturating_add(Duration::from_millis(625));
 
     /// Records on the cluster manager the lease that the voters have granted for the record `id`.
     pub fn extend_lead(&self, id: &str, lease: Held) {
@@ -203,13 +293,24 @@ impl ClusterService {
             let epoch = candidacy.open_epoch().ok()?;
             let left = match candidacy.needs_no_grants() {
                 true => candidacy.record().terms.lease,
-                false => {
-                    granted.get(&candidacy.lead.id).filter(|held| held.epoch == epoch)?.until.saturating_duration_since(clock::lease_now())
-                }
+                false => granted
+                    .get(&candidacy.lead.id)
+                    .filter(|held| held.epoch == epoch)?
+                    .until
+                    .saturating_duration_since(clock::lease_now()),
             };
-            Some(wire::LeadLease { id: candidacy.lead.id.clone(), epoch, left_micros: u64::try_from(left.as_micros()).ok()? })
+            Some(wire::LeadLease {
+                id: candidacy.lead.id.clone(),
+                epoch,
+                left_micros: u64::try_from(left.as_micros()).ok()?,
+            })
         };
-        state.leads.groups.keys().filter_map(|group| left(state.candidacy(group)?)).collect()
+        state
+            .leads
+            .groups
+            .keys()
+            .filter_map(|group| left(state.candidacy(group)?))
+            .collect()
     }
 
     /// Records the leads that came with a node lease. `sent` is when the lease was requested.
@@ -222,25 +323,43 @@ impl ClusterService {
             held.retain(|id, _| state.leads.votes.contains_key(id));
             for lead in leads {
                 let until = sent + Duration::from_micros(lead.left_micros).min(LEASE_MAX);
-                extend(held, lead.id, Held { epoch: lead.epoch, until });
+                extend(
+                    held,
+                    lead.id,
+                    Held {
+                        epoch: lead.epoch,
+                        until,
+                    },
+                );
             }
         });
     }
 
-    /// Waits for `pause`, or less if a lead needs an earlier renewal or the leads in the cluster state change.
+    /// Waits for `pause`, or less if a lead needs an earlier renewal or the leads in the cluster
+    /// state change.
     pub(crate) async fn until_leads_are_due(&self, pause: Duration) {
         let mut states = self.watch();
         let state = Arc::clone(&states.borrow_and_update());
-        let candidacies =
-            state.leads.groups.keys().filter_map(|group| state.candidacy(group)).filter(|candidacy| candidacy.open_epoch().is_ok());
+        let candidacies = state
+            .leads
+            .groups
+            .keys()
+            .filter_map(|group| state.candidacy(group))
+            .filter(|candidacy| candidacy.open_epoch().is_ok());
         let interval = |candidacy: Candidacy<'_>| {
             let terms = &candidacy.record().terms;
-            // The remaining time is shorter than usual while the voters are slow, or right after a cluster manager election.
-            (self.lead_left(candidacy).unwrap_or_default() / 4).clamp(terms.retry_pause(), terms.heartbeat())
+            // The remaining time is shorter than usual while the voters are slow, or right after a
+            // cluster manager election.
+            (self.lead_left(candidacy).unwrap_or_default() / 4)
+                .clamp(terms.retry_pause(), terms.heartbeat())
         };
         let pause = candidacies.map(interval).fold(pause, Duration::min);
         let changed = async {
-            if states.wait_for(|now| !Arc::ptr_eq(&now.leads, &state.leads)).await.is_err() {
+            if states
+                .wait_for(|now| !Arc::ptr_eq(&now.leads, &state.leads))
+                .await
+                .is_err()
+            {
                 std::future::pending::<()>().await;
             }
         };

@@ -1,5 +1,6 @@
-//! The limits on a cluster state change. They are checked before the change is proposed, because a log entry that cannot be written stops
-//! the node, and one that cannot be parsed stops the cluster.
+//! The limits on a cluster state change. They are checked before the change is proposed, because a
+//! log entry that cannot be written stops the node, and one that cannot be parsed stops the
+//! cluster.
 
 use tandem_common::units::format_bytes;
 use tandem_common::{Error, Result};
@@ -13,9 +14,12 @@ const DEPTH_MAX: usize = nesting::DEPTH_MAX - 7;
 /// Checks a command's JSON.
 pub(super) fn check(json: &str) -> Result<()> {
     if json.len() > BYTES_MAX {
-        let [size, limit] = [json.len(), BYTES_MAX].map(|bytes| format!("{bytes}/{}", format_bytes(bytes as u64)));
+        let [size, limit] =
+            [json.len(), BYTES_MAX].map(|bytes| format!("{bytes}/{}", format_bytes(bytes as u64)));
         return Err(Error::ContentTooLong {
-            reason: format!("the change of the cluster state has [{size}], which is larger than the limit of [{limit}]"),
+            reason: format!(
+                "the change of the cluster state has [{size}], which is larger than the limit of [{limit}]"
+            ),
         });
     }
     match nesting::depth(json) {

@@ -33,7 +33,13 @@ impl PendingChanges {
     pub(super) fn add(&self, command: &Command) -> u64 {
         let order = self.next.fetch_add(1, Ordering::Relaxed);
         let (priority, source) = command.source();
-        let change = PendingChange { order, source, priority: priority.to_owned(), executing: false, in_queue_millis: 0 };
+        let change = PendingChange {
+            order,
+            source,
+            priority: priority.to_owned(),
+            executing: false,
+            in_queue_millis: 0,
+        };
         self.waiting.lock().insert(order, (change, clock::now()));
         order
     }
@@ -55,7 +61,15 @@ impl PendingChanges {
     pub(super) fn list(&self) -> Vec<PendingChange> {
         let now = clock::now();
         let waiting = self.waiting.lock();
-        let millis = |since: clock::Instant| u64::try_from(now.saturating_duration_since(since).as_millis()).unwrap_or(u64::MAX);
-        waiting.values().map(|(change, since)| PendingChange { in_queue_millis: millis(*since), ..change.clone() }).collect()
+        let millis = |since: clock::Instant| {
+            u64::try_from(now.saturating_duration_since(since).as_millis()).unwrap_or(u64::MAX)
+        };
+        waiting
+            .values()
+            .map(|(change, since)| PendingChange {
+                in_queue_millis: millis(*since),
+                ..change.clone()
+            })
+            .collect()
     }
 }

@@ -1,7 +1,9 @@
-//! Limits the bytes of bulk copies that are in flight from another cluster, by the delay that they cause, as LEDBAT does (RFC 6817).
+//! Limits the bytes of bulk copies that are in flight from another cluster, by the delay that they
+//! cause, as LEDBAT does (RFC 6817).
 //!
-//! TCP fills the queue of the slowest hop, and votes and live operations wait in that queue even on connections of their own. So the window
-//! grows only while responses take little longer than they do on an idle link.
+//! TCP fills the queue of the slowest hop, and votes and live operations wait in that queue even on
+//! connections of their own. So the window grows only while responses take little longer than they
+//! do on an idle link.
 
 use parking_lot::Mutex;
 use std::time::Duration;
@@ -10,17 +12,21 @@ use tokio::sync::Notify;
 
 /// The queueing delay that bulk transfers may cause.
 const QUEUE_DELAY: Duration = Duration::from_millis(100);
-/// After this long without a sample near the target, the round trip of the idle link is measured anew.
+/// After this long without a sample near the target, the round trip of the idle link is measured
+/// anew.
 const RELEARN_AFTER: Duration = Duration::from_secs(2);
-/// The longest round trip that is learnt that way. Nodes that share a link must not keep adding to each other's queue.
+/// The longest round trip that is learnt that way. Nodes that share a link must not keep adding to
+/// each other's queue.
 const RELEARNT_MAX: Duration = Duration::from_millis(300);
 const WINDOW_MIN: u32 = 128 << 10;
 const WINDOW_MAX: u32 = 128 << 20;
-/// A window is requested in this many pieces, so that the link stays busy while one is read from disk.
+/// A window is requested in this many pieces, so that the link stays busy while one is read from
+/// disk.
 const PIECES: u32 = 4;
 /// The time to read and compress a larger piece would pass for queueing delay.
 const PIECE_MAX: u32 = 512 << 10;
-/// A read up to this size does not wait. Writes to a new index wait for the copy of its few small files.
+/// A read up to this size does not wait. Writes to a new index wait for the copy of its few small
+/// files.
 const SMALL_READ: u32 = 16 << 10;
 /// After this long without a response, the window starts small again.
 const IDLE_RESET: Duration = Duration::from_secs(10);
@@ -47,7 +53,8 @@ pub(super) struct Piece<'a> {
     began: Instant,
 }
 
-/// Estimates the round trip of the idle link. That changes with the route, also under an open connection.
+/// Estimates the round trip of the idle link. That changes with the route, also under an open
+/// connection.
 struct BaseDelay {
     round_trip: Duration,
     /// When a sample was last near the target or below it.
@@ -57,8 +64,12 @@ struct BaseDelay {
 impl BaseDelay {
     /// Takes a sample, and returns the factor by which a window should change. Pure.
     fn growth(&mut self, sample: Duration, now: Instant) -> f64 {
-        // No queue of ours is left after a pause, or after the windows have been shrinking for so long.
-        if self.last_on_target.is_none_or(|last| now > last + RELEARN_AFTER) {
+        // No queue of ours is left after a pause, or after the windows have been shrinking for so
+        // long.
+        if self
+            .last_on_target
+            .is_none_or(|last| now > last + RELEARN_AFTER)
+        {
             self.round_trip = self.round_trip.max(RELEARNT_MAX);
         }
         self.round_trip = self.round_trip.min(sample);
@@ -75,9 +86,21 @@ impl BulkWindow {
     /// `round_trip` is that of the handshake.
     pub(super) fn new(round_trip: Duration) -> Self {
         let now = clock::now();
-        let base = BaseDelay { round_trip, last_on_target: None };
-        let state = WindowState { size: WINDOW_MIN, in_flight: 0, base, last_response: now };
-        Self { state: Mutex::new(state), turn: tokio::sync::Mutex::default(), released: Notify::new() }
+        let base = BaseDelay {
+            round_trip,
+            last_on_target: None,
+        };
+        let state = WindowState {
+            size: WINDOW_MIN,
+            in_flight: 0,
+            base,
+            last_response: now,
+        };
+        Self {
+            state: Mutex::new(state),
+            turn: tokio::sync::Mutex::default(),
+            released: Notify::new(),
+        }
     }
 
     /// Returns the factor by which a window should change after a call that took `round_trip`.
@@ -85,9 +108,14 @@ impl BulkWindow {
         self.state.lock().base.growth(round_trip, clock::now())
     }
 
-    /// Waits for room for up to `wanted` bytes. The wait is bounded by the timeouts of the calls in flight.
+    /// Waits for room for up to `wanted` bytes. The wait is bounded by the timeouts of the calls in
+    /// flight.
     pub(super) async fn reserve(&self, wanted: u32) -> Piece<'_> {
-        let _turn = if wanted > SMALL_READ { Some(self.turn.lock().await) } else { None };
+        let _turn = if wanted > SMALL_READ {
+            Some(self.turn.lock().await)
+        } else {
+            None
+        };
         loop {
             if let Some(piece) = self.try_reserve(wanted) {
                 return piece;
@@ -115,7 +143,11 @@ impl BulkWindow {
         }
         let bytes = wanted.min(state.size / PIECES).min(PIECE_MAX);
         state.in_flight += bytes;
-        Some(Piece { window: self, bytes, began })
+        Some(Piece {
+            window: self,
+            bytes,
+            began,
+        })
     }
 }
 
@@ -125,7 +157,8 @@ impl Piece<'_> {
         self.adjust(0.0);
     }
 
-    /// The same for a response that may have taken long to compute, which is no reason to shrink the window.
+    /// The same for a response that may have taken long to compute, which is no reason to shrink
+    /// the window.
     pub(super) fn arrived_after_work(self) {
         self.adjust(1.0);
     }
@@ -134,7 +167,10 @@ impl Piece<'_> {
         let now = clock::now();
         let mut state = self.window.state.lock();
         state.last_response = now;
-        let growth = state.base.growth(now.saturating_duration_since(self.began), now).max(growth_min);
+        let growth = state
+            .base
+            .growth(now.saturating_duration_since(self.began), now)
+            .max(growth_min);
         // A window that is not used says nothing about the link.
         if growth < 1.0 || state.in_flight >= state.size / 2 {
             let size = f64::from(state.size) + f64::from(self.bytes) * (growth - 1.0);

@@ -27,7 +27,8 @@ pub struct HistoryCalls {
     address: String,
     pub(super) link: Link,
     pub(super) identity: Identity,
-    /// Which of the connections to a remote cluster it uses, counted from 1; 0 for any other connection.
+    /// Which of the connections to a remote cluster it uses, counted from 1; 0 for any other
+    /// connection.
     pub(super) connection: u64,
     /// The connections to a remote cluster.
     pub(super) lanes: Option<Arc<Lanes>>,
@@ -37,8 +38,8 @@ pub struct HistoryCalls {
 
 type Client = HistoryClient;
 
-/// The request stream of a follower. It is a named type because, in generic code, the compiler cannot prove that a future holding a `dyn
-/// Stream` is `Send`.
+/// The request stream of a follower. It is a named type because, in generic code, the compiler
+/// cannot prove that a future holding a `dyn Stream` is `Send`.
 struct Requests(BoxStream<'static, wire::FollowRequest>);
 
 impl futures::Stream for Requests {
@@ -51,10 +52,18 @@ impl futures::Stream for Requests {
 
 impl HistoryCalls {
     pub(super) fn new(address: String, link: Link, identity: Identity) -> Self {
-        Self { address, link, identity, connection: 0, lanes: None, lane: None }
+        Self {
+            address,
+            link,
+            identity,
+            connection: 0,
+            lanes: None,
+            lane: None,
+        }
     }
 
-    /// Returns a client whose calls all use one connection, which has room for a call that stays open.
+    /// Returns a client whose calls all use one connection, which has room for a call that stays
+    /// open.
     ///
     /// # Errors
     /// The address is malformed.
@@ -63,20 +72,29 @@ impl HistoryCalls {
     }
 
     fn on_lane(&self, choose: fn(&Lanes) -> Result<Arc<Channel>>) -> Result<Self> {
-        let (Some(lanes), None) = (&self.lanes, &self.lane) else { return Ok(self.clone()) };
+        let (Some(lanes), None) = (&self.lanes, &self.lane) else {
+            return Ok(self.clone());
+        };
         let lane = choose(lanes)?;
-        Ok(Self { link: self.link_over(&lane), lane: Some(lane), ..self.clone() })
+        Ok(Self {
+            link: self.link_over(&lane),
+            lane: Some(lane),
+            ..self.clone()
+        })
     }
 
     pub(super) fn link_for_votes(&self) -> Link {
-        self.lanes.as_ref().map_or_else(|| self.link.clone(), |lanes| self.link_over(&lanes.votes))
+        self.lanes
+            .as_ref()
+            .map_or_else(|| self.link.clone(), |lanes| self.link_over(&lanes.votes))
     }
 
     fn link_over(&self, lane: &Channel) -> Link {
         Link::new(lane.clone(), self.link.compression)
     }
 
-    /// Measures the queueing delay on the link to a remote cluster, and returns the factor by which a bulk transfer should change its window.
+    /// Measures the queueing delay on the link to a remote cluster, and returns the factor by which
+    /// a bulk transfer should change its window.
     #[tandem_common::boxed]
     pub async fn measure_headroom(&self, limit: Duration) -> f64 {
         let began = clock::now();
@@ -84,7 +102,11 @@ impl HistoryCalls {
         if self.describe_cluster(limit).await.is_err() {
             return 1.0;
         }
-        self.lanes.as_ref().map_or(1.0, |lanes| lanes.window.growth(clock::now().saturating_duration_since(began)))
+        self.lanes.as_ref().map_or(1.0, |lanes| {
+            lanes
+                .window
+                .growth(clock::now().saturating_duration_since(began))
+        })
     }
 
     /// Whether the node belongs to another cluster.
@@ -101,25 +123,49 @@ impl HistoryCalls {
     #[tandem_common::boxed]
     pub async fn describe_cluster(&self, limit: Duration) -> Result<wire::DescribeClusterResponse> {
         let request = wire::DescribeClusterRequest {};
-        self.call(limit, request, async |mut client: Client, request| client.describe_cluster(request).await).await
+        self.call(limit, request, async |mut client: Client, request| {
+            client.describe_cluster(request).await
+        })
+        .await
     }
 
     /// Returns the description of an index.
     #[tandem_common::boxed]
-    pub async fn describe_index(&self, request: wire::DescribeIndexRequest, limit: Duration) -> Result<wire::DescribeIndexResponse> {
-        self.call(limit, request, async |mut client: Client, request| client.describe_index(request).await).await
+    pub async fn describe_index(
+        &self,
+        request: wire::DescribeIndexRequest,
+        limit: Duration,
+    ) -> Result<wire::DescribeIndexResponse> {
+        self.call(limit, request, async |mut client: Client, request| {
+            client.describe_index(request).await
+        })
+        .await
     }
 
     /// Takes a lease and pins a commit.
     #[tandem_common::boxed]
-    pub async fn begin(&self, request: wire::BeginRequest, limit: Duration) -> Result<wire::BeginResponse> {
-        self.call(limit, request, async |mut client: Client, request| client.begin(request).await).await
+    pub async fn begin(
+        &self,
+        request: wire::BeginRequest,
+        limit: Duration,
+    ) -> Result<wire::BeginResponse> {
+        self.call(limit, request, async |mut client: Client, request| {
+            client.begin(request).await
+        })
+        .await
     }
 
-    /// Reads a chunk of a pinned file. From a remote cluster it comes in pieces that leave room on the link, and `limit` holds for each.
+    /// Reads a chunk of a pinned file. From a remote cluster it comes in pieces that leave room on
+    /// the link, and `limit` holds for each.
     #[tandem_common::boxed]
-    pub async fn read_file(&self, request: wire::ReadFileRequest, limit: Duration) -> Result<wire::ReadFileResponse> {
-        let Some(lanes) = &self.lanes else { return self.read_piece(request, limit).await };
+    pub async fn read_file(
+        &self,
+        request: wire::ReadFileRequest,
+        limit: Duration,
+    ) -> Result<wire::ReadFileResponse> {
+        let Some(lanes) = &self.lanes else {
+            return self.read_piece(request, limit).await;
+        };
         let pieces = futures::stream::unfold(0, |start| async move {
             if start >= request.length {
                 return None;
@@ -148,23 +194,47 @@ impl HistoryCalls {
     }
 
     #[tandem_common::boxed]
-    async fn read_piece(&self, request: wire::ReadFileRequest, limit: Duration) -> Result<wire::ReadFileResponse> {
-        self.on_lane(Lanes::for_copy)?.call(limit, request, async |mut client: Client, request| client.read_file(request).await).await
+    async fn read_piece(
+        &self,
+        request: wire::ReadFileRequest,
+        limit: Duration,
+    ) -> Result<wire::ReadFileResponse> {
+        self.on_lane(Lanes::for_copy)?
+            .call(limit, request, async |mut client: Client, request| {
+                client.read_file(request).await
+            })
+            .await
     }
 
     /// Releases a pinned commit.
     #[tandem_common::boxed]
-    pub async fn finish(&self, request: wire::FinishRequest, limit: Duration) -> Result<wire::FinishResponse> {
-        self.call(limit, request, async |mut client: Client, request| client.finish(request).await).await
+    pub async fn finish(
+        &self,
+        request: wire::FinishRequest,
+        limit: Duration,
+    ) -> Result<wire::FinishResponse> {
+        self.call(limit, request, async |mut client: Client, request| {
+            client.finish(request).await
+        })
+        .await
     }
 
     /// Reads operations from a sequence number on.
     #[tandem_common::boxed]
-    pub async fn read_operations(&self, request: wire::ReadOperationsRequest, limit: Duration) -> Result<wire::ReadOperationsResponse> {
-        self.for_stream()?.call(limit, request, async |mut client: Client, request| client.read_operations(request).await).await
+    pub async fn read_operations(
+        &self,
+        request: wire::ReadOperationsRequest,
+        limit: Duration,
+    ) -> Result<wire::ReadOperationsResponse> {
+        self.for_stream()?
+            .call(limit, request, async |mut client: Client, request| {
+                client.read_operations(request).await
+            })
+            .await
     }
 
-    /// Opens a stream of operations. It lasts until either side ends it; `limit` applies only to the opening.
+    /// Opens a stream of operations. It lasts until either side ends it; `limit` applies only to
+    /// the opening.
     ///
     /// # Errors
     /// The node does not answer, or refuses.
@@ -187,7 +257,9 @@ impl HistoryCalls {
                 Ok(response.into_inner().map(convert).boxed())
             }
             Some(Err(error)) => Err(status::to_error(&error, &address)),
-            None => Err(Error::Timeout { reason: format!("[{address}] did not answer in time") }),
+            None => Err(Error::Timeout {
+                reason: format!("[{address}] did not answer in time"),
+            }),
         }
     }
 
@@ -198,68 +270,135 @@ impl HistoryCalls {
         request: wire::ChangeSynchronousRequest,
         limit: Duration,
     ) -> Result<wire::ChangeSynchronousResponse> {
-        self.call(limit, request, async |mut client: Client, request| client.change_synchronous(request).await).await
+        self.call(limit, request, async |mut client: Client, request| {
+            client.change_synchronous(request).await
+        })
+        .await
     }
 
     /// Advances a retention lease.
     #[tandem_common::boxed]
-    pub async fn renew_lease(&self, request: wire::RenewLeaseRequest, limit: Duration) -> Result<wire::RenewLeaseResponse> {
-        self.call(limit, request, async |mut client: Client, request| client.renew_lease(request).await).await
+    pub async fn renew_lease(
+        &self,
+        request: wire::RenewLeaseRequest,
+        limit: Duration,
+    ) -> Result<wire::RenewLeaseResponse> {
+        self.call(limit, request, async |mut client: Client, request| {
+            client.renew_lease(request).await
+        })
+        .await
     }
 
     /// Removes a retention lease.
     #[tandem_common::boxed]
-    pub async fn remove_lease(&self, request: wire::RemoveLeaseRequest, limit: Duration) -> Result<wire::RemoveLeaseResponse> {
-        self.call(limit, request, async |mut client: Client, request| client.remove_lease(request).await).await
+    pub async fn remove_lease(
+        &self,
+        request: wire::RemoveLeaseRequest,
+        limit: Duration,
+    ) -> Result<wire::RemoveLeaseResponse> {
+        self.call(limit, request, async |mut client: Client, request| {
+            client.remove_lease(request).await
+        })
+        .await
     }
 
     /// Returns the list of indices once it has changed.
     #[tandem_common::boxed]
-    pub async fn watch_indices(&self, request: wire::WatchIndicesRequest, limit: Duration) -> Result<wire::WatchIndicesResponse> {
-        self.call(limit, request, async |mut client: Client, request| client.watch_indices(request).await).await
+    pub async fn watch_indices(
+        &self,
+        request: wire::WatchIndicesRequest,
+        limit: Duration,
+    ) -> Result<wire::WatchIndicesResponse> {
+        self.call(limit, request, async |mut client: Client, request| {
+            client.watch_indices(request).await
+        })
+        .await
     }
 
     /// Pins a searcher.
     #[tandem_common::boxed]
-    pub async fn pin_searcher(&self, request: wire::PinSearcherRequest, limit: Duration) -> Result<wire::PinSearcherResponse> {
-        self.call(limit, request, async |mut client: Client, request| client.pin_searcher(request).await).await
+    pub async fn pin_searcher(
+        &self,
+        request: wire::PinSearcherRequest,
+        limit: Duration,
+    ) -> Result<wire::PinSearcherResponse> {
+        self.call(limit, request, async |mut client: Client, request| {
+            client.pin_searcher(request).await
+        })
+        .await
     }
 
     /// Releases a pinned searcher.
     #[tandem_common::boxed]
-    pub async fn release_searcher(&self, request: wire::ReleaseSearcherRequest, limit: Duration) -> Result<wire::ReleaseSearcherResponse> {
-        self.call(limit, request, async |mut client: Client, request| client.release_searcher(request).await).await
+    pub async fn release_searcher(
+        &self,
+        request: wire::ReleaseSearcherRequest,
+        limit: Duration,
+    ) -> Result<wire::ReleaseSearcherResponse> {
+        self.call(limit, request, async |mut client: Client, request| {
+            client.release_searcher(request).await
+        })
+        .await
     }
 
     /// Returns the digest of a range of documents in a pinned searcher.
     #[tandem_common::boxed]
-    pub async fn digest_range(&self, request: wire::DigestRangeRequest, limit: Duration) -> Result<wire::DigestRangeResponse> {
-        self.call(limit, request, async |mut client: Client, request| client.digest_range(request).await).await
+    pub async fn digest_range(
+        &self,
+        request: wire::DigestRangeRequest,
+        limit: Duration,
+    ) -> Result<wire::DigestRangeResponse> {
+        self.call(limit, request, async |mut client: Client, request| {
+            client.digest_range(request).await
+        })
+        .await
     }
 
     /// Finds the last operation that a copy shares with a shard.
     #[tandem_common::boxed]
-    pub async fn compare_history(&self, request: wire::CompareHistoryRequest, limit: Duration) -> Result<wire::CompareHistoryResponse> {
-        self.call(limit, request, async |mut client: Client, request| client.compare_history(request).await).await
+    pub async fn compare_history(
+        &self,
+        request: wire::CompareHistoryRequest,
+        limit: Duration,
+    ) -> Result<wire::CompareHistoryResponse> {
+        self.call(limit, request, async |mut client: Client, request| {
+            client.compare_history(request).await
+        })
+        .await
     }
 
     /// Pins a state for a copy that shares history.
     #[tandem_common::boxed]
-    pub async fn begin_delta(&self, request: wire::BeginDeltaRequest, limit: Duration) -> Result<wire::BeginDeltaResponse> {
-        self.call(limit, request, async |mut client: Client, request| client.begin_delta(request).await).await
+    pub async fn begin_delta(
+        &self,
+        request: wire::BeginDeltaRequest,
+        limit: Duration,
+    ) -> Result<wire::BeginDeltaResponse> {
+        self.call(limit, request, async |mut client: Client, request| {
+            client.begin_delta(request).await
+        })
+        .await
     }
 
     /// Reads a part of the pinned state. Documents from a remote cluster wait for room on the link.
     #[tandem_common::boxed]
-    pub async fn read_delta(&self, request: wire::ReadDeltaRequest, limit: Duration) -> Result<wire::DeltaPart> {
+    pub async fn read_delta(
+        &self,
+        request: wire::ReadDeltaRequest,
+        limit: Duration,
+    ) -> Result<wire::DeltaPart> {
         use wire::read_delta_request::Part;
         let piece = match (&self.lanes, &request.part) {
-            (Some(lanes), Some(Part::DocumentsFrom(_) | Part::Wanted(_))) => Some(lanes.window.reserve_whole(DELTA_PART_BYTES).await),
+            (Some(lanes), Some(Part::DocumentsFrom(_) | Part::Wanted(_))) => {
+                Some(lanes.window.reserve_whole(DELTA_PART_BYTES).await)
+            }
             _ => None,
         };
         let part = self
             .on_lane(Lanes::for_copy)?
-            .call(limit, request, async |mut client: Client, request| client.read_delta(request).await)
+            .call(limit, request, async |mut client: Client, request| {
+                client.read_delta(request).await
+            })
             .await?;
         if let Some(piece) = piece {
             piece.arrived_after_work();
@@ -269,28 +408,60 @@ impl HistoryCalls {
 
     /// Releases the pinned state.
     #[tandem_common::boxed]
-    pub async fn end_delta(&self, request: wire::EndDeltaRequest, limit: Duration) -> Result<wire::EndDeltaResponse> {
-        self.call(limit, request, async |mut client: Client, request| client.end_delta(request).await).await
+    pub async fn end_delta(
+        &self,
+        request: wire::EndDeltaRequest,
+        limit: Duration,
+    ) -> Result<wire::EndDeltaResponse> {
+        self.call(limit, request, async |mut client: Client, request| {
+            client.end_delta(request).await
+        })
+        .await
     }
 
     /// Calls the `RemoteSearch` service of the same node, over the same connection.
     pub(super) async fn search(&self, request: AskRequest, limit: Duration) -> Result<AskResponse> {
         let rpc = async |mut client: RemoteSearchClient, request| {
-            // Not a broken connection, but a release from before this service, which the handshake must recognise as too old.
-            client.ask(request).await.map_err(|status| match status.code() {
-                tonic::Code::Unimplemented => status::from_error(&Error::illegal_argument("the node has no cross-cluster search")),
-                _ => status,
-            })
+            // Not a broken connection, but a release from before this service, which the handshake
+            // must recognise as too old.
+            client
+                .ask(request)
+                .await
+                .map_err(|status| match status.code() {
+                    tonic::Code::Unimplemented => status::from_error(&Error::illegal_argument(
+                        "the node has no cross-cluster search",
+                    )),
+                    _ => status,
+                })
         };
-        unary(self.link.clone(), &self.address, &self.identity, limit, request, rpc).await
+        unary(
+            self.link.clone(),
+            &self.address,
+            &self.identity,
+            limit,
+            request,
+            rpc,
+        )
+        .await
     }
 
     async fn call<Q, A>(
         &self,
         limit: Duration,
         message: Q,
-        rpc: impl AsyncFnOnce(Client, tonic::Request<Q>) -> std::result::Result<tonic::Response<A>, tonic::Status>,
+        rpc: impl AsyncFnOnce(
+            Client,
+            tonic::Request<Q>,
+        ) -> std::result::Result<tonic::Response<A>, tonic::Status>,
     ) -> Result<A> {
-        unary(self.link.clone(), &self.address, &self.identity, limit, message, rpc).await
+        unary(
+            self.link.clone(),
+            &self.address,
+            &self.identity,
+            limit,
+            message,
+            rpc,
+        )
+        .await
     }
 }

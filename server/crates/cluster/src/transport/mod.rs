@@ -1,10 +1,12 @@
 //! gRPC clients for other nodes and for remote clusters.
 //!
-//! - *What it is*: [`Peers`] for the nodes of this cluster; [`RemoteClusters`] with one connection per alias.
+//! - *What it is*: [`Peers`] for the nodes of this cluster; [`RemoteClusters`] with one connection
+//!   per alias.
 //! - *Types to know*: [`HistoryCalls`], [`ShardCalls`], [`RemoteCluster`].
-//! - **Invariants**: every call has a deadline. A caller is identified by its certificate with TLS, and by the request metadata without
-//!   TLS. The gRPC status carries the typed error.
-//! - *How it fails*: `connect_transport_exception` at once when a port is closed; the next call reconnects.
+//! - **Invariants**: every call has a deadline. A caller is identified by its certificate with TLS,
+//!   and by the request metadata without TLS. The gRPC status carries the typed error.
+//! - *How it fails*: `connect_transport_exception` at once when a port is closed; the next call
+//!   reconnects.
 //! - *How it is tested*: with real clusters in `cluster-tests`.
 
 mod bulk_window;
@@ -22,7 +24,9 @@ mod remote_settings;
 mod silence;
 pub mod status;
 
-pub use channels::{CONNECTION_WINDOW_BYTES, Identity, REMOTE_SILENCE_MAX, STREAM_WINDOW_BYTES, with_port};
+pub use channels::{
+    CONNECTION_WINDOW_BYTES, Identity, REMOTE_SILENCE_MAX, STREAM_WINDOW_BYTES, with_port,
+};
 pub use history_calls::HistoryCalls;
 pub use link::Compression;
 pub use peers::{Peers, ShardCalls};
@@ -37,7 +41,8 @@ pub const CLUSTER_UUID_KEY: &str = "tandem-cluster-uuid";
 pub const CLUSTER_NAME_KEY: &str = "tandem-cluster-name";
 /// The metadata key by which a caller declares itself a member of the same cluster.
 pub const MEMBER_KEY: &str = "tandem-member";
-/// The metadata key that marks a call on behalf of a client's request. The called node gives such a call a budget.
+/// The metadata key that marks a call on behalf of a client's request. The called node gives such a
+/// call a budget.
 pub const BUDGETED_KEY: &str = "tandem-budgeted";
 /// The same for a batch of a background task, which a busy node does not refuse.
 pub const BATCH_KEY: &str = "tandem-batch";

@@ -1,8 +1,8 @@
 //! The addresses of the other nodes of this cluster, and the clients that call them.
 //!
-//! Raft, lease and liveness calls, and document traffic each have a connection of their own, so that a large batch does not delay a
-//! heartbeat. A node is identified by its Raft id. Its address may change, and the address that it announces overrides the one that was
-//! committed earlier.
+//! Raft, lease and liveness calls, and document traffic each have a connection of their own, so
+//! that a large batch does not delay a heartbeat. A node is identified by its Raft id. Its address
+//! may change, and the address that it announces overrides the one that was committed earlier.
 
 use super::channels::{Identity, connect_when_called, request_of, unary};
 use super::history_calls::HistoryCalls;
@@ -36,12 +36,16 @@ const LARGE_BYTES: usize = 32 << 10;
 /// The slowest link that the timeout of a large message allows for: one megabit per second.
 const BYTES_PER_MILLISECOND_MIN: usize = 125;
 
-/// Returns the connection and the timeout for a message of `bytes`, given those for a small message.
+/// Returns the connection and the timeout for a message of `bytes`, given those for a small
+/// message.
 fn by_size(bytes: usize, purpose: Purpose, limit: Duration) -> (Purpose, Duration) {
     if bytes < LARGE_BYTES {
         (purpose, limit)
     } else {
-        (Purpose::State, limit + Duration::from_millis((bytes / BYTES_PER_MILLISECOND_MIN) as u64))
+        (
+            Purpose::State,
+            limit + Duration::from_millis((bytes / BYTES_PER_MILLISECOND_MIN) as u64),
+        )
     }
 }
 
@@ -58,7 +62,8 @@ struct Inner {
     /// The compression of the connections for documents.
     compression: Compression,
     addresses: BTreeMap<u64, String>,
-    /// Set in a copy with a new identity, whose Raft membership may still have addresses of the original.
+    /// Set in a copy with a new identity, whose Raft membership may still have addresses of the
+    /// original.
     distrusts_stored: bool,
     /// Each with the processes that the cluster state had at its address when it was created.
     channels: BTreeMap<(String, Purpose), (Channel, Vec<SessionId>)>,
@@ -70,7 +75,9 @@ struct Inner {
 impl Inner {
     /// Lets new calls use this node's new certificate. Running calls end on their old connections.
     fn renew_channels_after_reload(&mut self) {
-        let Dialer::Node(tls) = &self.dialer else { return };
+        let Dialer::Node(tls) = &self.dialer else {
+            return;
+        };
         let reloads = tls.transport_reloads();
         if reloads != self.certificate_reloads {
             self.certificate_reloads = reloads;
@@ -85,7 +92,11 @@ impl Peers {
     /// Creates the pool, without any connections yet.
     pub fn new(cluster_name: &str) -> Self {
         let peers = Self::default();
-        peers.inner.lock().identity = Identity { cluster_name: cluster_name.to_owned(), is_member: true, ..Identity::default() };
+        peers.inner.lock().identity = Identity {
+            cluster_name: cluster_name.to_owned(),
+            is_member: true,
+            ..Identity::default()
+        };
         peers
     }
 
@@ -97,7 +108,11 @@ impl Peers {
 
     /// Makes the connections for documents compress, if the node's settings say so.
     pub(crate) fn with_compression(self, settings: &Settings) -> Self {
-        self.inner.lock().compression = if TRANSPORT_COMPRESS.get(settings) { Compression::Zstandard } else { Compression::Off };
+        self.inner.lock().compression = if TRANSPORT_COMPRESS.get(settings) {
+            Compression::Zstandard
+        } else {
+            Compression::Off
+        };
         self
     }
 
@@ -116,19 +131,37 @@ impl Peers {
 
     /// Records the address that a node has announced.
     pub(crate) fn note_address(&self, raft_id: u64, address: &str) {
-        self.inner.lock().addresses.insert(raft_id, address.to_owned());
+        self.inner
+            .lock()
+            .addresses
+            .insert(raft_id, address.to_owned());
     }
 
     /// The address that a node has announced, or else `stored`, its address in the Raft membership.
-    pub(crate) fn address_or_stored(&self, raft_id: u64, stored: Option<&String>) -> Option<String> {
+    pub(crate) fn address_or_stored(
+        &self,
+        raft_id: u64,
+        stored: Option<&String>,
+    ) -> Option<String> {
         let inner = self.inner.lock();
         let is_of_member = |address: &String| {
-            inner.state.as_ref().is_some_and(|state| state.borrow().nodes.values().any(|node| node.transport_address == *address))
+            inner.state.as_ref().is_some_and(|state| {
+                state
+                    .borrow()
+                    .nodes
+                    .values()
+                    .any(|node| node.transport_address == *address)
+            })
         };
-        inner.addresses.get(&raft_id).or(stored.filter(|stored| !inner.distrusts_stored || is_of_member(stored))).cloned()
+        inner
+            .addresses
+            .get(&raft_id)
+            .or(stored.filter(|stored| !inner.distrusts_stored || is_of_member(stored)))
+            .cloned()
     }
 
-    /// From now on, uses an address of the Raft membership only if a node of the cluster state has it.
+    /// From now on, uses an address of the Raft membership only if a node of the cluster state has
+    /// it.
     pub(crate) fn distrust_stored_addresses(&self) {
         self.inner.lock().distrusts_stored = true;
     }
@@ -143,8 +176,9 @@ impl Peers {
         self.inner.lock().state = Some(state);
     }
 
-    /// A channel fails one more call after its peer was gone, because it keeps the last error or a dead connection. So a new process of a
-    /// member gets a new channel for documents. The other channels are called until they answer, and must not break off at a join.
+    /// A channel fails one more call after its peer was gone, because it keeps the last error or a
+    /// dead connection. So a new process of a member gets a new channel for documents. The other
+    /// channels are called until they answer, and must not break off at a join.
     fn channel(&self, address: &str, purpose: Purpose) -> Result<(Channel, Identity)> {
         let mut inner = self.inner.lock();
         inner.renew_channels_after_reload();
@@ -152,11 +186,18 @@ impl Peers {
             Some(state) if purpose == Purpose::Documents => Some(Arc::clone(&state.borrow())),
             _ => None,
         };
-        let members = state.iter().flat_map(|state| state.nodes.values()).filter(|node| node.transport_address == address);
+        let members = state
+            .iter()
+            .flat_map(|state| state.nodes.values())
+            .filter(|node| node.transport_address == address);
         let sessions: Vec<SessionId> = members.map(|node| node.session).collect();
         let key = (address.to_owned(), purpose);
         let identity = inner.identity.clone();
-        if let Some((channel, _)) = inner.channels.get(&key).filter(|(_, known)| *known == sessions) {
+        if let Some((channel, _)) = inner
+            .channels
+            .get(&key)
+            .filter(|(_, known)| *known == sessions)
+        {
             return Ok((channel.clone(), identity));
         }
         let channel = connect_when_called(address, inner.dialer.clone())?;
@@ -167,7 +208,10 @@ impl Peers {
     /// Returns the connection for documents.
     fn documents(&self, address: &str) -> Result<(Link, Identity)> {
         let (channel, identity) = self.channel(address, Purpose::Documents)?;
-        Ok((Link::new(channel, self.inner.lock().compression).with_compressed_requests(), identity))
+        Ok((
+            Link::new(channel, self.inner.lock().compression).with_compressed_requests(),
+            identity,
+        ))
     }
 
     async fn cluster<Q, A>(
@@ -182,26 +226,98 @@ impl Peers {
         unary(channel, address, &identity, limit, message, rpc).await
     }
 
-    pub(crate) async fn discover(&self, address: &str, request: wire::DiscoverRequest, limit: Duration) -> Result<wire::DiscoverResponse> {
-        self.cluster(address, Purpose::Control, limit, request, async |mut client, request| client.discover(request).await).await
+    pub(crate) async fn discover(
+        &self,
+        address: &str,
+        request: wire::DiscoverRequest,
+        limit: Duration,
+    ) -> Result<wire::DiscoverResponse> {
+        self.cluster(
+            address,
+            Purpose::Control,
+            limit,
+            request,
+            async |mut client, request| client.discover(request).await,
+        )
+        .await
     }
 
-    pub(crate) async fn join(&self, address: &str, request: wire::JoinRequest, limit: Duration) -> Result<wire::JoinResponse> {
-        self.cluster(address, Purpose::Control, limit, request, async |mut client, request| client.join(request).await).await
+    pub(crate) async fn join(
+        &self,
+        address: &str,
+        request: wire::JoinRequest,
+        limit: Duration,
+    ) -> Result<wire::JoinResponse> {
+        self.cluster(
+            address,
+            Purpose::Control,
+            limit,
+            request,
+            async |mut client, request| client.join(request).await,
+        )
+        .await
     }
 
-    pub(crate) async fn submit(&self, address: &str, request: wire::SubmitRequest, limit: Duration) -> Result<wire::SubmitResponse> {
-        let (purpose, limit) = by_size(request.submissions.iter().map(|one| one.command.len()).sum(), Purpose::Control, limit);
-        self.cluster(address, purpose, limit, request, async |mut client, request| client.submit(request).await).await
+    pub(crate) async fn submit(
+        &self,
+        address: &str,
+        request: wire::SubmitRequest,
+        limit: Duration,
+    ) -> Result<wire::SubmitResponse> {
+        let (purpose, limit) = by_size(
+            request
+                .submissions
+                .iter()
+                .map(|one| one.command.len())
+                .sum(),
+            Purpose::Control,
+            limit,
+        );
+        self.cluster(
+            address,
+            purpose,
+            limit,
+            request,
+            async |mut client, request| client.submit(request).await,
+        )
+        .await
     }
 
-    pub(crate) async fn lease(&self, address: &str, request: wire::LeaseRequest, limit: Duration) -> Result<wire::LeaseResponse> {
-        self.cluster(address, Purpose::Control, limit, request, async |mut client, request| client.lease(request).await).await
+    pub(crate) async fn lease(
+        &self,
+        address: &str,
+        request: wire::LeaseRequest,
+        limit: Duration,
+    ) -> Result<wire::LeaseResponse> {
+        self.cluster(
+            address,
+            Purpose::Control,
+            limit,
+            request,
+            async |mut client, request| client.lease(request).await,
+        )
+        .await
     }
 
-    pub(crate) async fn raft(&self, address: &str, request: wire::RaftRequest, limit: Duration) -> Result<wire::RaftResponse> {
-        let (purpose, limit) = by_size(request.message.len() + request.data.len(), Purpose::Raft, limit);
-        self.cluster(address, purpose, limit, request, async |mut client, request| client.raft(request).await).await
+    pub(crate) async fn raft(
+        &self,
+        address: &str,
+        request: wire::RaftRequest,
+        limit: Duration,
+    ) -> Result<wire::RaftResponse> {
+        let (purpose, limit) = by_size(
+            request.message.len() + request.data.len(),
+            Purpose::Raft,
+            limit,
+        );
+        self.cluster(
+            address,
+            purpose,
+            limit,
+            request,
+            async |mut client, request| client.raft(request).await,
+        )
+        .await
     }
 
     /// Opens the heartbeat stream of a node, which lasts as long as its process.
@@ -225,7 +341,10 @@ impl Peers {
 
     /// The shard service of a node.
     pub fn shards(&self, address: &str) -> ShardCalls {
-        ShardCalls { peers: self.clone(), address: address.to_owned() }
+        ShardCalls {
+            peers: self.clone(),
+            address: address.to_owned(),
+        }
     }
 }
 
@@ -241,7 +360,8 @@ macro_rules! shard_call {
         $(#[$doc])*
         ///
         /// # Errors
-        /// The node's own error; `connect_transport_exception` when it cannot be reached; a timeout.
+        /// The node's own error; `connect_transport_exception` when it cannot be reached; a
+        /// timeout.
         #[tandem_common::boxed]
         pub async fn $name(&self, request: shard_wire::$request, limit: Duration) -> Result<shard_wire::$response> {
             let (link, identity) = self.peers.documents(&self.address)?;

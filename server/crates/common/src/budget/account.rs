@@ -1,7 +1,8 @@
 //! The memory that one request holds, and the CPU time that its validation has taken.
 //!
-//! The allocator does not know who owns a block. So a request is charged for what its threads allocate, less what they free, and memory
-//! that it hands to others, such as a cache or a shard, stays on its account. That error is capped by the size of the whole heap.
+//! The allocator does not know who owns a block. So a request is charged for what its threads
+//! allocate, less what they free, and memory that it hands to others, such as a cache or a shard,
+//! stays on its account. That error is capped by the size of the whole heap.
 
 use super::Excess;
 use crate::env::{heap, resident};
@@ -12,7 +13,8 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicIsize, AtomicU64, Ordering};
 use std::time::Duration;
 
-/// A request that holds less is served even by a node that is short of memory, so that operators can reach it.
+/// A request that holds less is served even by a node that is short of memory, so that operators
+/// can reach it.
 const SMALL_BYTES: u64 = 1 << 20;
 
 /// The limits for a request. Those on memory are in bytes.
@@ -62,21 +64,42 @@ impl Account {
         let held = self.held().saturating_add(more);
         let all = heap::used().saturating_add(more);
         if held > self.limits.request {
-            return Err(too_large("request", held, self.limits.request, SINGLE_REQUEST_LIMIT.key));
+            return Err(too_large(
+                "request",
+                held,
+                self.limits.request,
+                SINGLE_REQUEST_LIMIT.key,
+            ));
         }
         if held <= SMALL_BYTES {
             return Ok(());
         }
         if all > self.limits.total {
-            return Err(too_large("parent", all, self.limits.total, TOTAL_BREAKER_LIMIT.key));
+            return Err(too_large(
+                "parent",
+                all,
+                self.limits.total,
+                TOTAL_BREAKER_LIMIT.key,
+            ));
         }
         let real = resident::bytes(self.limits.resident).saturating_add(more);
-        if real > self.limits.resident { Err(too_large("parent", real, self.limits.resident, TOTAL_BREAKER_LIMIT.key)) } else { Ok(()) }
+        if real > self.limits.resident {
+            Err(too_large(
+                "parent",
+                real,
+                self.limits.resident,
+                TOTAL_BREAKER_LIMIT.key,
+            ))
+        } else {
+            Ok(())
+        }
     }
 
     /// Adds CPU time to that of the validation, and checks the sum against `limit`.
     pub(super) fn spend(&self, more: Duration, limit: Duration) -> Result<()> {
-        let before = self.validation_micros.fetch_add(more.as_micros() as u64, Ordering::Relaxed);
+        let before = self
+            .validation_micros
+            .fetch_add(more.as_micros() as u64, Ordering::Relaxed);
         if Duration::from_micros(before) + more <= limit {
             return Ok(());
         }
@@ -91,7 +114,11 @@ impl Account {
 impl Limits {
     /// Returns the limits for a batch of a background task, which a full heap does not stop.
     pub fn for_batch(self) -> Self {
-        Limits { total: u64::MAX, step: None, ..self }
+        Limits {
+            total: u64::MAX,
+            step: None,
+            ..self
+        }
     }
 
     /// Whether these are the limits of [`Limits::for_batch`].
@@ -110,9 +137,19 @@ mod tests {
 
     #[test]
     fn resident_memory_counts_although_the_heap_is_small() {
-        let account = |resident| Account::new(Limits { request: u64::MAX, total: u64::MAX, resident, step: None });
+        let account = |resident| {
+            Account::new(Limits {
+                request: u64::MAX,
+                total: u64::MAX,
+                resident,
+                step: None,
+            })
+        };
         assert!(account(u64::MAX).check(2 * SMALL_BYTES).is_ok());
         assert!(account(1).check(SMALL_BYTES).is_ok());
-        assert!(matches!(account(1).check(2 * SMALL_BYTES), Err(Error::CircuitBreaking { .. })));
+        assert!(matches!(
+            account(1).check(2 * SMALL_BYTES),
+            Err(Error::CircuitBreaking { .. })
+        ));
     }
 }

@@ -1,7 +1,9 @@
-//! The limit on what a user's program may allocate: one run of a script, or the processors of one document.
+//! The limit on what a user's program may allocate: one run of a script, or the processors of one
+//! document.
 //!
-//! It adds up estimates, and does not repeat a [`super::Budget`]. It fails one run or document, the same one on every node, and also in a
-//! background task. And it counts each copy of a shared text, which takes its memory only when it is written out.
+//! It adds up estimates, and does not repeat a [`super::Budget`]. It fails one run or document, the
+//! same one on every node, and also in a background task. And it counts each copy of a shared text,
+//! which takes its memory only when it is written out.
 
 /// The estimated bytes that a program has allocated.
 #[derive(Clone, Copy, Debug)]
@@ -14,7 +16,8 @@ impl Allowance {
     /// The allowance of a program that has not begun.
     pub const UNUSED: Self = Self(0);
 
-    /// Adds a charge. It counts even beyond the limit, so that the program cannot go on after a refusal.
+    /// Adds a charge. It counts even beyond the limit, so that the program cannot go on after a
+    /// refusal.
     #[inline]
     #[must_use]
     pub fn plus(self, bytes: usize) -> Self {

@@ -1,7 +1,8 @@
 //! Limits on one kind of memory for a whole node, such as request bodies or aggregations.
 //!
-//! A [`super::Budget`] notices memory after it is allocated, and ends with its request. A breaker refuses memory before it is allocated,
-//! and counts it for as long as its [`Reservation`] lives. It never unwinds, and needs no counting allocator.
+//! A [`super::Budget`] notices memory after it is allocated, and ends with its request. A breaker
+//! refuses memory before it is allocated, and counts it for as long as its [`Reservation`] lives.
+//! It never unwinds, and needs no counting allocator.
 
 use crate::error::Error;
 use crate::units::format_bytes;
@@ -10,7 +11,8 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
-/// The sum of the reservations of one kind. Each call names the limit, since that may be a dynamic setting.
+/// The sum of the reservations of one kind. Each call names the limit, since that may be a dynamic
+/// setting.
 #[derive(Debug, Default)]
 pub struct Breaker {
     used: AtomicU64,
@@ -52,12 +54,21 @@ impl Breaker {
     /// The bytes do not fit.
     pub fn check(&self, bytes: u64, limit: u64) -> Result<(), Excess> {
         let wanted = self.used().saturating_add(bytes);
-        if wanted <= limit { Ok(()) } else { Err(self.refuse(wanted, limit)) }
+        if wanted <= limit {
+            Ok(())
+        } else {
+            Err(self.refuse(wanted, limit))
+        }
     }
 
     /// Returns the statistics, with the limit that is in force.
     pub fn stats(&self, limit: u64) -> MemoryUse {
-        MemoryUse { used: self.used(), taken: self.taken.load(Relaxed), limit, refused: self.refused.load(Relaxed) }
+        MemoryUse {
+            used: self.used(),
+            taken: self.taken.load(Relaxed),
+            limit,
+            refused: self.refused.load(Relaxed),
+        }
     }
 
     fn refuse(&self, wanted: u64, limit: u64) -> Excess {
@@ -76,7 +87,10 @@ pub struct Reservation {
 impl Reservation {
     /// Creates an empty reservation.
     pub fn new(breaker: &Arc<Breaker>) -> Self {
-        Self { breaker: Arc::clone(breaker), bytes: AtomicU64::new(0) }
+        Self {
+            breaker: Arc::clone(breaker),
+            bytes: AtomicU64::new(0),
+        }
     }
 
     /// Returns the breaker that it counts against.
@@ -95,7 +109,10 @@ impl Reservation {
     /// The breaker would exceed `limit`. Nothing is reserved.
     pub fn grow(&self, bytes: u64, limit: u64) -> Result<(), Excess> {
         let fits = |used: u64| used.checked_add(bytes).filter(|wanted| *wanted <= limit);
-        self.breaker.used.fetch_update(Relaxed, Relaxed, fits).map_err(|used| self.breaker.refuse(used.saturating_add(bytes), limit))?;
+        self.breaker
+            .used
+            .fetch_update(Relaxed, Relaxed, fits)
+            .map_err(|used| self.breaker.refuse(used.saturating_add(bytes), limit))?;
         self.breaker.taken.fetch_add(bytes, Relaxed);
         self.bytes.fetch_add(bytes, Relaxed);
         Ok(())
@@ -121,14 +138,22 @@ impl Drop for Reservation {
 }
 
 impl Excess {
-    /// Returns OpenSearch's `circuit_breaking_exception`. `data` is what the memory was for, and `setting` what raises the limit.
+    /// Returns OpenSearch's `circuit_breaking_exception`. `data` is what the memory was for, and
+    /// `setting` what raises the limit.
     pub fn error(self, breaker: &str, data: &str, setting: Option<&str>) -> Error {
-        let [wanted, limit] = [self.wanted, self.limit].map(|bytes| format!("{bytes}/{}", format_bytes(bytes)));
-        let advice = setting.map(|key| format!(". This limit can be set by changing the [{key}] setting.")).unwrap_or_default();
+        let [wanted, limit] =
+            [self.wanted, self.limit].map(|bytes| format!("{bytes}/{}", format_bytes(bytes)));
+        let advice = setting
+            .map(|key| format!(". This limit can be set by changing the [{key}] setting."))
+            .unwrap_or_default();
         let reason = format!(
             "[{breaker}] Data too large, data for [<{data}>] would be [{wanted}], which is larger than the limit of [{limit}]{advice}"
         );
-        Error::CircuitBreaking { reason, bytes_wanted: self.wanted, bytes_limit: self.limit }
+        Error::CircuitBreaking {
+            reason,
+            bytes_wanted: self.wanted,
+            bytes_limit: self.limit,
+        }
     }
 }
 
@@ -141,11 +166,28 @@ mod tests {
         let breaker = Arc::new(Breaker::default());
         let mut first = Reservation::new(&breaker);
         let second = Reservation::new(&breaker);
-        assert_eq!((first.grow(60, 100), second.grow(40, 100)), (Ok(()), Ok(())));
-        assert_eq!(second.grow(1, 100), Err(Excess { wanted: 101, limit: 100 }));
+        assert_eq!(
+            (first.grow(60, 100), second.grow(40, 100)),
+            (Ok(()), Ok(()))
+        );
+        assert_eq!(
+            second.grow(1, 100),
+            Err(Excess {
+                wanted: 101,
+                limit: 100
+            })
+        );
         first.join(second);
         assert_eq!((first.bytes(), breaker.used()), (100, 100));
         drop(first);
-        assert_eq!(breaker.stats(100), MemoryUse { used: 0, taken: 100, limit: 100, refused: 1 });
+        assert_eq!(
+            breaker.stats(100),
+            MemoryUse {
+                used: 0,
+                taken: 100,
+                limit: 100,
+                refused: 1
+            }
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! Polls the future of a request under its budget. A future moves between threads, so each poll enters the budget anew.
+//! Polls the future of a request under its budget. A future moves between threads, so each poll
+//! enters the budget anew.
 
 use super::time::expired;
 use super::{Budget, Stops, stopping, with_account};
@@ -27,12 +28,19 @@ impl Budget {
     }
 }
 
-fn poll_stopping<T>(stops: Stops, future: &mut (impl Future<Output = Result<T>> + Unpin), context: &mut Context<'_>) -> Poll<Result<T>> {
-    stopping(stops, || Ok(Pin::new(future).poll(context))).unwrap_or_else(|error| Poll::Ready(Err(error)))
+fn poll_stopping<T>(
+    stops: Stops,
+    future: &mut (impl Future<Output = Result<T>> + Unpin),
+    context: &mut Context<'_>,
+) -> Poll<Result<T>> {
+    stopping(stops, || Ok(Pin::new(future).poll(context)))
+        .unwrap_or_else(|error| Poll::Ready(Err(error)))
 }
 
 /// Like [`super::guarded`], for a future.
-pub fn guard<T>(mut future: impl Future<Output = Result<T>> + Unpin) -> impl Future<Output = Result<T>> {
+pub fn guard<T>(
+    mut future: impl Future<Output = Result<T>> + Unpin,
+) -> impl Future<Output = Result<T>> {
     poll_fn(move |context| poll_stopping(Stops::Always, &mut future, context))
 }
 
@@ -40,26 +48,35 @@ pub fn guard<T>(mut future: impl Future<Output = Result<T>> + Unpin) -> impl Fut
 ///
 /// # Errors
 /// `future` fails or is stopped.
-pub async fn cancel_after<T>(interval: Duration, mut future: impl Future<Output = Result<T>> + Unpin) -> Result<T> {
+pub async fn cancel_after<T>(
+    interval: Duration,
+    mut future: impl Future<Output = Result<T>> + Unpin,
+) -> Result<T> {
     if interval > INTERVAL_MAX {
         return future.await;
     }
-    let Some(at) = clock::now().checked_add(interval) else { return future.await };
+    let Some(at) = clock::now().checked_add(interval) else {
+        return future.await;
+    };
     let cancellation = Some((at, interval));
     let watched = poll_fn(move |context| {
         let mut budget = Budget::current();
         budget.times.cancellation = cancellation;
         budget.enter(|| poll_stopping(Stops::Always, &mut future, context))
     });
-    clock::timeout(interval, watched).await.unwrap_or_else(|| Err(expired(interval)))
+    clock::timeout(interval, watched)
+        .await
+        .unwrap_or_else(|| Err(expired(interval)))
 }
 
-/// Has the current request polled on the blocking pool from now on. There it holds up no other client, and its connection is watched.
+/// Has the current request polled on the blocking pool from now on. There it holds up no other
+/// client, and its connection is watched.
 pub fn mark_heavy() {
     with_account(|account| account.is_heavy.store(true, Ordering::Relaxed));
 }
 
-/// Limits the CPU time of the current request while it can be stopped. For a change, that is while it is validated.
+/// Limits the CPU time of the current request while it can be stopped. For a change, that is while
+/// it is validated.
 pub fn limit_validation(cpu_time: Duration) {
     with_account(|account| *account.validation_max.get_or_init(|| cpu_time));
 }
@@ -74,10 +91,18 @@ pub async fn move_to_pool() {
 ///
 /// # Errors
 /// `handler` fails or is stopped.
-pub async fn serve_read<T: Send + 'static>(mut handler: BoxFuture<'static, Result<T>>) -> Result<T> {
+pub async fn serve_read<T: Send + 'static>(
+    mut handler: BoxFuture<'static, Result<T>>,
+) -> Result<T> {
     let inline = poll_fn(|context| {
-        let is_heavy = with_account(|account| account.is_heavy.load(Ordering::Relaxed) || account.held() >= HEAVY_BYTES);
-        if is_heavy == Some(true) { Poll::Ready(None) } else { poll_stopping(Stops::Always, &mut handler, context).map(Some) }
+        let is_heavy = with_account(|account| {
+            account.is_heavy.load(Ordering::Relaxed) || account.held() >= HEAVY_BYTES
+        });
+        if is_heavy == Some(true) {
+            Poll::Ready(None)
+        } else {
+            poll_stopping(Stops::Always, &mut handler, context).map(Some)
+        }
     });
     if let Some(outcome) = inline.await {
         return outcome;
@@ -92,12 +117,14 @@ pub async fn serve_read<T: Send + 'static>(mut handler: BoxFuture<'static, Resul
     }
 }
 
-/// Serves a request that changes something. It can be stopped while it is parsed: until it first waits, starts other work, or calls
-/// [`super::commit`].
+/// Serves a request that changes something. It can be stopped while it is parsed: until it first
+/// waits, starts other work, or calls [`super::commit`].
 ///
 /// # Errors
 /// `handler` fails or is stopped.
-pub async fn serve_change<T: Send + 'static>(mut handler: BoxFuture<'static, Result<T>>) -> Result<T> {
+pub async fn serve_change<T: Send + 'static>(
+    mut handler: BoxFuture<'static, Result<T>>,
+) -> Result<T> {
     if with_account(|account| account.is_heavy.load(Ordering::Relaxed)) == Some(true) {
         return match poll_on_pool(Stops::UntilChange, handler, Waker::noop().clone()).await? {
             Polled::Done(response) => Ok(response),
@@ -117,7 +144,11 @@ enum Polled<T> {
     Waiting(BoxFuture<'static, Result<T>>),
 }
 
-async fn poll_on_pool<T: Send + 'static>(stops: Stops, mut handler: BoxFuture<'static, Result<T>>, waker: Waker) -> Result<Polled<T>> {
+async fn poll_on_pool<T: Send + 'static>(
+    stops: Stops,
+    mut handler: BoxFuture<'static, Result<T>>,
+    waker: Waker,
+) -> Result<Polled<T>> {
     let poll = move || match poll_stopping(stops, &mut handler, &mut Context::from_waker(&waker)) {
         Poll::Ready(outcome) => outcome.map(Polled::Done),
         Poll::Pending => Ok(Polled::Waiting(handler)),

@@ -1,7 +1,8 @@
-//! The CPU time of a step whose work can multiply, such as highlighting each field of each hit for each clause.
+//! The CPU time of a step whose work can multiply, such as highlighting each field of each hit for
+//! each clause.
 //!
-//! A step gets a fixed time, and more for the data that it reads. So work that grows with the data goes on, and work that grows with the
-//! product of the parts of a request is refused.
+//! A step gets a fixed time, and more for the data that it reads. So work that grows with the data
+//! goes on, and work that grows with the product of the parts of a request is refused.
 
 use crate::env::clock;
 use crate::error::{Error, Result};
@@ -37,7 +38,8 @@ impl Step {
         Step { what, left: None }
     }
 
-    /// Runs `work` on this thread. A tick stops it when the time is used up. Within another step, it is a part of that one.
+    /// Runs `work` on this thread. A tick stops it when the time is used up. Within another step,
+    /// it is a part of that one.
     pub fn run<T>(&mut self, work: impl FnOnce() -> T) -> T {
         if RUNNING.get().is_some() {
             return work();
@@ -45,7 +47,11 @@ impl Step {
         let limit = super::limits().and_then(|limits| limits.step);
         let Some(limit) = limit else { return work() };
         let end = clock::thread_cpu_time().saturating_add(self.left.unwrap_or(limit));
-        RUNNING.set(Some(Running { what: self.what, limit, end }));
+        RUNNING.set(Some(Running {
+            what: self.what,
+            limit,
+            end,
+        }));
         let _part = Part(self);
         work()
     }
@@ -56,7 +62,9 @@ struct Part<'s>(&'s mut Step);
 
 impl Drop for Part<'_> {
     fn drop(&mut self) {
-        self.0.left = RUNNING.take().map(|running| running.end.saturating_sub(clock::thread_cpu_time()));
+        self.0.left = RUNNING
+            .take()
+            .map(|running| running.end.saturating_sub(clock::thread_cpu_time()));
     }
 }
 
@@ -82,12 +90,17 @@ pub fn grant(count: usize, per: Per) {
 }
 
 fn extend(more: Duration) {
-    RUNNING.set(RUNNING.get().map(|running| Running { end: running.end.saturating_add(more), ..running }));
+    RUNNING.set(RUNNING.get().map(|running| Running {
+        end: running.end.saturating_add(more),
+        ..running
+    }));
 }
 
 /// Runs `work`, whose time does not count for the current step.
 pub(super) fn aside<T>(work: impl FnOnce() -> T) -> T {
-    let Some(running) = RUNNING.take() else { return work() };
+    let Some(running) = RUNNING.take() else {
+        return work();
+    };
     let began = clock::thread_cpu_time();
     let done = work();
     RUNNING.set(Some(running));
@@ -96,7 +109,12 @@ pub(super) fn aside<T>(work: impl FnOnce() -> T) -> T {
 }
 
 pub(super) fn check() -> Result<()> {
-    let Some(Running { what, limit, .. }) = RUNNING.get().filter(|running| clock::thread_cpu_time() > running.end) else { return Ok(()) };
+    let Some(Running { what, limit, .. }) = RUNNING
+        .get()
+        .filter(|running| clock::thread_cpu_time() > running.end)
+    else {
+        return Ok(());
+    };
     Err(Error::illegal_argument(format!(
         "{what} takes more than [{}] of CPU time beyond that for its data. This limit can be set by changing the \
          [{MAX_STEP_CPU_TIME}] setting.",
@@ -109,7 +127,12 @@ mod tests {
     use super::*;
     use crate::budget::{Budget, Limits, checkpoint, guarded, unstoppable};
 
-    const LIMITS: Limits = Limits { request: u64::MAX, total: u64::MAX, resident: u64::MAX, step: Some(Duration::from_millis(20)) };
+    const LIMITS: Limits = Limits {
+        request: u64::MAX,
+        total: u64::MAX,
+        resident: u64::MAX,
+        step: Some(Duration::from_millis(20)),
+    };
 
     fn work_for(millis: u64) {
         let end = clock::thread_cpu_time() + Duration::from_millis(millis);
@@ -128,8 +151,11 @@ mod tests {
 
     #[test]
     fn the_parts_of_a_step_share_its_time() {
-        assert!(is_refused(LIMITS, |step| (0..40).for_each(|_| step.run(|| work_for(1)))));
-        assert!(is_refused(LIMITS, |step| step.run(|| (0..40).for_each(|_| Step::new("a part").run(|| work_for(1))))));
+        assert!(is_refused(LIMITS, |step| (0..40)
+            .for_each(|_| step.run(|| work_for(1)))));
+        assert!(is_refused(LIMITS, |step| step.run(
+            || (0..40).for_each(|_| Step::new("a part").run(|| work_for(1)))
+        )));
         assert!(!is_refused(LIMITS, |_| work_for(40)));
     }
 

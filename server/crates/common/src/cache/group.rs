@@ -1,11 +1,13 @@
-//! Caches that are measured and cleared together, such as those of the open columns in all segments of a shard.
+//! Caches that are measured and cleared together, such as those of the open columns in all segments
+//! of a shard.
 
 use super::{Blocks, Cache, Reserved, STORE};
 use parking_lot::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 
-/// The caches of one kind. It keeps none of them alive, and reaches those that only an old reader still holds.
+/// The caches of one kind. It keeps none of them alive, and reaches those that only an old reader
+/// still holds.
 #[derive(Default)]
 pub struct CacheGroup {
     members: Mutex<Vec<Weak<Cache>>>,
@@ -43,12 +45,20 @@ impl CacheGroup {
 
     /// Dropping the last handle of a member drops its entries, so the lock is released first.
     fn members(&self) -> Vec<Arc<Cache>> {
-        self.members.lock().iter().filter_map(Weak::upgrade).collect()
+        self.members
+            .lock()
+            .iter()
+            .filter_map(Weak::upgrade)
+            .collect()
     }
 
     /// Returns the size of all entries and reservations.
     pub fn bytes(&self) -> u64 {
-        self.members().iter().map(|cache| cache.bytes()).sum::<u64>() + self.reserved.load(Ordering::Relaxed)
+        self.members()
+            .iter()
+            .map(|cache| cache.bytes())
+            .sum::<u64>()
+            + self.reserved.load(Ordering::Relaxed)
     }
 
     /// Removes the entries of all members.

@@ -1,11 +1,13 @@
 //! The cache of a node: one limit in bytes for everything that can be computed or read again.
 //!
-//! - *What it is*: a [`Cache`] is the share of one owner, such as a segment, in the entries of the process. Any entry may be evicted in
-//!   favour of any other, by the policy of `quick_cache`. Only [`Blocks`] have a share of their own. Dropping either removes its entries.
+//! - *What it is*: a [`Cache`] is the share of one owner, such as a segment, in the entries of the
+//!   process. Any entry may be evicted in favour of any other, by the policy of `quick_cache`. Only
+//!   [`Blocks`] have a share of their own. Dropping either removes its entries.
 //! - *Types to know*: [`Cache`], [`Blocks`], [`Reserved`], [`CacheGroup`].
-//! - **Invariants**: a key is a value of a type of its own, which holds all that the result depends on besides the owner. No lock is held
-//!   and nothing is stored while a result is computed, so a budget may unwind that. Callers that miss at once each compute it. Hashes have
-//!   a fixed seed. A hit allocates nothing, and takes a read lock on one shard.
+//! - **Invariants**: a key is a value of a type of its own, which holds all that the result depends
+//!   on besides the owner. No lock is held and nothing is stored while a result is computed, so a
+//!   budget may unwind that. Callers that miss at once each compute it. Hashes have a fixed seed. A
+//!   hit allocates nothing, and takes a read lock on one shard.
 //! - *How it fails*: an entry above four fifths of the room that blocks leave is not kept.
 
 mod group;
@@ -24,7 +26,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock, OnceLock};
 use store::{Entry, Owner, Store};
 
-/// The cache takes at most `1 / MEMORY_PART` of the memory, and `1 / HEAP_PART` of the limit of the heap.
+/// The cache takes at most `1 / MEMORY_PART` of the memory, and `1 / HEAP_PART` of the limit of the
+/// heap.
 const MEMORY_PART: u64 = 8;
 const HEAP_PART: u64 = 5;
 /// Even under a lower limit of the heap, it has room for compiled scripts.
@@ -41,7 +44,9 @@ pub fn fit_into_heap(heap_limit: u64) {
 }
 
 fn bytes_max(memory: u64, heap_limit: u64) -> u64 {
-    (memory / MEMORY_PART).min(heap_limit / HEAP_PART).max(BYTES_MIN)
+    (memory / MEMORY_PART)
+        .min(heap_limit / HEAP_PART)
+        .max(BYTES_MIN)
 }
 
 /// What can be a key. Keys of different types are never equal.
@@ -65,11 +70,19 @@ impl Default for Cache {
 
 impl Cache {
     fn within(store: &'static Store) -> Self {
-        Cache { store, owner: OnceLock::new(), remove_entry: Store::remove }
+        Cache {
+            store,
+            owner: OnceLock::new(),
+            remove_entry: Store::remove,
+        }
     }
 
     fn for_blocks(store: &'static Store) -> Self {
-        Cache { store, owner: OnceLock::new(), remove_entry: Store::remove_block }
+        Cache {
+            store,
+            owner: OnceLock::new(),
+            remove_entry: Store::remove_block,
+        }
     }
 
     /// Returns the result for a key. On a miss, `make` computes it and `bytes` returns its size.
@@ -90,7 +103,8 @@ impl Cache {
         Ok(value)
     }
 
-    /// Like [`Self::get`], for a result that goes out of date. A key has one entry, that of the version that was asked for last.
+    /// Like [`Self::get`], for a result that goes out of date. A key has one entry, that of the
+    /// version that was asked for last.
     ///
     /// # Errors
     /// `make` fails.
@@ -101,7 +115,10 @@ impl Cache {
         bytes: impl FnOnce(&V) -> usize,
         make: impl FnOnce() -> Result<V, E>,
     ) -> Result<Arc<V>, E> {
-        if let Some(known) = self.find::<K, (T, Arc<V>)>(&key).filter(|known| known.0 == version) {
+        if let Some(known) = self
+            .find::<K, (T, Arc<V>)>(&key)
+            .filter(|known| known.0 == version)
+        {
             return Ok(Arc::clone(&known.1));
         }
         let value = Arc::new(make()?);
@@ -111,25 +128,44 @@ impl Cache {
 
     /// Returns the cached result for a key.
     pub fn find<K: Key, V: Any + Send + Sync>(&self, key: &K) -> Option<Arc<V>> {
-        self.store.get(self.owner.get()?, hash_of(key))?.value_of(key)
+        self.store
+            .get(self.owner.get()?, hash_of(key))?
+            .value_of(key)
     }
 
-    /// Caches a result of this size in place of the key's earlier one. The size of the key is added.
+    /// Caches a result of this size in place of the key's earlier one. The size of the key is
+    /// added.
     pub fn keep<K: Key, V: Any + Send + Sync>(&self, key: K, value: &Arc<V>, bytes: usize) {
         let entry = self.entry(key, value, bytes);
         // The memory of what is evicted must not be credited to the request.
         budget::unstoppable(|| self.store.insert(entry));
     }
 
-    fn entry<K: Key, V: Any + Send + Sync>(&self, key: K, value: &Arc<V>, bytes: usize) -> Arc<Entry> {
+    fn entry<K: Key, V: Any + Send + Sync>(
+        &self,
+        key: K,
+        value: &Arc<V>,
+        bytes: usize,
+    ) -> Arc<Entry> {
         let owner = self.owner.get_or_init(|| self.store.new_owner());
-        Entry::new(owner, hash_of(&key), entry_bytes(&key, bytes), (key, Arc::clone(value)))
+        Entry::new(
+            owner,
+            hash_of(&key),
+            entry_bytes(&key, bytes),
+            (key, Arc::clone(value)),
+        )
     }
 
     /// Visits the entries of these types, without counting that as a use.
     pub fn for_each<K: Key, V: Any + Send + Sync>(&self, mut visit: impl FnMut(&K, &V)) {
-        let Some(owner) = self.owner.get() else { return };
-        for entry in owner.hashes().into_iter().filter_map(|hash| self.store.peek(owner, hash)) {
+        let Some(owner) = self.owner.get() else {
+            return;
+        };
+        for entry in owner
+            .hashes()
+            .into_iter()
+            .filter_map(|hash| self.store.peek(owner, hash))
+        {
             if let Some((key, value)) = entry.pair::<K, V>() {
                 visit(key, value);
             }
@@ -146,7 +182,12 @@ impl Cache {
     /// Removes all entries.
     pub fn clear(&self) {
         if let Some(owner) = self.owner.get() {
-            budget::unstoppable(|| owner.hashes().into_iter().for_each(|hash| (self.remove_entry)(self.store, owner, hash)));
+            budget::unstoppable(|| {
+                owner
+                    .hashes()
+                    .into_iter()
+                    .for_each(|hash| (self.remove_entry)(self.store, owner, hash))
+            });
         }
     }
 
@@ -157,12 +198,16 @@ impl Cache {
 
     /// Returns the size of its entries.
     pub fn bytes(&self) -> u64 {
-        self.owner.get().map_or(0, |owner| owner.bytes.load(Ordering::Relaxed))
+        self.owner
+            .get()
+            .map_or(0, |owner| owner.bytes.load(Ordering::Relaxed))
     }
 
     /// Returns how many of its entries have given way to others.
     pub fn evictions(&self) -> u64 {
-        self.owner.get().map_or(0, |owner| owner.evictions.load(Ordering::Relaxed))
+        self.owner
+            .get()
+            .map_or(0, |owner| owner.evictions.load(Ordering::Relaxed))
     }
 }
 
@@ -172,7 +217,8 @@ impl Drop for Cache {
     }
 }
 
-/// The decompressed blocks of one file, by their offset. Blocks give way only to other blocks, and evict nothing else.
+/// The decompressed blocks of one file, by their offset. Blocks give way only to other blocks, and
+/// evict nothing else.
 pub struct Blocks(Arc<Cache>);
 
 impl Default for Blocks {
@@ -182,20 +228,30 @@ impl Default for Blocks {
 }
 
 impl Blocks {
-    /// Returns a block, whose memory is charged to no request. On a miss, `read` provides it. One that is too large for the share of blocks
-    /// stays until the next miss, because each small document in it would otherwise decompress it again.
+    /// Returns a block, whose memory is charged to no request. On a miss, `read` provides it. One
+    /// that is too large for the share of blocks stays until the next miss, because each small
+    /// document in it would otherwise decompress it again.
     ///
     /// # Errors
     /// `read` fails.
-    pub fn get<E>(&self, offset: usize, read: impl FnOnce() -> Result<Vec<u8>, E>) -> Result<Arc<Vec<u8>>, E> {
+    pub fn get<E>(
+        &self,
+        offset: usize,
+        read: impl FnOnce() -> Result<Vec<u8>, E>,
+    ) -> Result<Arc<Vec<u8>>, E> {
         let Blocks(cache) = self;
-        let entry = cache.owner.get().and_then(|owner| cache.store.get_block(owner, hash_of(&offset)));
+        let entry = cache
+            .owner
+            .get()
+            .and_then(|owner| cache.store.get_block(owner, hash_of(&offset)));
         if let Some(known) = entry.and_then(|entry| entry.value_of(&offset)) {
             return Ok(known);
         }
         budget::unstoppable(|| {
             let block = Arc::new(read()?);
-            cache.store.insert_block(cache.entry(offset, &block, block.len()));
+            cache
+                .store
+                .insert_block(cache.entry(offset, &block, block.len()));
             Ok(block)
         })
     }
@@ -216,7 +272,11 @@ impl Reserved {
     }
 
     fn within(store: &'static Store, bytes: u64) -> Option<Self> {
-        budget::unstoppable(|| store.reserve(bytes)).then(|| Reserved { store, bytes, counted_in: None })
+        budget::unstoppable(|| store.reserve(bytes)).then(|| Reserved {
+            store,
+            bytes,
+            counted_in: None,
+        })
     }
 }
 
@@ -240,7 +300,8 @@ fn entry_bytes(key: &impl Hash, value_bytes: usize) -> u64 {
     measure.finish()
 }
 
-/// Estimates the size of a key from what it hashes. That of a filter has all its values, which can be megabytes.
+/// Estimates the size of a key from what it hashes. That of a filter has all its values, which can
+/// be megabytes.
 struct Measure(usize);
 
 impl Hasher for Measure {

@@ -29,7 +29,13 @@ fn a_result_is_made_once_for_each_owner_key_and_type_of_key() {
         *cache.get(key, size_of_val, || Ok::<_, ()>(value)).unwrap()
     }
     let [one, other] = caches();
-    let found = [get(&one, 7_u32, 1), get(&one, 7_u32, 2), get(&one, 8_u32, 3), get(&one, 7_i32, 4), get(&other, 7_u32, 5)];
+    let found = [
+        get(&one, 7_u32, 1),
+        get(&one, 7_u32, 2),
+        get(&one, 8_u32, 3),
+        get(&one, 7_i32, 4),
+        get(&other, 7_u32, 5),
+    ];
     assert_eq!(found, [1, 1, 3, 4, 5]);
 }
 
@@ -73,7 +79,9 @@ fn blocks_keep_to_their_share_and_an_oversized_one_stays_until_the_next_miss() {
     read(0, 2 * LIMIT);
     assert!(is_cached(0));
     (1..2_048).for_each(|offset| drop(read(offset, 1_024)));
-    assert!(!is_cached(0) && is_cached(2_047) && has(&others, 0) && file.0.bytes() <= LIMIT as u64 / 3);
+    assert!(
+        !is_cached(0) && is_cached(2_047) && has(&others, 0) && file.0.bytes() <= LIMIT as u64 / 3
+    );
 
     let held = [read(2_048, 10), read(0, 2 * LIMIT)];
     drop(file);
@@ -82,7 +90,10 @@ fn blocks_keep_to_their_share_and_an_oversized_one_stays_until_the_next_miss() {
 
 #[test]
 fn the_limit_follows_that_of_the_heap_also_below_what_is_reserved() {
-    assert_eq!([u64::MAX, 5 << 20, 1 << 30, 1].map(|heap| bytes_max(8 << 30, heap)), [1 << 30, 1 << 20, (1 << 30) / 5, BYTES_MIN]);
+    assert_eq!(
+        [u64::MAX, 5 << 20, 1 << 30, 1].map(|heap| bytes_max(8 << 30, heap)),
+        [1 << 30, 1 << 20, (1 << 30) / 5, BYTES_MIN]
+    );
     let [cache] = caches();
     let reserved = Reserved::within(cache.store, LIMIT as u64 / 2);
     flood(&cache);
@@ -97,7 +108,11 @@ fn the_limit_follows_that_of_the_heap_also_below_what_is_reserved() {
 #[test]
 fn a_version_replaces_the_one_before() {
     let [cache] = caches();
-    let get = |version: u64, value: u8| cache.get_version("key", version, size_of_val, || Ok::<_, ()>(value)).unwrap();
+    let get = |version: u64, value: u8| {
+        cache
+            .get_version("key", version, size_of_val, || Ok::<_, ()>(value))
+            .unwrap()
+    };
     let first = get(1, 10);
     assert_eq!([*get(1, 11), *get(2, 20), *get(2, 21)], [10, 20, 20]);
     assert_eq!((cache.entries(), Arc::strong_count(&first)), (1, 1));
@@ -108,7 +123,10 @@ fn a_result_replaces_one_of_any_size_and_its_key_counts() {
     let [cache] = caches();
     for bytes in [10, LIMIT / 2, 20, 30] {
         cache.keep("k".repeat(1_000), &Arc::new(bytes), bytes);
-        assert_eq!(cache.find::<String, usize>(&"k".repeat(1_000)), Some(Arc::new(bytes)));
+        assert_eq!(
+            cache.find::<String, usize>(&"k".repeat(1_000)),
+            Some(Arc::new(bytes))
+        );
         assert!((1_000..2_000).contains(&(cache.bytes() as usize - bytes)));
     }
     assert_eq!(cache.evictions(), 0);
@@ -138,9 +156,15 @@ fn a_computation_that_a_budget_stops_leaves_nothing_behind() {
             budget::tick();
         }
     };
-    assert_eq!(budget::within(Duration::ZERO, || cache.get(0_u32, size_of_val, endless)), None);
+    assert_eq!(
+        budget::within(Duration::ZERO, || cache.get(0_u32, size_of_val, endless)),
+        None
+    );
     assert_eq!(cache.bytes(), 0);
-    assert_eq!(cache.get(0_u32, size_of_val, || Ok::<u32, ()>(1)), Ok(Arc::new(1)));
+    assert_eq!(
+        cache.get(0_u32, size_of_val, || Ok::<u32, ()>(1)),
+        Ok(Arc::new(1))
+    );
 }
 
 #[test]

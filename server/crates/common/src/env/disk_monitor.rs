@@ -1,4 +1,5 @@
-//! Times the calls that change a data folder, including those that have not returned, as Pebble's disk health checks do.
+//! Times the calls that change a data folder, including those that have not returned, as Pebble's
+//! disk health checks do.
 //!
 //! No lock is held during a call, so [`DiskMonitor::activity`] never waits for the disk.
 
@@ -71,7 +72,10 @@ pub(super) struct InFlight {
 impl DiskMonitor {
     /// Starts timing the changes below `root`.
     pub fn new(root: &Path) -> Self {
-        let calls = Arc::new(Mutex::new(Calls { sync_durations: [Duration::ZERO; LATENCY_SAMPLES].into(), ..Calls::default() }));
+        let calls = Arc::new(Mutex::new(Calls {
+            sync_durations: [Duration::ZERO; LATENCY_SAMPLES].into(),
+            ..Calls::default()
+        }));
         let mut monitors = MONITORS.write();
         monitors.retain(|(other, calls)| other != root && calls.strong_count() > 0);
         monitors.push((root.to_owned(), Arc::downgrade(&calls)));
@@ -87,8 +91,16 @@ impl DiskMonitor {
         durations.sort_unstable();
         DiskActivity {
             oldest_call: calls.in_flight.values().map(age).max().unwrap_or_default(),
-            oldest_log_call: calls.in_flight.values().filter(|call| call.is_on_log).map(age).max().unwrap_or_default(),
-            since_last_sync: calls.last_sync_at.map_or(Duration::MAX, |at| now.saturating_duration_since(at)),
+            oldest_log_call: calls
+                .in_flight
+                .values()
+                .filter(|call| call.is_on_log)
+                .map(age)
+                .max()
+                .unwrap_or_default(),
+            since_last_sync: calls
+                .last_sync_at
+                .map_or(Duration::MAX, |at| now.saturating_duration_since(at)),
             last_sync: calls.sync_durations.back().copied().unwrap_or_default(),
             sync_latency: durations[LATENCY_SAMPLES / 2],
             device_errors: calls.device_errors,
@@ -99,11 +111,22 @@ impl DiskMonitor {
 
 impl InFlight {
     fn begin(path: &Path, kind: Kind) -> Option<Self> {
-        let shared = MONITORS.read().iter().filter(|(root, _)| path.starts_with(root)).find_map(|(_, calls)| calls.upgrade())?;
+        let shared = MONITORS
+            .read()
+            .iter()
+            .filter(|(root, _)| path.starts_with(root))
+            .find_map(|(_, calls)| calls.upgrade())?;
         let mut calls = shared.lock();
         calls.last_id += 1;
         let id = calls.last_id;
-        calls.in_flight.insert(id, Call { kind, began: clock::now(), is_on_log: IS_WRITING_LOG.get() });
+        calls.in_flight.insert(
+            id,
+            Call {
+                kind,
+                began: clock::now(),
+                is_on_log: IS_WRITING_LOG.get(),
+            },
+        );
         drop(calls);
         Some(Self { calls: shared, id })
     }
@@ -116,11 +139,14 @@ impl InFlight {
 
     pub(super) fn finish(self, error: Option<&io::Error>) {
         let mut calls = self.calls.lock();
-        let Some(call) = calls.in_flight.remove(&self.id) else { return };
+        let Some(call) = calls.in_flight.remove(&self.id) else {
+            return;
+        };
         match error.map(Errno::from_io_error) {
             Some(Some(Errno::NOSPC | Errno::DQUOT)) => calls.space_errors += 1,
             // These are about the call or the process, not about the disk.
-            Some(None | Some(Errno::NOENT | Errno::EXIST | Errno::NOTEMPTY | Errno::OPNOTSUPP)) => {}
+            Some(None | Some(Errno::NOENT | Errno::EXIST | Errno::NOTEMPTY | Errno::OPNOTSUPP)) => {
+            }
             Some(Some(Errno::MFILE | Errno::NFILE | Errno::NOMEM)) => {}
             Some(Some(_)) => calls.device_errors += 1,
             // On many file systems the sync of an unchanged folder does not reach the device.
@@ -128,7 +154,9 @@ impl InFlight {
                 let now = clock::now();
                 calls.last_sync_at = Some(now);
                 calls.sync_durations.pop_front();
-                calls.sync_durations.push_back(now.saturating_duration_since(call.began));
+                calls
+                    .sync_durations
+                    .push_back(now.saturating_duration_since(call.began));
             }
             None => {}
         }
@@ -142,7 +170,11 @@ impl Drop for InFlight {
 }
 
 /// Runs and times a call that changes `path`.
-pub(super) fn timed<T>(path: &Path, kind: Kind, call: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
+pub(super) fn timed<T>(
+    path: &Path,
+    kind: Kind,
+    call: impl FnOnce() -> io::Result<T>,
+) -> io::Result<T> {
     let mut in_flight = InFlight::begin(path, kind);
     let outcome = condition::inject(path, kind, &mut in_flight).and_then(|()| call());
     if let Some(in_flight) = in_flight {
@@ -151,7 +183,8 @@ pub(super) fn timed<T>(path: &Path, kind: Kind, call: impl FnOnce() -> io::Resul
     outcome
 }
 
-/// Runs work on a translog or the Raft log. Clients wait for its calls, however well the rest of the disk works.
+/// Runs work on a translog or the Raft log. Clients wait for its calls, however well the rest of
+/// the disk works.
 pub(crate) fn writing_log<T>(work: impl FnOnce() -> T) -> T {
     struct Reset;
     impl Drop for Reset {

@@ -1,7 +1,8 @@
 //! Counts the memory that this process and each of its threads allocate.
 //!
-//! A thread counts in a variable of its own, and adds to the shared counter only after a change of [`STEP`] bytes. So an allocation costs a
-//! subtraction and a comparison more. In a program that does not install [`Counting`], all counts stay 0.
+//! A thread counts in a variable of its own, and adds to the shared counter only after a change of
+//! [`STEP`] bytes. So an allocation costs a subtraction and a comparison more. In a program that
+//! does not install [`Counting`], all counts stay 0.
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
@@ -13,8 +14,9 @@ use std::sync::{Mutex, PoisonError};
 const STEP: usize = 256 << 10;
 /// The [`ROOM`] of a thread that reports every change: before its first report, and while it ends.
 const NO_ROOM: usize = usize::MAX / 2;
-/// Blocks of this size come from the C library, which grows them without a copy and returns them to the kernel at once. In a caching
-/// allocator, a vector that doubles leaves as much memory behind as it holds.
+/// Blocks of this size come from the C library, which grows them without a copy and returns them to
+/// the kernel at once. In a caching allocator, a vector that doubles leaves as much memory behind
+/// as it holds.
 const HUGE_BYTES: usize = 32 << 20;
 
 static USED: AtomicIsize = AtomicIsize::new(0);
@@ -36,29 +38,52 @@ pub fn used() -> u64 {
     USED.load(Ordering::Relaxed).max(0) as u64
 }
 
-/// Makes the process print `message` and exit with 1 once its heap exceeds `bytes`. A huge block counts before it is touched.
+/// Makes the process print `message` and exit with 1 once its heap exceeds `bytes`. A huge block
+/// counts before it is touched.
 ///
-/// It is for commands, never for a node: unlike a budget, it also stops a library that allocates whatever a file asks for.
+/// It is for commands, never for a node: unlike a budget, it also stops a library that allocates
+/// whatever a file asks for.
 pub fn exit_above(bytes: u64, mut message: String) {
-    std::mem::swap(&mut *CEILING_MESSAGE.lock().unwrap_or_else(PoisonError::into_inner), &mut message);
-    CEILING.store(isize::try_from(bytes).unwrap_or(isize::MAX), Ordering::Relaxed);
+    std::mem::swap(
+        &mut *CEILING_MESSAGE
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner),
+        &mut message,
+    );
+    CEILING.store(
+        isize::try_from(bytes).unwrap_or(isize::MAX),
+        Ordering::Relaxed,
+    );
 }
 
-/// Exits if the heap is above the ceiling with `wanted` more bytes. The ceiling is lifted first, because exiting may allocate.
+/// Exits if the heap is above the ceiling with `wanted` more bytes. The ceiling is lifted first,
+/// because exiting may allocate.
 fn check_ceiling(wanted: isize) {
-    let is_above = USED.load(Ordering::Relaxed).saturating_add(wanted) > CEILING.load(Ordering::Relaxed);
+    let is_above =
+        USED.load(Ordering::Relaxed).saturating_add(wanted) > CEILING.load(Ordering::Relaxed);
     if is_above && CEILING.swap(isize::MAX, Ordering::Relaxed) != isize::MAX {
-        let _ = writeln!(std::io::stderr(), "{}", CEILING_MESSAGE.lock().unwrap_or_else(PoisonError::into_inner));
+        let _ = writeln!(
+            std::io::stderr(),
+            "{}",
+            CEILING_MESSAGE
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+        );
         std::process::exit(1);
     }
 }
 
 /// Whether the heap has grown by `bytes` since this last returned true.
 pub(super) fn has_grown_by(bytes: u64) -> bool {
-    GROWN.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |grown| (grown >= bytes).then_some(0)).is_ok()
+    GROWN
+        .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |grown| {
+            (grown >= bytes).then_some(0)
+        })
+        .is_ok()
 }
 
-/// Returns the bytes that this thread has allocated, less those that it has freed. Only differences have a meaning.
+/// Returns the bytes that this thread has allocated, less those that it has freed. Only differences
+/// have a meaning.
 pub fn of_thread() -> isize {
     REPORTED.get().wrapping_add(unreported())
 }
@@ -73,7 +98,11 @@ fn unreported() -> isize {
 #[inline(always)]
 fn count(bytes: isize) {
     let room = ROOM.get().wrapping_sub(bytes as usize);
-    if room <= 2 * STEP { ROOM.set(room) } else { report(bytes) }
+    if room <= 2 * STEP {
+        ROOM.set(room)
+    } else {
+        report(bytes)
+    }
 }
 
 #[cold]
@@ -92,7 +121,8 @@ fn report(bytes: isize) {
     }
 }
 
-/// Reports the rest when a thread ends. Otherwise each short-lived thread would leave an error in the shared counter.
+/// Reports the rest when a thread ends. Otherwise each short-lived thread would leave an error in
+/// the shared counter.
 struct LastReport;
 
 impl Drop for LastReport {
@@ -116,8 +146,9 @@ fn counted(block: *mut u8, bytes: isize) -> *mut u8 {
 pub struct Counting<A>(pub A);
 
 #[allow(unsafe_code, reason = "an allocator cannot be written without it")]
-// SAFETY: every call is passed on unchanged. The size in a block's layout decides which of the two allocators it belongs to, and callers
-// must name the layout with which they got the block. Counting neither allocates nor unwinds.
+// SAFETY: every call is passed on unchanged. The size in a block's layout decides which of the two
+// allocators it belongs to, and callers must name the layout with which they got the block.
+// Counting neither allocates nor unwinds.
 unsafe impl<A: GlobalAlloc> GlobalAlloc for Counting<A> {
     #[inline]
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
@@ -143,7 +174,11 @@ unsafe impl<A: GlobalAlloc> GlobalAlloc for Counting<A> {
     unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
         let size = layout.size();
         count((size as isize).wrapping_neg());
-        if size >= HUGE_BYTES { unsafe { System.dealloc(block, layout) } } else { unsafe { self.0.dealloc(block, layout) } }
+        if size >= HUGE_BYTES {
+            unsafe { System.dealloc(block, layout) }
+        } else {
+            unsafe { self.0.dealloc(block, layout) }
+        }
     }
 
     #[inline]
@@ -155,7 +190,8 @@ unsafe impl<A: GlobalAlloc> GlobalAlloc for Counting<A> {
                 unsafe { self.0.realloc(block, layout, size) }
             }
             (true, true) => counted(unsafe { System.realloc(block, layout, size) }, grown),
-            // SAFETY: the caller promises that the new size is valid with this alignment. The two blocks do not overlap.
+            // SAFETY: the caller promises that the new size is valid with this alignment. The two
+            // blocks do not overlap.
             _ => unsafe {
                 let moved = self.alloc(Layout::from_size_align_unchecked(size, layout.align()));
                 if !moved.is_null() {

@@ -3,7 +3,9 @@
 use crate::log;
 use parking_lot::Mutex;
 use procfs_core::process::{Schedstat, Stat, Status};
-use procfs_core::{CpuTime, ExplicitSystemInfo, FromRead as _, FromReadSI, KernelStats, LoadAverage, Meminfo};
+use procfs_core::{
+    CpuTime, ExplicitSystemInfo, FromRead as _, FromReadSI, KernelStats, LoadAverage, Meminfo,
+};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader};
@@ -49,7 +51,8 @@ pub struct MachineStats {
     pub memory_maps: MemoryMaps,
 }
 
-/// The memory maps of a process. Each large file of a segment is one. At the limit, neither files nor memory can be mapped.
+/// The memory maps of a process. Each large file of a segment is one. At the limit, neither files
+/// nor memory can be mapped.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemoryMaps {
     /// How many there are.
@@ -61,9 +64,19 @@ pub struct MemoryMaps {
 impl MemoryMaps {
     /// Counts those of this process. Blocking: the kernel writes a line for each.
     pub fn of_process() -> Self {
-        let lines = |file| BufReader::new(file).split(b'\n').map_while(Result::ok).count() as u64;
-        let max = std::fs::read_to_string("/proc/sys/vm/max_map_count").ok().and_then(|text| text.trim().parse().ok());
-        Self { count: std::fs::File::open("/proc/self/maps").map_or(0, lines), max: max.unwrap_or(0) }
+        let lines = |file| {
+            BufReader::new(file)
+                .split(b'\n')
+                .map_while(Result::ok)
+                .count() as u64
+        };
+        let max = std::fs::read_to_string("/proc/sys/vm/max_map_count")
+            .ok()
+            .and_then(|text| text.trim().parse().ok());
+        Self {
+            count: std::fs::File::open("/proc/self/maps").map_or(0, lines),
+            max: max.unwrap_or(0),
+        }
     }
 
     /// Whether four fifths of the limit are in use.
@@ -72,7 +85,8 @@ impl MemoryMaps {
     }
 }
 
-/// Samples the kernel's statistics. It keeps the last sample, because CPU usage is computed from differences.
+/// Samples the kernel's statistics. It keeps the last sample, because CPU usage is computed from
+/// differences.
 #[derive(Debug)]
 pub struct Machine {
     started: Instant,
@@ -92,7 +106,17 @@ struct Sample {
 impl Default for Machine {
     fn default() -> Self {
         let at = Instant::now();
-        Self { started: at, last: Mutex::new(Sample { at, busy: 0, all: 0, process: 0, cpu_percent: 0, process_cpu_percent: 0 }) }
+        Self {
+            started: at,
+            last: Mutex::new(Sample {
+                at,
+                busy: 0,
+                all: 0,
+                process: 0,
+                cpu_percent: 0,
+                process_cpu_percent: 0,
+            }),
+        }
     }
 }
 
@@ -106,19 +130,24 @@ impl Machine {
     pub fn stats(&self) -> MachineStats {
         let mut stats = MachineStats {
             open_files: open_files() as u64,
-            open_files_max: rustix::process::getrlimit(rustix::process::Resource::Nofile).current.unwrap_or(0),
+            open_files_max: rustix::process::getrlimit(rustix::process::Resource::Nofile)
+                .current
+                .unwrap_or(0),
             memory_maps: MemoryMaps::of_process(),
             ..MachineStats::default()
         };
 
-        let process_ticks = Stat::from_file("/proc/self/stat").map_or(0, |stat| stat.utime + stat.stime);
+        let process_ticks =
+            Stat::from_file("/proc/self/stat").map_or(0, |stat| stat.utime + stat.stime);
         let (busy_ticks, all_ticks) = machine_ticks().unwrap_or_default();
         stats.process_cpu_millis = process_ticks * 1000 / TICKS_PER_SECOND;
-        (stats.cpu_percent, stats.process_cpu_percent) = self.cpu_percentages(busy_ticks, all_ticks, process_ticks);
+        (stats.cpu_percent, stats.process_cpu_percent) =
+            self.cpu_percentages(busy_ticks, all_ticks, process_ticks);
 
         if let Ok(load) = LoadAverage::from_file("/proc/loadavg") {
             // The kernel writes two decimals, and widening an `f32` would add more.
-            stats.load_average = [load.one, load.five, load.fifteen].map(|load| (f64::from(load) * 100.0).round() / 100.0);
+            stats.load_average = [load.one, load.five, load.fifteen]
+                .map(|load| (f64::from(load) * 100.0).round() / 100.0);
         }
         if let Ok(memory) = Meminfo::from_file("/proc/meminfo") {
             stats.memory_total = memory.mem_total;
@@ -139,20 +168,38 @@ impl Machine {
         let mut last = self.last.lock();
         let elapsed = all.saturating_sub(last.all);
         if elapsed > 0 && (last.all == 0 || last.at.elapsed() >= CPU_WINDOW) {
-            let share = |part: u64| u32::try_from(part.saturating_mul(100) / elapsed).unwrap_or(100).min(100);
+            let share = |part: u64| {
+                u32::try_from(part.saturating_mul(100) / elapsed)
+                    .unwrap_or(100)
+                    .min(100)
+            };
             let cpu_percent = share(busy.saturating_sub(last.busy));
             let process_cpu_percent = share(process.saturating_sub(last.process));
-            *last = Sample { at: Instant::now(), busy, all, process, cpu_percent, process_cpu_percent };
+            *last = Sample {
+                at: Instant::now(),
+                busy,
+                all,
+                process,
+                cpu_percent,
+                process_cpu_percent,
+            };
         }
         (last.cpu_percent, last.process_cpu_percent)
     }
 }
 
-/// Raises the limit on open files to the hard limit. Each shard keeps a few open, and the usual soft limit is 1,024.
+/// Raises the limit on open files to the hard limit. Each shard keeps a few open, and the usual
+/// soft limit is 1,024.
 pub fn raise_open_files_max() {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
     let maximum = getrlimit(Resource::Nofile).maximum;
-    if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }) {
+    if let Err(error) = setrlimit(
+        Resource::Nofile,
+        Rlimit {
+            current: maximum,
+            maximum,
+        },
+    ) {
         log::debug!(%error, "the limit on open files stays as it is");
     }
 }
@@ -160,7 +207,9 @@ pub fn raise_open_files_max() {
 /// Returns how many files and sockets this process may have open.
 pub fn open_files_limit() -> usize {
     let limit = rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
-    limit.and_then(|limit| usize::try_from(limit).ok()).unwrap_or(usize::MAX)
+    limit
+        .and_then(|limit| usize::try_from(limit).ok())
+        .unwrap_or(usize::MAX)
 }
 
 /// Returns how many files and sockets this process has open.
@@ -168,17 +217,27 @@ pub fn open_files() -> usize {
     std::fs::read_dir("/proc/self/fd").map_or(0, Iterator::count)
 }
 
-/// Returns the threads of this process by id, each with its name and CPU time. Reads one file in `/proc` per thread. The result is empty if
-/// those files do not exist.
+/// Returns the threads of this process by id, each with its name and CPU time. Reads one file in
+/// `/proc` per thread. The result is empty if those files do not exist.
 pub fn threads() -> BTreeMap<u64, (String, Duration)> {
     let of = |entry: std::io::Result<std::fs::DirEntry>| {
         let folder = entry.ok()?.path();
         let id = folder.file_name()?.to_str()?.parse().ok()?;
         let name = std::fs::read_to_string(folder.join("comm")).ok()?;
         let schedstat = Schedstat::from_file(folder.join("schedstat")).ok()?;
-        Some((id, (name.trim_end().to_owned(), Duration::from_nanos(schedstat.sum_exec_runtime))))
+        Some((
+            id,
+            (
+                name.trim_end().to_owned(),
+                Duration::from_nanos(schedstat.sum_exec_runtime),
+            ),
+        ))
     };
-    std::fs::read_dir("/proc/self/task").into_iter().flatten().filter_map(of).collect()
+    std::fs::read_dir("/proc/self/task")
+        .into_iter()
+        .flatten()
+        .filter_map(of)
+        .collect()
 }
 
 /// Returns the busy and the total ticks of all CPUs.
@@ -191,7 +250,17 @@ fn machine_ticks() -> Option<(u64, u64)> {
         is_little_endian: cfg!(target_endian = "little"),
     };
     let kernel = <KernelStats as FromReadSI>::from_file("/proc/stat", &system).ok()?;
-    let CpuTime { user, nice, system, idle, iowait, irq, softirq, steal, .. } = kernel.total;
+    let CpuTime {
+        user,
+        nice,
+        system,
+        idle,
+        iowait,
+        irq,
+        softirq,
+        steal,
+        ..
+    } = kernel.total;
 
     // Guest time is already included in user time.
     let busy = user + nice + system + irq.unwrap_or(0) + softirq.unwrap_or(0) + steal.unwrap_or(0);
@@ -206,7 +275,12 @@ mod tests {
     fn this_process_has_statistics() {
         let machine = Machine::default();
         let stats = machine.stats();
-        assert!(stats.resident > 0 && stats.memory_total > stats.resident && stats.threads > 0 && stats.open_files > 0);
+        assert!(
+            stats.resident > 0
+                && stats.memory_total > stats.resident
+                && stats.threads > 0
+                && stats.open_files > 0
+        );
         assert!(stats.cpu_percent <= 100 && stats.process_cpu_percent <= 100);
         assert!(stats.open_files_max >= stats.open_files && stats.virtual_size > stats.resident);
         assert!(machine_ticks().is_some_and(|(busy, all)| busy <= all));

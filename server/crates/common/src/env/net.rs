@@ -28,7 +28,8 @@ const LOOKUP_LIMIT: Duration = Duration::from_secs(30);
 
 /// The lookups of nodes, by host.
 static NODE_LOOKUPS: Outside = Outside::new("lookup", 32, 2);
-/// The lookups of other servers. They are apart, so that the names of webhooks cannot hold up those of nodes.
+/// The lookups of other servers. They are apart, so that the names of webhooks cannot hold up those
+/// of nodes.
 static SERVER_LOOKUPS: Outside = Outside::new("lookup", 32, 2);
 
 /// A listening socket.
@@ -86,7 +87,10 @@ pub struct ByteCounts {
 impl ByteCounts {
     /// Returns new counts for some of the connections that `whole` counts.
     pub fn part_of(whole: &Arc<Self>) -> Arc<Self> {
-        Arc::new(Self { whole: Some(Arc::clone(whole)), ..Self::default() })
+        Arc::new(Self {
+            whole: Some(Arc::clone(whole)),
+            ..Self::default()
+        })
     }
 
     /// The bytes received.
@@ -123,9 +127,13 @@ pub fn transport_stats() -> TransportStats {
 pub async fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     let listening = match simulation::world() {
         Some(world) => world.listen(address).await.map(Listening::Simulated),
-        None => tokio::net::TcpListener::bind(address).await.map(|socket| Listening::Real(vec![socket])),
+        None => tokio::net::TcpListener::bind(address)
+            .await
+            .map(|socket| Listening::Real(vec![socket])),
     };
-    listening.map(TcpListener).map_err(|error| io::Error::new(error.kind(), format!("cannot listen on {address}: {error}")))
+    listening.map(TcpListener).map_err(|error| {
+        io::Error::new(error.kind(), format!("cannot listen on {address}: {error}"))
+    })
 }
 
 /// Connects to `host:port` with `TCP_NODELAY` set.
@@ -135,9 +143,16 @@ pub async fn connect(address: &str) -> io::Result<TcpStream> {
             Ok(resolved) => world.connect(resolved).await.map(Connected::Simulated),
             Err(error) => Err(error),
         },
-        None => connect_by(&NODE_LOOKUPS, address).await.map(Connected::Real),
+        None => connect_by(&NODE_LOOKUPS, address)
+            .await
+            .map(Connected::Real),
     };
-    let failed = |error: io::Error| io::Error::new(error.kind(), ConnectFailure(format!("cannot connect to {address}: {error}")));
+    let failed = |error: io::Error| {
+        io::Error::new(
+            error.kind(),
+            ConnectFailure(format!("cannot connect to {address}: {error}")),
+        )
+    };
     let stream = connected.map(TcpStream::of).map_err(failed)?;
     stream.set_nodelay(true)?;
     Ok(stream)
@@ -149,10 +164,13 @@ struct ConnectFailure(String);
 
 /// Whether an error is that of [`connect`], and not one of a later step such as a handshake.
 pub fn is_connect_failure(error: &io::Error) -> bool {
-    error.get_ref().is_some_and(|inner| inner.is::<ConnectFailure>())
+    error
+        .get_ref()
+        .is_some_and(|inner| inner.is::<ConnectFailure>())
 }
 
-/// Connects to the `host:port` of a server that is no node, for a library that would otherwise resolve it on the blocking pool.
+/// Connects to the `host:port` of a server that is no node, for a library that would otherwise
+/// resolve it on the blocking pool.
 pub async fn connect_to_server(address: &str) -> io::Result<std::net::TcpStream> {
     connect_by(&SERVER_LOOKUPS, address).await?.into_std()
 }
@@ -161,16 +179,19 @@ async fn connect_by(lookups: &'static Outside, address: &str) -> io::Result<toki
     connect_to_any(look_up(lookups, address).await?).await
 }
 
-/// Connects to the first of the addresses that answers. One may be silent, as a lost zone of a load balancer is, so the next is tried after a
-/// moment while the earlier attempts go on (RFC 8305).
+/// Connects to the first of the addresses that answers. One may be silent, as a lost zone of a load
+/// balancer is, so the next is tried after a moment while the earlier attempts go on (RFC 8305).
 async fn connect_to_any(addresses: Vec<SocketAddr>) -> io::Result<tokio::net::TcpStream> {
     let mut untried = addresses.into_iter();
     let mut attempts = FuturesUnordered::new();
     let mut failure = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
     loop {
         attempts.extend(untried.next().map(tokio::net::TcpStream::connect));
-        let ended =
-            if untried.len() == 0 { Some(attempts.next().await) } else { clock::timeout(NEXT_ADDRESS_DELAY, attempts.next()).await };
+        let ended = if untried.len() == 0 {
+            Some(attempts.next().await)
+        } else {
+            clock::timeout(NEXT_ADDRESS_DELAY, attempts.next()).await
+        };
         match ended {
             Some(Some(Ok(stream))) => return Ok(stream),
             Some(Some(Err(error))) => failure = error,
@@ -186,7 +207,11 @@ async fn look_up(lookups: &'static Outside, address: &str) -> io::Result<Vec<Soc
     }
     let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
     let address = address.to_owned();
-    lookups.run(host, LOOKUP_LIMIT, move || address.to_socket_addrs().map(Iterator::collect)).await?
+    lookups
+        .run(host, LOOKUP_LIMIT, move || {
+            address.to_socket_addrs().map(Iterator::collect)
+        })
+        .await?
 }
 
 /// Resolves the `host:port` of a server that is no node to all of its addresses.
@@ -196,7 +221,11 @@ pub async fn resolve_server(address: &str) -> io::Result<Vec<SocketAddr>> {
 
 /// Resolves `host:port`; the first address wins.
 pub async fn resolve(address: &str) -> io::Result<SocketAddr> {
-    resolve_all(address).await?.first().copied().ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, format!("no address for {address}")))
+    resolve_all(address)
+        .await?
+        .first()
+        .copied()
+        .ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, format!("no address for {address}")))
 }
 
 /// Resolves `host:port` to all of its addresses.
@@ -209,7 +238,11 @@ pub async fn resolve_all(address: &str) -> io::Result<Vec<SocketAddr>> {
 
 /// The name of this machine, if it has one. A simulated host has none.
 pub fn host_name() -> Option<String> {
-    nix::unistd::gethostname().ok()?.into_string().ok().filter(|name| !name.is_empty() && !simulation::is_active())
+    nix::unistd::gethostname()
+        .ok()?
+        .into_string()
+        .ok()
+        .filter(|name| !name.is_empty() && !simulation::is_active())
 }
 
 /// An address of one of this machine's network interfaces.
@@ -230,16 +263,34 @@ pub fn interfaces() -> Vec<Interface> {
     if simulation::is_active() {
         return Vec::new();
     }
-    let routes = RouteEntries::from_file("/proc/net/route").map(|routes| routes.0).unwrap_or_default();
-    let default_route = routes.iter().find(|route| route.destination.is_unspecified() && route.mask.is_unspecified());
+    let routes = RouteEntries::from_file("/proc/net/route")
+        .map(|routes| routes.0)
+        .unwrap_or_default();
+    let default_route = routes
+        .iter()
+        .find(|route| route.destination.is_unspecified() && route.mask.is_unspecified());
     let default = default_route.map(|route| route.iface.as_str());
     let of = |found: nix::ifaddrs::InterfaceAddress| {
         let address = found.address?;
-        let ip = address.as_sockaddr_in().map(|v4| IpAddr::V4(v4.ip())).or_else(|| Some(IpAddr::V6(address.as_sockaddr_in6()?.ip())))?;
-        let is_running = found.flags.contains(nix::net::if_::InterfaceFlags::IFF_RUNNING);
-        Some(Interface { ip, is_running, is_default: default == Some(found.interface_name.as_str()), name: found.interface_name })
+        let ip = address
+            .as_sockaddr_in()
+            .map(|v4| IpAddr::V4(v4.ip()))
+            .or_else(|| Some(IpAddr::V6(address.as_sockaddr_in6()?.ip())))?;
+        let is_running = found
+            .flags
+            .contains(nix::net::if_::InterfaceFlags::IFF_RUNNING);
+        Some(Interface {
+            ip,
+            is_running,
+            is_default: default == Some(found.interface_name.as_str()),
+            name: found.interface_name,
+        })
     };
-    nix::ifaddrs::getifaddrs().into_iter().flatten().filter_map(of).collect()
+    nix::ifaddrs::getifaddrs()
+        .into_iter()
+        .flatten()
+        .filter_map(of)
+        .collect()
 }
 
 /// Returns the host name that the resolver has for an address.
@@ -247,24 +298,34 @@ pub async fn reverse_lookup(address: IpAddr) -> Option<String> {
     if simulation::world().is_some() {
         return None;
     }
-    NODE_LOOKUPS.run(&address.to_string(), LOOKUP_LIMIT, move || dns_lookup::lookup_addr(&address).ok()).await.ok().flatten()
+    NODE_LOOKUPS
+        .run(&address.to_string(), LOOKUP_LIMIT, move || {
+            dns_lookup::lookup_addr(&address).ok()
+        })
+        .await
+        .ok()
+        .flatten()
 }
 
 impl fmt::Debug for TcpListener {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("TcpListener").field(&self.local_addr().ok()).finish()
+        f.debug_tuple("TcpListener")
+            .field(&self.local_addr().ok())
+            .finish()
     }
 }
 
 impl TcpListener {
-    /// Accepts the next connection, retrying after each error. Retries are paced, because without free file descriptors `accept` fails
-    /// immediately until one is closed. Cancel-safe.
+    /// Accepts the next connection, retrying after each error. Retries are paced, because without
+    /// free file descriptors `accept` fails immediately until one is closed. Cancel-safe.
     pub async fn next_connection(&self) -> (TcpStream, SocketAddr) {
         let mut logged = false;
         loop {
             match self.accept().await {
                 Ok(accepted) => return accepted,
-                Err(error) if !std::mem::replace(&mut logged, true) => log::warn!(%error, "cannot accept a connection"),
+                Err(error) if !std::mem::replace(&mut logged, true) => {
+                    log::warn!(%error, "cannot accept a connection")
+                }
                 Err(_) => {}
             }
             clock::sleep(ACCEPT_PAUSE).await;
@@ -276,7 +337,11 @@ impl TcpListener {
         match &self.0 {
             Listening::Real(sockets) => {
                 let first_ready = |context: &mut Context<'_>| {
-                    sockets.iter().map(|socket| socket.poll_accept(context)).find(Poll::is_ready).unwrap_or(Poll::Pending)
+                    sockets
+                        .iter()
+                        .map(|socket| socket.poll_accept(context))
+                        .find(Poll::is_ready)
+                        .unwrap_or(Poll::Pending)
                 };
                 let (stream, from) = std::future::poll_fn(first_ready).await?;
                 Ok((TcpStream::of(Connected::Real(stream)), from))
@@ -322,7 +387,11 @@ impl TcpStream {
     /// Counts this connection in [`transport_stats`].
     #[must_use]
     pub fn metered(mut self, direction: Direction) -> Self {
-        let counter = if direction == Direction::Accepted { &SERVER_OPEN } else { &OUTBOUND_TOTAL };
+        let counter = if direction == Direction::Accepted {
+            &SERVER_OPEN
+        } else {
+            &OUTBOUND_TOTAL
+        };
         counter.fetch_add(1, Ordering::Relaxed);
         self.1 = Some(direction);
         self
@@ -333,7 +402,12 @@ impl TcpStream {
         self.2 = Some(counts);
     }
 
-    fn count(&self, [calls, total]: &[AtomicU64; 2], own: fn(&ByteCounts) -> &AtomicU64, bytes: usize) {
+    fn count(
+        &self,
+        [calls, total]: &[AtomicU64; 2],
+        own: fn(&ByteCounts) -> &AtomicU64,
+        bytes: usize,
+    ) {
         for counts in std::iter::successors(self.2.as_ref(), |counts| counts.whole.as_ref()) {
             own(counts).fetch_add(bytes as u64, Ordering::Relaxed);
         }
@@ -350,7 +424,8 @@ impl TcpStream {
         polled
     }
 
-    /// Limits the unsent bytes in the kernel's buffer, so that an urgent message does not queue for long on a slow connection.
+    /// Limits the unsent bytes in the kernel's buffer, so that an urgent message does not queue for
+    /// long on a slow connection.
     pub fn set_unsent_max(&self, bytes: u32) -> io::Result<()> {
         match &self.0 {
             #[cfg(target_os = "linux")]
@@ -361,9 +436,15 @@ impl TcpStream {
 
     /// Waits for the next byte, and returns it without consuming it.
     pub async fn peek_byte(&mut self) -> io::Result<u8> {
-        let Connected::Real(stream) = &mut self.0 else { return Err(io::ErrorKind::Unsupported.into()) };
+        let Connected::Real(stream) = &mut self.0 else {
+            return Err(io::ErrorKind::Unsupported.into());
+        };
         let mut byte = [0];
-        if stream.peek(&mut byte).await? == 0 { Err(io::ErrorKind::UnexpectedEof.into()) } else { Ok(byte[0]) }
+        if stream.peek(&mut byte).await? == 0 {
+            Err(io::ErrorKind::UnexpectedEof.into())
+        } else {
+            Ok(byte[0])
+        }
     }
 
     /// Sets `TCP_NODELAY`.
@@ -376,19 +457,31 @@ impl TcpStream {
 }
 
 impl AsyncRead for TcpStream {
-    fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
         let before = buffer.filled().len();
         let polled = match &mut self.0 {
             Connected::Real(stream) => Pin::new(stream).poll_read(context, buffer),
             Connected::Simulated(stream) => Pin::new(stream).poll_read(context, buffer),
         };
-        self.count(&RECEIVED, |counts| &counts.received, buffer.filled().len() - before);
+        self.count(
+            &RECEIVED,
+            |counts| &counts.received,
+            buffer.filled().len() - before,
+        );
         polled
     }
 }
 
 impl AsyncWrite for TcpStream {
-    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
         let polled = match &mut self.0 {
             Connected::Real(stream) => Pin::new(stream).poll_write(context, bytes),
             Connected::Simulated(stream) => Pin::new(stream).poll_write(context, bytes),
@@ -410,7 +503,11 @@ impl AsyncWrite for TcpStream {
         }
     }
 
-    fn poll_write_vectored(mut self: Pin<&mut Self>, context: &mut Context<'_>, parts: &[io::IoSlice<'_>]) -> Poll<io::Result<usize>> {
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        parts: &[io::IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
         let polled = match &mut self.0 {
             Connected::Real(stream) => Pin::new(stream).poll_write_vectored(context, parts),
             Connected::Simulated(stream) => Pin::new(stream).poll_write_vectored(context, parts),
@@ -430,13 +527,19 @@ impl AsyncWrite for TcpStream {
 mod tests {
     use super::*;
 
-    /// Returns a listener whose queue is full, so that the kernel answers no further connection, and what fills it.
+    /// Returns a listener whose queue is full, so that the kernel answers no further connection,
+    /// and what fills it.
     async fn silent() -> (tokio::net::TcpListener, Vec<tokio::net::TcpStream>) {
         let socket = tokio::net::TcpSocket::new_v4().unwrap();
         socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
         let listener = socket.listen(1).unwrap();
         let mut queued = Vec::new();
-        while let Some(stream) = clock::timeout(NEXT_ADDRESS_DELAY, tokio::net::TcpStream::connect(listener.local_addr().unwrap())).await {
+        while let Some(stream) = clock::timeout(
+            NEXT_ADDRESS_DELAY,
+            tokio::net::TcpStream::connect(listener.local_addr().unwrap()),
+        )
+        .await
+        {
             queued.push(stream.unwrap());
         }
         (listener, queued)
@@ -450,10 +553,26 @@ mod tests {
         let refusing = bound.local_addr().unwrap();
         let sound = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
 
-        let addresses = vec![silent.local_addr().unwrap(), refusing, sound.local_addr().unwrap()];
-        let stream = clock::timeout(Duration::from_secs(20), connect_to_any(addresses)).await.unwrap().unwrap();
+        let addresses = vec![
+            silent.local_addr().unwrap(),
+            refusing,
+            sound.local_addr().unwrap(),
+        ];
+        let stream = clock::timeout(Duration::from_secs(20), connect_to_any(addresses))
+            .await
+            .unwrap()
+            .unwrap();
         assert_eq!(stream.peer_addr().unwrap(), sound.local_addr().unwrap());
-        assert_eq!(connect_to_any(vec![refusing, refusing]).await.unwrap_err().kind(), io::ErrorKind::ConnectionRefused);
-        assert_eq!(connect_to_any(Vec::new()).await.unwrap_err().kind(), io::ErrorKind::NotFound);
+        assert_eq!(
+            connect_to_any(vec![refusing, refusing])
+                .await
+                .unwrap_err()
+                .kind(),
+            io::ErrorKind::ConnectionRefused
+        );
+        assert_eq!(
+            connect_to_any(Vec::new()).await.unwrap_err().kind(),
+            io::ErrorKind::NotFound
+        );
     }
 }

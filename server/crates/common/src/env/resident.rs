@@ -1,6 +1,7 @@
 //! The memory that the kernel has given to this process.
 //!
-//! It can be far above the [counted heap](super::heap): an allocator rounds sizes up, and keeps freed pages for a while.
+//! It can be far above the [counted heap](super::heap): an allocator rounds sizes up, and keeps
+//! freed pages for a while.
 
 use super::heap;
 use procfs_core::FromRead as _;
@@ -19,7 +20,8 @@ pub fn release_with(release: fn()) {
     RELEASE.get_or_init(|| release);
 }
 
-/// Returns about the resident memory, without the pages of files. Near `limit`, free pages are released first.
+/// Returns about the resident memory, without the pages of files. Near `limit`, free pages are
+/// released first.
 pub fn bytes(limit: u64) -> u64 {
     let known = MEASURED_BYTES.load(Ordering::Relaxed);
     if known <= limit && !heap::has_grown_by(MEASURE_EVERY_BYTES) {
@@ -37,6 +39,8 @@ pub fn bytes(limit: u64) -> u64 {
 }
 
 fn measure() -> u64 {
-    let kilobytes = Status::from_file("/proc/self/status").ok().and_then(|status| status.rssanon);
+    let kilobytes = Status::from_file("/proc/self/status")
+        .ok()
+        .and_then(|status| status.rssanon);
     kilobytes.unwrap_or(0).saturating_mul(1024)
 }

@@ -1,8 +1,10 @@
-//! The interface through which a simulation replaces sockets, the wall clock, randomness and threads.
+//! The interface through which a simulation replaces sockets, the wall clock, randomness and
+//! threads.
 //!
-//! Without debug assertions, and so in every release, the checks are compiled out. A [`World`] applies to the whole
-//! process and is never removed, because a seeded run must not depend on what ran before it in the same process. Monotonic time is tokio's,
-//! which a simulation pauses and advances itself. Files are real, and are accessed through a [`super::disk::TestDisk`].
+//! Without debug assertions, and so in every release, the checks are compiled out. A [`World`]
+//! applies to the whole process and is never removed, because a seeded run must not depend on what
+//! ran before it in the same process. Monotonic time is tokio's, which a simulation pauses and
+//! advances itself. Files are real, and are accessed through a [`super::disk::TestDisk`].
 
 use super::fs::DiskSpace;
 use std::io;
@@ -64,7 +66,8 @@ pub trait World: Send + Sync {
     fn disk_space(&self) -> DiskSpace;
 }
 
-/// Installs `world`. Returns false and changes nothing if one is already installed, or in a release.
+/// Installs `world`. Returns false and changes nothing if one is already installed, or in a
+/// release.
 pub fn install(world: Box<dyn World>) -> bool {
     cfg!(debug_assertions) && WORLD.set(world).is_ok()
 }
@@ -72,7 +75,11 @@ pub fn install(world: Box<dyn World>) -> bool {
 /// Returns the installed world, if any.
 #[inline]
 pub fn world() -> Option<&'static dyn World> {
-    if cfg!(debug_assertions) { WORLD.get().map(|world| &**world) } else { None }
+    if cfg!(debug_assertions) {
+        WORLD.get().map(|world| &**world)
+    } else {
+        None
+    }
 }
 
 /// Whether a simulation is running.

@@ -29,16 +29,19 @@ pub fn may_write(folder: &Path) -> bool {
 /// # Errors
 /// The path does not exist, or belongs to another user.
 pub fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
-    std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode)).map_err(|error| write_error(path, &error))
+    std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode))
+        .map_err(|error| write_error(path, &error))
 }
 
-/// Keeps the files and folders that this process creates from users outside their group. Call it before other threads create any.
+/// Keeps the files and folders that this process creates from users outside their group. Call it
+/// before other threads create any.
 pub fn close_new_files_to_others() {
     let before = stat::umask(Mode::S_IRWXO);
     stat::umask(before | Mode::S_IRWXO);
 }
 
-/// Gives users outside the group the access to a new file or folder that they have to `model`, a folder above it.
+/// Gives users outside the group the access to a new file or folder that they have to `model`, a
+/// folder above it.
 ///
 /// # Errors
 /// A path does not exist, or `path` belongs to another user.
@@ -48,16 +51,24 @@ pub fn share_with_others_like(path: &Path, model: &Path) -> io::Result<()> {
         return Ok(());
     }
     let metadata = path.metadata()?;
-    let wanted = if metadata.is_dir() { of_others } else { of_others & 0o006 };
+    let wanted = if metadata.is_dir() {
+        of_others
+    } else {
+        of_others & 0o006
+    };
     set_mode(path, (metadata.mode() & 0o7777) | wanted)
 }
 
-/// Durably replaces a file with one that is never readable by other users. Creates the parent folder.
+/// Durably replaces a file with one that is never readable by other users. Creates the parent
+/// folder.
 ///
 /// # Errors
 /// The folder cannot be written.
 pub fn write_secret(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let folder = path
+        .parent()
+        .filter(|folder| !folder.as_os_str().is_empty())
+        .unwrap_or(Path::new("."));
     let temporary = path.with_extension("secret");
     fs::create_folders(folder)?;
     fs::remove_file_if_exists(&temporary)?;
@@ -69,7 +80,10 @@ pub fn write_secret(path: &Path, bytes: &[u8]) -> io::Result<()> {
 }
 
 fn write_error(path: &Path, error: &io::Error) -> io::Error {
-    io::Error::new(error.kind(), format!("cannot write [{}]: {error}", path.display()))
+    io::Error::new(
+        error.kind(),
+        format!("cannot write [{}]: {error}", path.display()),
+    )
 }
 
 impl User {
@@ -78,7 +92,10 @@ impl User {
     /// # Errors
     /// The path does not exist.
     pub fn owner(path: &Path) -> io::Result<Self> {
-        path.metadata().map(|metadata| Self { uid: metadata.uid(), gid: metadata.gid() })
+        path.metadata().map(|metadata| Self {
+            uid: metadata.uid(),
+            gid: metadata.gid(),
+        })
     }
 
     /// Reads `UID:GID`.
@@ -86,16 +103,25 @@ impl User {
         // The kernel interprets `u32::MAX` as "no change".
         let id = |text: &str| text.parse().ok().filter(|id| *id != u32::MAX);
         let (uid, gid) = text.split_once(':')?;
-        Some(Self { uid: id(uid)?, gid: id(gid)? })
+        Some(Self {
+            uid: id(uid)?,
+            gid: id(gid)?,
+        })
     }
 
-    /// Makes this user the owner of `folder` and its contents, and permanently switches every thread of the process to that user.
+    /// Makes this user the owner of `folder` and its contents, and permanently switches every
+    /// thread of the process to that user.
     ///
     /// # Errors
-    /// Root lacks a required capability, or the user cannot access the folder. The process then still runs as root.
+    /// Root lacks a required capability, or the user cannot access the folder. The process then
+    /// still runs as root.
     pub fn take_over(self, folder: &Path) -> io::Result<()> {
-        // The folders that are created on the way are closed to others, so they must be this user's too.
-        let first_missing = folder.ancestors().take_while(|path| !path.as_os_str().is_empty() && !fs::exists(path)).last();
+        // The folders that are created on the way are closed to others, so they must be this user's
+        // too.
+        let first_missing = folder
+            .ancestors()
+            .take_while(|path| !path.as_os_str().is_empty() && !fs::exists(path))
+            .last();
         fs::create_folders(folder)?;
         if let Some(created) = first_missing {
             self.own(created)?;
@@ -112,8 +138,8 @@ impl User {
         Ok(unistd::setuid(Uid::from_raw(self.uid))?)
     }
 
-    /// Makes this user the owner of `path` and its contents. Visits every file, because a folder that the user owns may contain files that
-    /// root owns. Symbolic links are not followed.
+    /// Makes this user the owner of `path` and its contents. Visits every file, because a folder
+    /// that the user owns may contain files that root owns. Symbolic links are not followed.
     ///
     /// # Errors
     /// The process may not change owners.
@@ -122,6 +148,10 @@ impl User {
         if metadata.is_dir() {
             std::fs::read_dir(path)?.try_for_each(|entry| self.own(&entry?.path()))?;
         }
-        if metadata.uid() == self.uid { Ok(()) } else { lchown(path, Some(self.uid), Some(self.gid)) }
+        if metadata.uid() == self.uid {
+            Ok(())
+        } else {
+            lchown(path, Some(self.uid), Some(self.gid))
+        }
     }
 }

@@ -1,8 +1,9 @@
 //! The error type of all server crates, with a variant for each supported OpenSearch exception.
 //!
-//! `Display` is exactly OpenSearch's reason text. [`Error::type_name`], [`Error::status`] and [`Error::is_retryable`] decide how an error
-//! is reported and retried. The enum is serialized between nodes and clusters, so the caller sees the original variant. Code never branches
-//! on message text, and a background task goes by [`Error::class`].
+//! `Display` is exactly OpenSearch's reason text. [`Error::type_name`], [`Error::status`] and
+//! [`Error::is_retryable`] decide how an error is reported and retried. The enum is serialized
+//! between nodes and clusters, so the caller sees the original variant. Code never branches on
+//! message text, and a background task goes by [`Error::class`].
 
 mod constructors;
 mod parts;
@@ -76,7 +77,8 @@ pub enum Error {
         /// The compile error.
         cause: Box<Error>,
     },
-    /// An exception that no code needs to distinguish from others, such as the Java exceptions of scripts.
+    /// An exception that no code needs to distinguish from others, such as the Java exceptions of
+    /// scripts.
     #[error("{reason}")]
     Named {
         /// Its `type` in a response.
@@ -137,7 +139,8 @@ pub enum Error {
         /// The underlying error.
         cause: Option<Box<Error>>,
     },
-    /// A value outside the range of the structure that counts it (`array_index_out_of_bounds_exception`).
+    /// A value outside the range of the structure that counts it
+    /// (`array_index_out_of_bounds_exception`).
     #[error("{reason}")]
     ArrayIndexOutOfBounds {
         /// The full message.
@@ -218,7 +221,9 @@ pub enum Error {
         cause: Option<Box<Error>>,
     },
     /// A new field under `dynamic: strict` or `strict_allow_templates`.
-    #[error("mapping set to {dynamic}, dynamic introduction of [{field}] within [{object}] is not allowed")]
+    #[error(
+        "mapping set to {dynamic}, dynamic introduction of [{field}] within [{object}] is not allowed"
+    )]
     StrictDynamicMapping {
         /// The value of `dynamic`.
         dynamic: String,
@@ -365,7 +370,8 @@ pub enum Error {
         /// One failure per shard.
         failures: Vec<ShardFailure>,
     },
-    /// A search failed without a shard failure (`search_phase_execution_exception` with an empty reason).
+    /// A search failed without a shard failure (`search_phase_execution_exception` with an empty
+    /// reason).
     #[error("")]
     SearchPhaseFailed {
         /// `fetch`.
@@ -434,7 +440,8 @@ pub enum Error {
         #[serde(default)]
         cause: Option<Box<Error>>,
     },
-    /// A connection attempt failed (`connect_exception`). If it has a cause, the message includes the address.
+    /// A connection attempt failed (`connect_exception`). If it has a cause, the message includes
+    /// the address.
     #[error("{reason}")]
     Connect {
         /// The full message.
@@ -450,7 +457,8 @@ pub enum Error {
         /// The other errors (`suppressed`).
         suppressed: Vec<Error>,
     },
-    /// An error in the definition of a pipeline. It is rendered as `error`, with the place where it was found.
+    /// An error in the definition of a pipeline. It is rendered as `error`, with the place where it
+    /// was found.
     #[error("{error}")]
     InProcessor {
         /// What is wrong.
@@ -546,7 +554,8 @@ pub enum Error {
         /// The full message.
         reason: String,
     },
-    /// A memory limit would be exceeded (`circuit_breaking_exception`). Transient: memory is released as other requests finish.
+    /// A memory limit would be exceeded (`circuit_breaking_exception`). Transient: memory is
+    /// released as other requests finish.
     #[error("{reason}")]
     CircuitBreaking {
         /// The full message.

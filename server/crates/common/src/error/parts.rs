@@ -28,9 +28,19 @@ pub struct LedBy {
 }
 
 impl LedBy {
-    /// Returns what the reason of a refusal ends with. Outside a group that is nothing, so that the reason is OpenSearch's.
+    /// Returns what the reason of a refusal ends with. Outside a group that is nothing, so that the
+    /// reason is OpenSearch's.
     pub fn note(&self) -> String {
-        self.group.as_ref().map(|group| format!(" ({} is led by cluster [{}])", named_group(group), self.cluster)).unwrap_or_default()
+        self.group
+            .as_ref()
+            .map(|group| {
+                format!(
+                    " ({} is led by cluster [{}])",
+                    named_group(group),
+                    self.cluster
+                )
+            })
+            .unwrap_or_default()
     }
 }
 
@@ -56,8 +66,17 @@ pub(super) fn validation_reason(reasons: &[String]) -> String {
 }
 
 pub(super) fn block_reason(index: Option<&str>, blocks: &[BlockReason]) -> String {
-    let listed = blocks.iter().map(|b| format!("[{}/{}/{}];", b.status_name, b.id, b.description));
-    let list: String = listed.chain(blocks.iter().filter_map(|block| block.leader.as_ref()).map(LedBy::note)).collect();
+    let listed = blocks
+        .iter()
+        .map(|b| format!("[{}/{}/{}];", b.status_name, b.id, b.description));
+    let list: String = listed
+        .chain(
+            blocks
+                .iter()
+                .filter_map(|block| block.leader.as_ref())
+                .map(LedBy::note),
+        )
+        .collect();
     match index {
         Some(index) => format!("index [{index}] blocked by: {list}"),
         None => format!("blocked by: {list}"),

@@ -3,10 +3,13 @@
 use super::{Error, FILE_HANGS, NOTHING_WRITTEN};
 use serde::{Deserialize, Serialize};
 
-// The derived code is large. Going through `Value` compiles it once, here, instead of for every serializer in every crate.
+// The derived code is large. Going through `Value` compiles it once, here, instead of for every
+// serializer in every crate.
 impl Serialize for Error {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        to_value(self).map_err(serde::ser::Error::custom)?.serialize(serializer)
+        to_value(self)
+            .map_err(serde::ser::Error::custom)?
+            .serialize(serializer)
     }
 }
 
@@ -20,7 +23,9 @@ impl<'de> Deserialize<'de> for Error {
 pub(super) fn to_value(error: &Error) -> serde_json::Result<serde_json::Value> {
     // Release 0.13 sends and expects these two in the form of other variants.
     match error {
-        Error::NothingWritten { .. } => to_value(&Error::UnavailableShards { reason: error.to_string() }),
+        Error::NothingWritten { .. } => to_value(&Error::UnavailableShards {
+            reason: error.to_string(),
+        }),
         Error::FileHangs { reason } => to_value(&Error::named(FILE_HANGS, error.status(), reason)),
         _ => Error::serialize(error, serde_json::value::Serializer),
     }
@@ -33,7 +38,9 @@ pub(super) fn from_value(value: &serde_json::Value) -> serde_json::Result<Error>
     if let Error::UnavailableShards { reason } = &error
         && let Some(reason) = reason.strip_suffix(NOTHING_WRITTEN)
     {
-        return Ok(Error::NothingWritten { reason: reason.to_owned() });
+        return Ok(Error::NothingWritten {
+            reason: reason.to_owned(),
+        });
     }
     match error {
         Error::Named { name, reason, .. } if name == FILE_HANGS => Ok(Error::FileHangs { reason }),

@@ -4,7 +4,8 @@ use super::tree::location;
 use crate::error::{Error, Result};
 use bytes::Bytes;
 
-/// Replaces comments with spaces, so that errors still report the line and column in the original text.
+/// Replaces comments with spaces, so that errors still report the line and column in the original
+/// text.
 ///
 /// # Errors
 /// A comment that is not closed.
@@ -24,10 +25,19 @@ pub fn without_comments(text: Bytes) -> Result<Bytes> {
             [b'\\', ..] if in_string => 2,
             [b'/', b'/' | b'*', ..] if !in_string => {
                 let length = comment_length(rest).ok_or_else(|| Error::JsonEof {
-                    reason: format!("Unexpected end-of-input in a comment\n at {}", location(&text, text.len())),
+                    reason: format!(
+                        "Unexpected end-of-input in a comment\n at {}",
+                        location(&text, text.len())
+                    ),
                 })?;
-                let comment = blanked.get_or_insert_with(|| text.to_vec()).iter_mut().skip(at).take(length);
-                comment.filter(|byte| **byte != b'\n').for_each(|byte| *byte = b' ');
+                let comment = blanked
+                    .get_or_insert_with(|| text.to_vec())
+                    .iter_mut()
+                    .skip(at)
+                    .take(length);
+                comment
+                    .filter(|byte| **byte != b'\n')
+                    .for_each(|byte| *byte = b' ');
                 length
             }
             _ => 1,
@@ -53,11 +63,17 @@ mod tests {
         for (text, expected) in [
             ("1// \"a\r\n2//", "1     \r\n2  "),
             ("1/*/\n*/2/**/", "1   \n  2    "),
-            (r#"["a\"//", "\\"/**/, "/*"]"#, r#"["a\"//", "\\"    , "/*"]"#),
+            (
+                r#"["a\"//", "\\"/**/, "/*"]"#,
+                r#"["a\"//", "\\"    , "/*"]"#,
+            ),
             ("1 / \"\\", "1 / \"\\"),
         ] {
             assert_eq!(without_comments(text.into()).unwrap(), expected);
         }
-        assert!(matches!(without_comments("{} /*/".into()), Err(Error::JsonEof { .. })));
+        assert!(matches!(
+            without_comments("{} /*/".into()),
+            Err(Error::JsonEof { .. })
+        ));
     }
 }

@@ -3,7 +3,8 @@
 use crate::budget;
 use std::io::{self, Write};
 
-/// The least that the buffer grows by, and the most unless one write is larger. The budget is checked at each step.
+/// The least that the buffer grows by, and the most unless one write is larger. The budget is
+/// checked at each step.
 const STEP_BYTES: (usize, usize) = (128, 16 << 20);
 /// A smaller buffer grows unchecked, so that writing a short message cannot be stopped.
 const CHECKED_FROM_BYTES: usize = 64 << 10;
@@ -16,7 +17,12 @@ impl Output {
     #[cold]
     fn grow(&mut self, more: usize) {
         // Small blocks are copied when they grow, so they double.
-        self.0.reserve_exact(self.0.len().clamp(STEP_BYTES.0, STEP_BYTES.1).saturating_add(more));
+        self.0.reserve_exact(
+            self.0
+                .len()
+                .clamp(STEP_BYTES.0, STEP_BYTES.1)
+                .saturating_add(more),
+        );
         if self.0.capacity() >= CHECKED_FROM_BYTES {
             budget::checkpoint();
         }

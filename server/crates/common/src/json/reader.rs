@@ -13,7 +13,8 @@ const LINEAR_KEYS_MAX: usize = 24;
 /// The capacity with which that set begins. Growing it hashes all keys again.
 const HASHED_KEYS_EXPECTED: usize = 112;
 
-/// The outermost object begins with room for one key in this many bytes of input, up to `ROOT_KEYS_EXPECTED`.
+/// The outermost object begins with room for one key in this many bytes of input, up to
+/// `ROOT_KEYS_EXPECTED`.
 const BYTES_PER_ROOT_KEY: usize = 32;
 const ROOT_KEYS_EXPECTED: usize = 16;
 
@@ -27,8 +28,9 @@ pub fn parse(source: &[u8]) -> Result<Node<'_>> {
     reader.value(&mut Vec::new())
 }
 
-/// Parses the first value and the one after it, if any, up to the first syntax error. The error is stored in the tree as
-/// [`NodeValue::Broken`] at its position, so a caller that walks the tree reports earlier errors first.
+/// Parses the first value and the one after it, if any, up to the first syntax error. The error is
+/// stored in the tree as [`NodeValue::Broken`] at its position, so a caller that walks the tree
+/// reports earlier errors first.
 pub fn parse_partial(source: &[u8]) -> (Node<'_>, Option<Node<'_>>) {
     let mut reader = match utf8(source) {
         Ok(text) => Reader::new(text),
@@ -37,11 +39,16 @@ pub fn parse_partial(source: &[u8]) -> (Node<'_>, Option<Node<'_>>) {
     reader.skip_blanks();
     let root = reader.open_value();
     // Nothing is parsed after a syntax error.
-    let extra = if reader.broken.is_some() { None } else { reader.after(&root) };
+    let extra = if reader.broken.is_some() {
+        None
+    } else {
+        reader.after(&root)
+    };
     (root, extra)
 }
 
-/// Parses a document up to the first syntax error, and returns the tree and that error. Trailing content is an error too.
+/// Parses a document up to the first syntax error, and returns the tree and that error. Trailing
+/// content is an error too.
 pub fn parse_with_breaks(source: &[u8]) -> (Node<'_>, Option<Error>) {
     let mut reader = match utf8(source) {
         Ok(text) => Reader::new(text),
@@ -54,15 +61,22 @@ pub fn parse_with_breaks(source: &[u8]) -> (Node<'_>, Option<Error>) {
     }
     let error = reader.after(&root).map(|extra| match extra.unbroken() {
         // A valid trailing token is "extra data"; an invalid one reports its own error.
-        Ok(extra) => Error::illegal_argument(format!("Malformed content, found extra data after parsing: {}", extra.token_name())),
+        Ok(extra) => Error::illegal_argument(format!(
+            "Malformed content, found extra data after parsing: {}",
+            extra.token_name()
+        )),
         Err(error) => error,
     });
     (root, error)
 }
 
 fn utf8(source: &[u8]) -> Result<&str> {
-    std::str::from_utf8(source)
-        .map_err(|error| Error::JsonParse { reason: format!("Invalid UTF-8 byte\n at {}", location(source, error.valid_up_to() + 1)) })
+    std::str::from_utf8(source).map_err(|error| Error::JsonParse {
+        reason: format!(
+            "Invalid UTF-8 byte\n at {}",
+            location(source, error.valid_up_to() + 1)
+        ),
+    })
 }
 
 struct Reader<'a> {
@@ -101,7 +115,14 @@ struct OpenObject<'a> {
 
 impl<'a> Node<'a> {
     fn broken(error: Error, location: Location) -> Self {
-        Node { value: NodeValue::Broken(Box::new(error)), start: 0, end: 0, location, close: location, key_location: location }
+        Node {
+            value: NodeValue::Broken(Box::new(error)),
+            start: 0,
+            end: 0,
+            location,
+            close: location,
+            key_location: location,
+        }
     }
 }
 
@@ -116,15 +137,32 @@ impl<'a> Open<'a> {
     fn done(self, close: Location) -> Node<'a> {
         let (value, start, location) = match self {
             Open::Array(array) => (NodeValue::Array(array.items), array.start, array.location),
-            Open::Object(object) => (NodeValue::Object(object.fields), object.start, object.location),
+            Open::Object(object) => (
+                NodeValue::Object(object.fields),
+                object.start,
+                object.location,
+            ),
         };
-        Node { value, start, end: start + 1, location, close, key_location: location }
+        Node {
+            value,
+            start,
+            end: start + 1,
+            location,
+            close,
+            key_location: location,
+        }
     }
 }
 
 impl<'a> OpenObject<'a> {
     fn add(&mut self, node: Node<'a>) {
-        self.fields.push((std::mem::take(&mut self.key), Node { key_location: self.key_location, ..node }));
+        self.fields.push((
+            std::mem::take(&mut self.key),
+            Node {
+                key_location: self.key_location,
+                ..node
+            },
+        ));
     }
 
     fn key_was_seen(&mut self) -> bool {
@@ -134,7 +172,8 @@ impl<'a> OpenObject<'a> {
         budget::tick();
         if self.seen.is_empty() {
             self.seen.reserve(HASHED_KEYS_EXPECTED);
-            self.seen.extend(self.fields.iter().map(|(known, _)| known.clone()));
+            self.seen
+                .extend(self.fields.iter().map(|(known, _)| known.clone()));
         }
         !self.seen.insert(self.key.clone())
     }
@@ -142,7 +181,14 @@ impl<'a> OpenObject<'a> {
 
 impl<'a> Reader<'a> {
     fn new(text: &'a str) -> Self {
-        Reader { text, bytes: text.as_bytes(), at: 0, line: 1, line_start: 0, broken: None }
+        Reader {
+            text,
+            bytes: text.as_bytes(),
+            at: 0,
+            line: 1,
+            line_start: 0,
+            broken: None,
+        }
     }
 
     fn skip_blanks(&mut self) {
@@ -158,7 +204,10 @@ impl<'a> Reader<'a> {
 
     /// Returns the line and column of the next byte.
     fn location(&self) -> Location {
-        (self.line, u32::try_from(self.at - self.line_start + 1).unwrap_or(u32::MAX))
+        (
+            self.line,
+            u32::try_from(self.at - self.line_start + 1).unwrap_or(u32::MAX),
+        )
     }
 
     /// Parses the content after the root value, if any.
@@ -169,9 +218,14 @@ impl<'a> Reader<'a> {
             return Some(self.open_value());
         }
         let (line, _) = line_column(self.bytes, root.start);
-        let root = format!("[Source: REDACTED (`StreamReadFeature.INCLUDE_SOURCE_IN_LOCATION` disabled); line: {line}]");
+        let root = format!(
+            "[Source: REDACTED (`StreamReadFeature.INCLUDE_SOURCE_IN_LOCATION` disabled); line: {line}]"
+        );
         let other = if byte == b'}' { ']' } else { '}' };
-        let what = format!("Unexpected close marker '{}': expected '{other}' (for root starting at {root})", byte as char);
+        let what = format!(
+            "Unexpected close marker '{}': expected '{other}' (for root starting at {root})",
+            byte as char
+        );
         Some(Node::broken(self.failure(&what, self.at), self.location()))
     }
 
@@ -194,7 +248,9 @@ impl<'a> Reader<'a> {
     }
 
     fn failure(&self, what: &str, at: usize) -> Error {
-        Error::JsonParse { reason: format!("{what}\n at {}", location(self.bytes, at)) }
+        Error::JsonParse {
+            reason: format!("{what}\n at {}", location(self.bytes, at)),
+        }
     }
 
     fn fail<T>(&self, what: &str, at: usize) -> Result<T> {
@@ -202,37 +258,71 @@ impl<'a> Reader<'a> {
     }
 
     fn unexpected<T>(&self, expected: &str) -> Result<T> {
-        match self.text.get(self.at..).and_then(|rest| rest.chars().next()) {
-            Some(found) => self.fail(&format!("Unexpected character ('{found}' (code {})): {expected}", found as u32), self.at),
+        match self
+            .text
+            .get(self.at..)
+            .and_then(|rest| rest.chars().next())
+        {
+            Some(found) => self.fail(
+                &format!(
+                    "Unexpected character ('{found}' (code {})): {expected}",
+                    found as u32
+                ),
+                self.at,
+            ),
             None => self.end_of_input(expected),
         }
     }
 
     fn end_of_input<T>(&self, expected: &str) -> Result<T> {
-        let reason = format!("Unexpected end-of-input: {expected}\n at {}", location(self.bytes, self.bytes.len()));
+        let reason = format!(
+            "Unexpected end-of-input: {expected}\n at {}",
+            location(self.bytes, self.bytes.len())
+        );
         Err(Error::JsonEof { reason })
     }
 
     /// Returns the error for a malformed number.
     fn bad_number<T>(&self, why: &str) -> Result<T> {
-        match self.text.get(self.at..).and_then(|rest| rest.chars().next()) {
-            Some(found) => self.fail(&format!("Unexpected character ('{found}' (code {})) in numeric value: {why}", found as u32), self.at),
+        match self
+            .text
+            .get(self.at..)
+            .and_then(|rest| rest.chars().next())
+        {
+            Some(found) => self.fail(
+                &format!(
+                    "Unexpected character ('{found}' (code {})) in numeric value: {why}",
+                    found as u32
+                ),
+                self.at,
+            ),
             None => self.end_of_input(why),
         }
     }
 
-    /// Returns the error for input that ends between entries. Jackson reports a syntax error after a comma, and EOF elsewhere.
+    /// Returns the error for input that ends between entries. Jackson reports a syntax error after
+    /// a comma, and EOF elsewhere.
     fn ends_within<T>(&self, what: &str, after_comma: bool) -> Result<T> {
-        let reason = format!("Unexpected end-of-input within/between {what} entries\n at {}", location(self.bytes, self.bytes.len()));
-        Err(if after_comma { Error::JsonParse { reason } } else { Error::JsonEof { reason } })
+        let reason = format!(
+            "Unexpected end-of-input within/between {what} entries\n at {}",
+            location(self.bytes, self.bytes.len())
+        );
+        Err(if after_comma {
+            Error::JsonParse { reason }
+        } else {
+            Error::JsonEof { reason }
+        })
     }
 
     fn unclosed<T>(&self, what: &str, start: usize) -> Result<T> {
-        self.end_of_input(&format!("expected close marker for {what} (start marker at {})", location(self.bytes, start)))
+        self.end_of_input(&format!(
+            "expected close marker for {what} (start marker at {})",
+            location(self.bytes, start)
+        ))
     }
 
-    /// Parses one value. Unclosed objects and arrays go on the explicit stack `open`, so depth costs no call frames. After an error, `open`
-    /// holds the partial result.
+    /// Parses one value. Unclosed objects and arrays go on the explicit stack `open`, so depth
+    /// costs no call frames. After an error, `open` holds the partial result.
     fn value(&mut self, open: &mut Vec<Open<'a>>) -> Result<Node<'a>> {
         'value: loop {
             let start = self.at;
@@ -241,13 +331,21 @@ impl<'a> Reader<'a> {
                 Some(b'{') => {
                     self.enter(open.len())?;
                     let key = Cow::Borrowed("");
-                    let mut object =
-                        OpenObject { start, location, fields: Vec::new(), key, key_location: location, seen: HashSet::default() };
+                    let mut object = OpenObject {
+                        start,
+                        location,
+                        fields: Vec::new(),
+                        key,
+                        key_location: location,
+                        seen: HashSet::default(),
+                    };
                     match self.closes(b'}') {
                         Some(close) => Open::Object(object).done(close),
                         None => {
                             if open.is_empty() {
-                                object.fields.reserve((self.bytes.len() / BYTES_PER_ROOT_KEY).min(ROOT_KEYS_EXPECTED));
+                                object.fields.reserve(
+                                    (self.bytes.len() / BYTES_PER_ROOT_KEY).min(ROOT_KEYS_EXPECTED),
+                                );
                             }
                             let key = self.key(&mut object);
                             open.push(Open::Object(object));
@@ -258,7 +356,11 @@ impl<'a> Reader<'a> {
                 }
                 Some(b'[') => {
                     self.enter(open.len())?;
-                    let array = Open::Array(OpenArray { start, location, items: Vec::new() });
+                    let array = Open::Array(OpenArray {
+                        start,
+                        location,
+                        items: Vec::new(),
+                    });
                     match self.closes(b']') {
                         Some(close) => array.done(close),
                         None => {
@@ -274,7 +376,9 @@ impl<'a> Reader<'a> {
             };
             // A complete value may also complete its enclosing containers.
             loop {
-                let Some(outer) = open.last_mut() else { return Ok(node) };
+                let Some(outer) = open.last_mut() else {
+                    return Ok(node);
+                };
                 outer.add(node);
                 if let Open::Array(array) = &mut *outer {
                     self.further_numbers(&mut array.items)?;
@@ -299,16 +403,23 @@ impl<'a> Reader<'a> {
                     (Open::Array(_), Some(b']')) | (Open::Object(_), Some(b'}')) => self.at += 1,
                     (Open::Array(array), None) => return self.unclosed("Array", array.start),
                     (Open::Object(object), None) => return self.unclosed("Object", object.start),
-                    (Open::Array(_), Some(_)) => return self.unexpected("was expecting comma to separate Array entries"),
-                    (Open::Object(_), Some(_)) => return self.unexpected("was expecting comma to separate Object entries"),
+                    (Open::Array(_), Some(_)) => {
+                        return self.unexpected("was expecting comma to separate Array entries");
+                    }
+                    (Open::Object(_), Some(_)) => {
+                        return self.unexpected("was expecting comma to separate Object entries");
+                    }
                 }
-                let Some(done) = open.pop() else { return self.unexpected("expected a value") };
+                let Some(done) = open.pop() else {
+                    return self.unexpected("expected a value");
+                };
                 node = done.done(close);
             }
         }
     }
 
-    /// Parses the numbers that follow an item of an array on the same line. It is a shortcut for vectors, which have hundreds.
+    /// Parses the numbers that follow an item of an array on the same line. It is a shortcut for
+    /// vectors, which have hundreds.
     fn further_numbers(&mut self, items: &mut Vec<Node<'a>>) -> Result<()> {
         loop {
             let start = match self.bytes.get(self.at..) {
@@ -323,7 +434,14 @@ impl<'a> Reader<'a> {
             self.at = start;
             let location = self.location();
             let value = NodeValue::Number(self.number()?);
-            items.push(Node { value, start, end: self.at, location, close: location, key_location: location });
+            items.push(Node {
+                value,
+                start,
+                end: self.at,
+                location,
+                close: location,
+                key_location: location,
+            });
         }
     }
 
@@ -340,7 +458,11 @@ impl<'a> Reader<'a> {
     fn enter(&mut self, depth: usize) -> Result<()> {
         budget::tick();
         self.at += 1;
-        if depth < DEPTH_MAX { Ok(()) } else { Err(too_deep(depth + 1)) }
+        if depth < DEPTH_MAX {
+            Ok(())
+        } else {
+            Err(too_deep(depth + 1))
+        }
     }
 
     fn scalar(&mut self) -> Result<Node<'a>> {
@@ -357,7 +479,14 @@ impl<'a> Reader<'a> {
             }
             _ => return self.unexpected("expected a valid value (JSON String, Number, Array, Object or token 'null', 'true' or 'false')"),
         };
-        Ok(Node { value, start, end: self.at, location, close: location, key_location: location })
+        Ok(Node {
+            value,
+            start,
+            end: self.at,
+            location,
+            close: location,
+            key_location: location,
+        })
     }
 
     /// Parses the next key and its colon.
@@ -378,7 +507,9 @@ impl<'a> Reader<'a> {
         match self.bytes.get(self.at) {
             Some(b':') => self.at += 1,
             None => return self.ends_within("Object", false),
-            Some(_) => return self.unexpected("was expecting a colon to separate field name and value"),
+            Some(_) => {
+                return self.unexpected("was expecting a colon to separate field name and value");
+            }
         }
         self.skip_blanks();
         if self.at >= self.bytes.len() {
@@ -418,16 +549,23 @@ impl<'a> Reader<'a> {
     fn plain_run(&mut self) -> &'a str {
         let start = self.at;
         let rest = self.bytes.get(self.at..).unwrap_or_default();
-        let run = rest.get(..memchr::memchr2(b'"', b'\\', rest).unwrap_or(rest.len())).unwrap_or_default();
+        let run = rest
+            .get(..memchr::memchr2(b'"', b'\\', rest).unwrap_or(rest.len()))
+            .unwrap_or_default();
         // Control characters are rare, so a full scan without an early exit is faster.
         let has_control = run.iter().fold(u8::MAX, |lowest, byte| lowest.min(*byte)) < b' ';
-        let control = has_control.then(|| run.iter().position(|byte| *byte < b' ')).flatten();
+        let control = has_control
+            .then(|| run.iter().position(|byte| *byte < b' '))
+            .flatten();
         self.at += control.unwrap_or(run.len());
         self.text.get(start..self.at).unwrap_or_default()
     }
 
     fn unclosed_string<T>(&self) -> Result<T> {
-        let reason = format!("Unexpected end-of-input in VALUE_STRING\n at {}", location(self.bytes, self.bytes.len()));
+        let reason = format!(
+            "Unexpected end-of-input in VALUE_STRING\n at {}",
+            location(self.bytes, self.bytes.len())
+        );
         Err(Error::JsonEof { reason })
     }
 
@@ -454,7 +592,9 @@ impl<'a> Reader<'a> {
             Some(b't') => '\t',
             Some(b'u') => {
                 let high = self.hex()?;
-                if (0xD800..0xDC00).contains(&high) && self.bytes.get(self.at..self.at + 2) == Some(b"\\u") {
+                if (0xD800..0xDC00).contains(&high)
+                    && self.bytes.get(self.at..self.at + 2) == Some(b"\\u")
+                {
                     let back = self.at;
                     self.at += 2;
                     let low = self.hex()?;
@@ -468,21 +608,36 @@ impl<'a> Reader<'a> {
                 char::from_u32(high).unwrap_or(char::REPLACEMENT_CHARACTER)
             }
             Some(found) => {
-                return self.fail(&format!("Unrecognized character escape '{}' (code {found})", found as char), self.at - 1);
+                return self.fail(
+                    &format!(
+                        "Unrecognized character escape '{}' (code {found})",
+                        found as char
+                    ),
+                    self.at - 1,
+                );
             }
             None => return self.end_of_input("in character escape sequence"),
         })
     }
 
     fn hex(&mut self) -> Result<u32> {
-        let digits = self.text.get(self.at..self.at + 4).filter(|text| text.bytes().all(|byte| byte.is_ascii_hexdigit()));
+        let digits = self
+            .text
+            .get(self.at..self.at + 4)
+            .filter(|text| text.bytes().all(|byte| byte.is_ascii_hexdigit()));
         match digits.and_then(|text| u32::from_str_radix(text, 16).ok()) {
             Some(code) => {
                 self.at += 4;
                 Ok(code)
             }
             None => {
-                self.at += self.bytes.get(self.at..).unwrap_or_default().iter().take_while(|byte| byte.is_ascii_hexdigit()).count();
+                self.at += self
+                    .bytes
+                    .get(self.at..)
+                    .unwrap_or_default()
+                    .iter()
+                    .take_while(|byte| byte.is_ascii_hexdigit())
+                    .count();
                 self.unexpected("expected a hex-digit for character escape sequence")
             }
         }
@@ -494,8 +649,10 @@ impl<'a> Reader<'a> {
         // Eight bytes at a time, because a vector has hundreds of long numbers.
         while let Some(bytes) = self.bytes.get(self.at..).and_then(<[u8]>::first_chunk::<8>) {
             let values = u64::from_le_bytes(*bytes) ^ 0x3030_3030_3030_3030;
-            // The high bit of each byte above 9. A carry reaches only the bytes after the first of those.
-            let others = (values.wrapping_add(0x7676_7676_7676_7676) | values) & 0x8080_8080_8080_8080;
+            // The high bit of each byte above 9. A carry reaches only the bytes after the first of
+            // those.
+            let others =
+                (values.wrapping_add(0x7676_7676_7676_7676) | values) & 0x8080_8080_8080_8080;
             self.at += others.trailing_zeros() as usize / 8;
             if others != 0 {
                 return self.at - start;
@@ -515,10 +672,14 @@ impl<'a> Reader<'a> {
         let first = self.bytes.get(self.at).copied();
         let count = self.digits();
         if count == 0 {
-            return self.bad_number("expected digit (0-9) to follow minus sign, for valid numeric value");
+            return self
+                .bad_number("expected digit (0-9) to follow minus sign, for valid numeric value");
         }
         if first == Some(b'0') && count > 1 {
-            return self.fail("Invalid numeric value: Leading zeroes not allowed", self.at - count + 1);
+            return self.fail(
+                "Invalid numeric value: Leading zeroes not allowed",
+                self.at - count + 1,
+            );
         }
         if self.bytes.get(self.at) == Some(&b'.') {
             self.at += 1;
@@ -545,7 +706,11 @@ impl<'a> Reader<'a> {
 
     fn word(&mut self) -> Result<NodeValue<'a>> {
         let start = self.at;
-        while self.bytes.get(self.at).is_some_and(|byte| byte.is_ascii_alphanumeric() || *byte == b'_') {
+        while self
+            .bytes
+            .get(self.at)
+            .is_some_and(|byte| byte.is_ascii_alphanumeric() || *byte == b'_')
+        {
             self.at += 1;
         }
         match self.text.get(start..self.at).unwrap_or_default() {

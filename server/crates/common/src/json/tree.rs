@@ -1,7 +1,7 @@
 //! A JSON tree that keeps the location of each value and the original text of each number.
 //!
-//! serde's `Value` loses both, and responses depend on them: errors give line and column, a keyword keeps `1.0` as sent, and duplicate keys
-//! are rejected.
+//! serde's `Value` loses both, and responses depend on them: errors give line and column, a keyword
+//! keeps `1.0` as sent, and duplicate keys are rejected.
 
 use crate::budget;
 use crate::error::{Error, Result};
@@ -67,7 +67,8 @@ impl Node<'_> {
         }
     }
 
-    /// Returns the token name used by OpenSearch's request parsers, which have one boolean and one number token.
+    /// Returns the token name used by OpenSearch's request parsers, which have one boolean and one
+    /// number token.
     pub fn kind_name(&self) -> &'static str {
         match &self.value {
             NodeValue::Bool(_) => "VALUE_BOOLEAN",
@@ -106,25 +107,45 @@ impl Node<'_> {
 
     /// Iterates over an object's fields, yielding `Err` at a syntax error. Empty for other values.
     pub fn fields(&self) -> impl Iterator<Item = Result<(&str, &Node<'_>)>> {
-        let fields: &[_] = if let NodeValue::Object(fields) = &self.value { fields } else { &[] };
-        fields.iter().inspect(|_| budget::tick()).map(|(key, node)| node.unbroken().map(|node| (&**key, node)))
+        let fields: &[_] = if let NodeValue::Object(fields) = &self.value {
+            fields
+        } else {
+            &[]
+        };
+        fields
+            .iter()
+            .inspect(|_| budget::tick())
+            .map(|(key, node)| node.unbroken().map(|node| (&**key, node)))
     }
 
     /// The value of an object's field.
     pub fn get(&self, key: &str) -> Option<&Self> {
-        let NodeValue::Object(fields) = &self.value else { return None };
-        fields.iter().find(|(name, _)| name == key).map(|(_, value)| value)
+        let NodeValue::Object(fields) = &self.value else {
+            return None;
+        };
+        fields
+            .iter()
+            .find(|(name, _)| name == key)
+            .map(|(_, value)| value)
     }
 
     /// Iterates over an array's items, yielding `Err` at a syntax error. Empty for other values.
     pub fn items(&self) -> impl Iterator<Item = Result<&Node<'_>>> {
-        let items: &[_] = if let NodeValue::Array(items) = &self.value { items } else { &[] };
+        let items: &[_] = if let NodeValue::Array(items) = &self.value {
+            items
+        } else {
+            &[]
+        };
         items.iter().inspect(|_| budget::tick()).map(Node::unbroken)
     }
 
     /// Returns the node, or its syntax error if it is `Broken`.
     pub(super) fn unbroken(&self) -> Result<&Self> {
-        if let NodeValue::Broken(error) = &self.value { Err((**error).clone()) } else { Ok(self) }
+        if let NodeValue::Broken(error) = &self.value {
+            Err((**error).clone())
+        } else {
+            Ok(self)
+        }
     }
 
     /// Returns the value as a boolean. Also accepts the strings `"true"` and `"false"`.
@@ -137,18 +158,23 @@ impl Node<'_> {
             NodeValue::Text(text) => match text.as_ref() {
                 "true" => Ok(true),
                 "false" => Ok(false),
-                text => Err(Error::illegal_argument(format!("Failed to parse value [{text}] as only [true] or [false] are allowed."))),
+                text => Err(Error::illegal_argument(format!(
+                    "Failed to parse value [{text}] as only [true] or [false] are allowed."
+                ))),
             },
             _ => {
                 let token = self.token_name();
                 let (line, column) = self.after();
                 let location = location_text(line, column);
-                Err(Error::JsonParse { reason: format!("Current token ({token}) not of boolean type\n at {location}") })
+                Err(Error::JsonParse {
+                    reason: format!("Current token ({token}) not of boolean type\n at {location}"),
+                })
             }
         }
     }
 
-    /// Returns the location after the value. For objects and arrays, the location after the opening bracket.
+    /// Returns the location after the value. For objects and arrays, the location after the opening
+    /// bracket.
     pub fn after(&self) -> Location {
         let length = u32::try_from(self.end.saturating_sub(self.start)).unwrap_or(u32::MAX);
         (self.location.0, self.location.1.saturating_add(length))
@@ -180,7 +206,11 @@ impl Node<'_> {
                 NodeValue::Object(fields) => match fields.split_first() {
                     None => Value::Object(Map::new()),
                     Some(((key, first), rest)) => {
-                        open.push(Building::Object(Map::with_capacity(fields.len()), key, rest));
+                        open.push(Building::Object(
+                            Map::with_capacity(fields.len()),
+                            key,
+                            rest,
+                        ));
                         node = first;
                         continue;
                     }
@@ -256,7 +286,8 @@ enum Building<'n, 'a> {
     Object(Map<String, Value>, &'n str, &'n [(Cow<'a, str>, Node<'a>)]),
 }
 
-/// Converts a number. Integers beyond 64 bits and values beyond `f64` become strings, which are accepted as numbers anyway.
+/// Converts a number. Integers beyond 64 bits and values beyond `f64` become strings, which are
+/// accepted as numbers anyway.
 fn number_value(text: &str) -> Value {
     // The standard library is faster than serde with long fractions.
     if !is_whole(text)
@@ -277,7 +308,11 @@ pub fn is_whole(text: &str) -> bool {
 
 /// A JSON number as `Double.toString` or `BigInteger.toString` prints it.
 fn java_number(text: &str) -> String {
-    if is_whole(text) { text.to_owned() } else { text.parse().map_or_else(|_| text.to_owned(), java_double) }
+    if is_whole(text) {
+        text.to_owned()
+    } else {
+        text.parse().map_or_else(|_| text.to_owned(), java_double)
+    }
 }
 
 /// A double as Java prints it: `5.5`, `1.0E30`, `Infinity`.
@@ -291,10 +326,16 @@ pub fn java_double(value: f64) -> String {
     let size = value.abs();
     if size == 0.0 || (1e-3..1e7).contains(&size) {
         let text = format!("{value}");
-        let Some((_, decimals)) = text.split_once('.') else { return format!("{text}.0") };
+        let Some((_, decimals)) = text.split_once('.') else {
+            return format!("{text}.0");
+        };
         // On a tie, Java rounds the last digit to even, as Rust's formatting with a precision does.
         let even = format!("{value:.*}", decimals.len());
-        return if even.parse() == Ok(value) { even } else { text };
+        return if even.parse() == Ok(value) {
+            even
+        } else {
+            text
+        };
     }
     let text = format!("{value:e}");
     match text.split_once('e') {
@@ -304,7 +345,8 @@ pub fn java_double(value: f64) -> String {
     }
 }
 
-/// Parses a text as `Double.parseDouble` does, which accepts surrounding whitespace, `5f`, `1d`, `0x1p3`, `NaN` and `Infinity`.
+/// Parses a text as `Double.parseDouble` does, which accepts surrounding whitespace, `5f`, `1d`,
+/// `0x1p3`, `NaN` and `Infinity`.
 pub fn java_parse_double(text: &str) -> Option<f64> {
     let text = text.trim_matches(|letter: char| letter <= ' ');
     let (sign, digits) = match text.as_bytes().first() {
@@ -317,19 +359,29 @@ pub fn java_parse_double(text: &str) -> Option<f64> {
         "Infinity" => return Some(sign * f64::INFINITY),
         _ => {}
     }
-    if let Some(hex) = digits.strip_prefix("0x").or_else(|| digits.strip_prefix("0X")) {
+    if let Some(hex) = digits
+        .strip_prefix("0x")
+        .or_else(|| digits.strip_prefix("0X"))
+    {
         let (mantissa, exponent) = hex.split_once(['p', 'P'])?;
         let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
         let mut value = 0.0;
         for digit in whole.chars().chain(fraction.chars()) {
             value = value * 16.0 + f64::from(digit.to_digit(16)?);
         }
-        let shift = exponent.parse::<i32>().ok()?.checked_sub(4 * i32::try_from(fraction.len()).ok()?)?;
+        let shift = exponent
+            .parse::<i32>()
+            .ok()?
+            .checked_sub(4 * i32::try_from(fraction.len()).ok()?)?;
         return (!mantissa.is_empty()).then_some(sign * value * f64::from(shift).exp2());
     }
     let digits = digits.strip_suffix(['f', 'F', 'd', 'D']).unwrap_or(digits);
     // Rust accepts spellings that Java rejects, such as `inf`.
-    if !digits.bytes().next().is_some_and(|byte| byte.is_ascii_digit() || byte == b'.') {
+    if !digits
+        .bytes()
+        .next()
+        .is_some_and(|byte| byte.is_ascii_digit() || byte == b'.')
+    {
         return None;
     }
     digits.parse::<f64>().ok().map(|value| sign * value)
@@ -343,14 +395,21 @@ pub fn location(source: &[u8], at: usize) -> String {
 
 /// Like [`location`], for a line and a column.
 pub fn location_text(line: impl std::fmt::Display, column: impl std::fmt::Display) -> String {
-    format!("[Source: REDACTED (`StreamReadFeature.INCLUDE_SOURCE_IN_LOCATION` disabled); line: {line}, column: {column}]")
+    format!(
+        "[Source: REDACTED (`StreamReadFeature.INCLUDE_SOURCE_IN_LOCATION` disabled); line: {line}, column: {column}]"
+    )
 }
 
 /// Line and column of a byte, from 1.
 pub fn line_column(source: &[u8], at: usize) -> (usize, usize) {
     let before = source.get(..at).unwrap_or(source);
     let line = before.iter().filter(|&&byte| byte == b'\n').count() + 1;
-    let column = before.iter().rev().take_while(|&&byte| byte != b'\n').count() + 1;
+    let column = before
+        .iter()
+        .rev()
+        .take_while(|&&byte| byte != b'\n')
+        .count()
+        + 1;
     (line, column)
 }
 
@@ -360,9 +419,14 @@ mod tests {
 
     #[test]
     fn doubles_print_as_java_prints_them() {
-        for (value, text) in
-            [(5.0, "5.0"), (5.5, "5.5"), (1e30, "1.0E30"), (9.3e18, "9.3E18"), (2147483648.5, "2.1474836485E9"), (1e-4, "1.0E-4")]
-        {
+        for (value, text) in [
+            (5.0, "5.0"),
+            (5.5, "5.5"),
+            (1e30, "1.0E30"),
+            (9.3e18, "9.3E18"),
+            (2147483648.5, "2.1474836485E9"),
+            (1e-4, "1.0E-4"),
+        ] {
             assert_eq!(java_double(value), text);
         }
     }

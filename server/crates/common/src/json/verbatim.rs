@@ -1,6 +1,7 @@
 //! Serializes a tree to JSON, preserving the original text of every number.
 //!
-//! Code that rebuilds a document must use [`Node`], because `serde_json::Value` rounds numbers that do not fit in 64 bits.
+//! Code that rebuilds a document must use [`Node`], because `serde_json::Value` rounds numbers that
+//! do not fit in 64 bits.
 
 use super::Output;
 use super::tree::{Node, NodeValue};
@@ -13,7 +14,14 @@ use std::io::Write as _;
 impl<'a> From<NodeValue<'a>> for Node<'a> {
     /// Creates a node that has no location in a text.
     fn from(value: NodeValue<'a>) -> Self {
-        Node { value, start: 0, end: 0, location: (1, 1), close: (1, 1), key_location: (1, 1) }
+        Node {
+            value,
+            start: 0,
+            end: 0,
+            location: (1, 1),
+            close: (1, 1),
+            key_location: (1, 1),
+        }
     }
 }
 
@@ -65,12 +73,16 @@ impl Node<'_> {
 /// Whether a text has a character that a JSON string must escape.
 pub fn needs_escapes(text: &str) -> bool {
     // Without an early exit, the loop is vectorized.
-    text.bytes().fold(0, |found, byte| found | u8::from(byte < b' ') | u8::from(byte == b'"') | u8::from(byte == b'\\')) != 0
+    text.bytes().fold(0, |found, byte| {
+        found | u8::from(byte < b' ') | u8::from(byte == b'"') | u8::from(byte == b'\\')
+    }) != 0
 }
 
 #[inline]
 fn put(output: &mut Output, text: &str) {
-    output.write_all(text.as_bytes()).expect("writing to memory does not fail");
+    output
+        .write_all(text.as_bytes())
+        .expect("writing to memory does not fail");
 }
 
 fn put_string(output: &mut Output, text: &str) {
@@ -92,14 +104,18 @@ impl Serialize for Node<'_> {
             NodeValue::Number(text) => serialize_number(text, serializer),
             NodeValue::Text(text) => serializer.serialize_str(text),
             NodeValue::Array(items) => serializer.collect_seq(items),
-            NodeValue::Object(fields) => serializer.collect_map(fields.iter().map(|(key, value)| (key, value))),
+            NodeValue::Object(fields) => {
+                serializer.collect_map(fields.iter().map(|(key, value)| (key, value)))
+            }
             NodeValue::Broken(error) => Err(S::Error::custom(error)),
         }
     }
 }
 
 fn serialize_number<S: Serializer>(text: &str, serializer: S) -> Result<S::Ok, S::Error> {
-    serde_json::from_str::<&RawValue>(text).map_err(S::Error::custom)?.serialize(serializer)
+    serde_json::from_str::<&RawValue>(text)
+        .map_err(S::Error::custom)?
+        .serialize(serializer)
 }
 
 #[cfg(test)]
@@ -110,9 +126,19 @@ mod tests {
     fn a_tree_is_written_as_it_was_read() {
         let numbers = r#"{"a":[123456789012345678901234567890,1.10,1e2,-0,0.12345678901234567890123,1e999],"b":["\n",null,true]}"#;
         let deep = r#"{"a":"#.repeat(DEPTH_MAX) + "1" + &"}".repeat(DEPTH_MAX);
-        for text in [numbers, &deep, r#"{"a\"b":["c\\d","é/",{},[],false,1234567,12345678,123456789]}"#] {
-            assert_eq!(parse_tree(text.as_bytes()).unwrap().to_bytes().unwrap(), text);
-            assert_eq!(to_bytes(&parse_tree(text.as_bytes()).unwrap()).unwrap(), text);
+        for text in [
+            numbers,
+            &deep,
+            r#"{"a\"b":["c\\d","é/",{},[],false,1234567,12345678,123456789]}"#,
+        ] {
+            assert_eq!(
+                parse_tree(text.as_bytes()).unwrap().to_bytes().unwrap(),
+                text
+            );
+            assert_eq!(
+                to_bytes(&parse_tree(text.as_bytes()).unwrap()).unwrap(),
+                text
+            );
         }
     }
 }

@@ -1,4 +1,5 @@
-//! The log macros. They are those of `tracing`, under the targets that operators know from `logger.*` and `TANDEM_LOG`.
+//! The log macros. They are those of `tracing`, under the targets that operators know from
+//! `logger.*` and `TANDEM_LOG`.
 
 pub mod loggers;
 pub mod target;
@@ -53,4 +54,6 @@ macro_rules! __trace {
 }
 
 #[doc(inline)]
-pub use crate::{__debug as debug, __error as error, __info as info, __trace as trace, __warn as warn};
+pub use crate::{
+    __debug as debug, __error as error, __info as info, __trace as trace, __warn as warn,
+};

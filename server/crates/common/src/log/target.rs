@@ -1,6 +1,8 @@
-//! The log target of a module. Settings and log pipelines name targets, so they stay the same when code moves.
+//! The log target of a module. Settings and log pipelines name targets, so they stay the same when
+//! code moves.
 
-/// Modules with their targets. The first that is a module, or an ancestor of it, applies. Any other module is its own target.
+/// Modules with their targets. The first that is a module, or an ancestor of it, applies. Any other
+/// module is its own target.
 const TARGETS: &[(&str, &str)] = &[
     ("tandem_action::workflow", "tandem_node::ccr::workflow"),
     ("tandem_action", "tandem_node::action"),
@@ -8,32 +10,80 @@ const TARGETS: &[(&str, &str)] = &[
     ("tandem_bridge", "tandem_node::ccr::bridge"),
     ("tandem_cli", "tandem_search::cli"),
     ("tandem_config", "tandem_common::config"),
-    ("tandem_failover::group::standby", "tandem_node::ccr::standby"),
-    ("tandem_failover::group::synchronous", "tandem_node::ccr::synchronous"),
+    (
+        "tandem_failover::group::standby",
+        "tandem_node::ccr::standby",
+    ),
+    (
+        "tandem_failover::group::synchronous",
+        "tandem_node::ccr::synchronous",
+    ),
     ("tandem_failover::group::delay", "tandem_node::ccr::delay"),
-    ("tandem_failover::group::activity", "tandem_node::ccr::activity"),
-    ("tandem_failover::group::late_writes", "tandem_node::ccr::late_writes"),
-    ("tandem_failover::group::node_condition", "tandem_node::ccr::node_condition"),
-    ("tandem_failover::group::force_merge", "tandem_node::ccr::force_merge"),
-    ("tandem_failover::group::point_task", "tandem_node::ccr::groups::moment_task"),
+    (
+        "tandem_failover::group::activity",
+        "tandem_node::ccr::activity",
+    ),
+    (
+        "tandem_failover::group::late_writes",
+        "tandem_node::ccr::late_writes",
+    ),
+    (
+        "tandem_failover::group::node_condition",
+        "tandem_node::ccr::node_condition",
+    ),
+    (
+        "tandem_failover::group::force_merge",
+        "tandem_node::ccr::force_merge",
+    ),
+    (
+        "tandem_failover::group::point_task",
+        "tandem_node::ccr::groups::moment_task",
+    ),
     ("tandem_failover::group", "tandem_node::ccr::groups"),
-    ("tandem_failover::peers::allowlists", "tandem_node::ccr::allowlists"),
-    ("tandem_failover::peers::revocation", "tandem_node::ccr::revocation"),
-    ("tandem_failover::peers::split_brain", "tandem_node::ccr::two_leaders"),
-    ("tandem_failover::election::replaced_leader", "tandem_node::ccr::replaced_leader"),
-    ("tandem_failover::election::shutdown", "tandem_node::ccr::shutdown"),
+    (
+        "tandem_failover::peers::allowlists",
+        "tandem_node::ccr::allowlists",
+    ),
+    (
+        "tandem_failover::peers::revocation",
+        "tandem_node::ccr::revocation",
+    ),
+    (
+        "tandem_failover::peers::split_brain",
+        "tandem_node::ccr::two_leaders",
+    ),
+    (
+        "tandem_failover::election::replaced_leader",
+        "tandem_node::ccr::replaced_leader",
+    ),
+    (
+        "tandem_failover::election::shutdown",
+        "tandem_node::ccr::shutdown",
+    ),
     ("tandem_failover::election", "tandem_node::ccr::lead"),
-    ("tandem_failover::forwarding::consents", "tandem_node::ccr::consents"),
+    (
+        "tandem_failover::forwarding::consents",
+        "tandem_node::ccr::consents",
+    ),
     ("tandem_failover::forwarding", "tandem_node::ccr::relay"),
     ("tandem_failover::recovery", "tandem_node::ccr"),
     ("tandem_failover::observe", "tandem_node::ccr"),
     ("tandem_failover::drill", "tandem_node::ccr::rehearsal"),
     ("tandem_failover::admin", "tandem_node::ccr::group_api"),
-    ("tandem_failover::switchover", "tandem_node::ccr::operations"),
-    ("tandem_failover::pair::protect", "tandem_node::ccr::protect"),
+    (
+        "tandem_failover::switchover",
+        "tandem_node::ccr::operations",
+    ),
+    (
+        "tandem_failover::pair::protect",
+        "tandem_node::ccr::protect",
+    ),
     ("tandem_failover::pair", "tandem_node::ccr::pair_operations"),
     ("tandem_failover", "tandem_node::ccr"),
-    ("tandem_following::follower::shard_task::retries", "tandem_node::ccr::follower::shard_task"),
+    (
+        "tandem_following::follower::shard_task::retries",
+        "tandem_node::ccr::follower::shard_task",
+    ),
     ("tandem_following", "tandem_node::ccr"),
     ("tandem_index", "tandem_engine::shard"),
     ("tandem_indices", "tandem_node::indices"),
@@ -78,8 +128,13 @@ impl Target {
         let mut bytes = [0; BYTES_MAX];
         let (head, tail) = bytes.split_at_mut(first.len());
         head.copy_from_slice(first.as_bytes());
-        tail.split_at_mut(second.len()).0.copy_from_slice(second.as_bytes());
-        Self { bytes, length: first.len() + second.len() }
+        tail.split_at_mut(second.len())
+            .0
+            .copy_from_slice(second.as_bytes());
+        Self {
+            bytes,
+            length: first.len() + second.len(),
+        }
     }
 
     /// Returns the target as text.
@@ -93,8 +148,14 @@ impl Target {
 
 /// Returns the rest of `module`, if `ancestor` is that module or one above it.
 const fn below<'a>(module: &'a str, ancestor: &str) -> Option<&'a str> {
-    let Some((start, rest)) = module.split_at_checked(ancestor.len()) else { return None };
-    if start.eq_ignore_ascii_case(ancestor) && matches!(rest.as_bytes(), [] | [b':', ..]) { Some(rest) } else { None }
+    let Some((start, rest)) = module.split_at_checked(ancestor.len()) else {
+        return None;
+    };
+    if start.eq_ignore_ascii_case(ancestor) && matches!(rest.as_bytes(), [] | [b':', ..]) {
+        Some(rest)
+    } else {
+        None
+    }
 }
 
 #[cfg(test)]
@@ -104,13 +165,28 @@ mod tests {
     #[test]
     fn a_module_logs_under_the_target_that_the_manual_names() {
         for (module, target) in [
-            ("tandem_following::follower::shard_task", "tandem_node::ccr::follower::shard_task"),
-            ("tandem_failover::election::contend", "tandem_node::ccr::lead::contend"),
-            ("tandem_failover::observe::readiness", "tandem_node::ccr::readiness"),
-            ("tandem_failover::group::point_task", "tandem_node::ccr::groups::moment_task"),
+            (
+                "tandem_following::follower::shard_task",
+                "tandem_node::ccr::follower::shard_task",
+            ),
+            (
+                "tandem_failover::election::contend",
+                "tandem_node::ccr::lead::contend",
+            ),
+            (
+                "tandem_failover::observe::readiness",
+                "tandem_node::ccr::readiness",
+            ),
+            (
+                "tandem_failover::group::point_task",
+                "tandem_node::ccr::groups::moment_task",
+            ),
             ("tandem_indices", "tandem_node::indices"),
             ("tandem_index::columns", "tandem_engine::shard::columns"),
-            ("tandem_rest::framework::listen", "tandem_search::rest::listen"),
+            (
+                "tandem_rest::framework::listen",
+                "tandem_search::rest::listen",
+            ),
             ("tandem_cluster::raft", "tandem_cluster::raft"),
         ] {
             assert_eq!(Target::of(module).as_str(), target);

@@ -1,11 +1,13 @@
-//! Reads files that may be on a mount that hangs, for callers that cannot await: analysis files, dictionaries and GeoIP databases.
+//! Reads files that may be on a mount that hangs, for callers that cannot await: analysis files,
+//! dictionaries and GeoIP databases.
 //!
-//! Each file has at most one call at a time, on a thread of its own. Callers wait while that call makes progress, so a large file on a slow
-//! disk is read to its end. Once it has been silent for [`SILENCE_MAX`] they fail, and so does every later caller, at once, until the call
-//! returns. A hung file thus costs one thread, and one short wait.
+//! Each file has at most one call at a time, on a thread of its own. Callers wait while that call
+//! makes progress, so a large file on a slow disk is read to its end. Once it has been silent for
+//! [`SILENCE_MAX`] they fail, and so does every later caller, at once, until the call returns. A
+//! hung file thus costs one thread, and one short wait.
 //!
-//! Silence is counted in a caller's own short waits, and from the start of the thread, so that a busy or frozen process does not look
-//! like a hang.
+//! Silence is counted in a caller's own short waits, and from the start of the thread, so that a
+//! busy or frozen process does not look like a hang.
 
 use crate::env::clock::{self, Instant};
 use crate::env::{fs, simulation};
@@ -40,7 +42,9 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
         let file = fs::File::open_read(path)?;
         let mut bytes = Vec::new();
         let mut chunk = vec![0; CHUNK_BYTES];
-        bytes.try_reserve_exact(file.len()? as usize).map_err(io::Error::other)?;
+        bytes
+            .try_reserve_exact(file.len()? as usize)
+            .map_err(io::Error::other)?;
         loop {
             match file.read_at(&mut chunk, bytes.len() as u64)? {
                 0 => return Ok(bytes),
@@ -75,11 +79,17 @@ pub fn is_hang(error: &io::Error) -> bool {
 }
 
 fn hang(path: &Path) -> io::Error {
-    io::Error::new(io::ErrorKind::TimedOut, format!("[{}] does not answer; its mount may hang", path.display()))
+    io::Error::new(
+        io::ErrorKind::TimedOut,
+        format!("[{}] does not answer; its mount may hang", path.display()),
+    )
 }
 
 /// Runs `work` on a thread of its own. Its second argument reports progress.
-fn run<T: Send + 'static>(path: &Path, work: impl FnOnce(&Path, &dyn Fn()) -> io::Result<T> + Send + 'static) -> io::Result<T> {
+fn run<T: Send + 'static>(
+    path: &Path,
+    work: impl FnOnce(&Path, &dyn Fn()) -> io::Result<T> + Send + 'static,
+) -> io::Result<T> {
     if simulation::is_active() {
         return work(path, &|| ());
     }
@@ -96,7 +106,9 @@ fn run<T: Send + 'static>(path: &Path, work: impl FnOnce(&Path, &dyn Fn()) -> io
         log::warn!(file = %path.display(), "a file does not answer, and counts as unreadable until it does");
         return Err(hang(path));
     }
-    outcome.try_recv().map_err(|_| io::Error::other("the operation failed unexpectedly"))?
+    outcome
+        .try_recv()
+        .map_err(|_| io::Error::other("the operation failed unexpectedly"))?
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -134,8 +146,13 @@ impl Call {
             return *status == Status::Ended;
         }
         drop(status);
-        let can_hand_over = Handle::try_current().is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::MultiThread);
-        if can_hand_over { tokio::task::block_in_place(|| self.ends_unless_silent()) } else { self.ends_unless_silent() }
+        let can_hand_over = Handle::try_current()
+            .is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::MultiThread);
+        if can_hand_over {
+            tokio::task::block_in_place(|| self.ends_unless_silent())
+        } else {
+            self.ends_unless_silent()
+        }
     }
 
     fn ends_unless_silent(&self) -> bool {
@@ -148,7 +165,11 @@ impl Call {
             }
             let before = *status;
             self.ended.wait_for(&mut status, LOOK_INTERVAL);
-            silence = if *status == before { silence + LOOK_INTERVAL } else { Duration::ZERO };
+            silence = if *status == before {
+                silence + LOOK_INTERVAL
+            } else {
+                Duration::ZERO
+            };
         }
         *status == Status::Ended
     }
@@ -173,9 +194,15 @@ impl Turn {
         if calls.len() >= CALLS_MAX {
             return Err(hang(path));
         }
-        let call = Arc::new(Call { status: Mutex::new(Status::Starting), ended: Condvar::new() });
+        let call = Arc::new(Call {
+            status: Mutex::new(Status::Starting),
+            ended: Condvar::new(),
+        });
         calls.insert(path.to_owned(), Arc::clone(&call));
-        Ok(Self { path: path.to_owned(), call })
+        Ok(Self {
+            path: path.to_owned(),
+            call,
+        })
     }
 }
 
@@ -199,11 +226,17 @@ mod tests {
         let bytes = vec![7; 2 * CHUNK_BYTES + 1];
         fs::write_durably(&sound, &bytes).unwrap();
         let (release, held) = mpsc::channel::<()>();
-        assert!(is_hang(&run(&hung, move |_, _| Ok(held.recv().is_ok())).unwrap_err()));
+        assert!(is_hang(
+            &run(&hung, move |_, _| Ok(held.recv().is_ok())).unwrap_err()
+        ));
         assert!(is_hang(&exists(&hung).unwrap_err()));
         assert_eq!(read(&sound).unwrap(), bytes);
         drop(release);
-        assert!(crate::wait_until(LOOK_INTERVAL, Duration::from_secs(60), || exists(&hung).is_ok()).await);
+        assert!(
+            crate::wait_until(LOOK_INTERVAL, Duration::from_secs(60), || exists(&hung)
+                .is_ok())
+            .await
+        );
     }
 
     #[test]

@@ -37,7 +37,8 @@ pub enum Effect {
     Refused,
     /// The value is stored but ignored, and the response carries a warning.
     Warned,
-    /// The value is stored, but Tandem has nothing for it to control. No warning, because strict clients treat warnings as failures.
+    /// The value is stored, but Tandem has nothing for it to control. No warning, because strict
+    /// clients treat warnings as failures.
     NoEffect,
 }
 
@@ -97,7 +98,9 @@ pub struct Definition {
 impl Definition {
     /// The key up to its `*`.
     pub fn prefix(&self) -> &'static str {
-        self.key.split_once('*').map_or(self.key, |(prefix, _)| prefix)
+        self.key
+            .split_once('*')
+            .map_or(self.key, |(prefix, _)| prefix)
     }
 
     /// The key with `name` in place of its `*`.
@@ -108,8 +111,15 @@ impl Definition {
     /// Whether `key` is this setting.
     pub fn matches(&self, key: &str) -> bool {
         // The whole catalogue is asked about each key, so most answers must be quick.
-        let common = self.key.bytes().zip(key.bytes()).take_while(|(expected, found)| expected == found).count();
-        if self.key.as_bytes().get(common) != Some(&b'*') && !self.key.as_bytes()[..common].contains(&b'*') {
+        let common = self
+            .key
+            .bytes()
+            .zip(key.bytes())
+            .take_while(|(expected, found)| expected == found)
+            .count();
+        if self.key.as_bytes().get(common) != Some(&b'*')
+            && !self.key.as_bytes()[..common].contains(&b'*')
+        {
             return common == self.key.len() && common == key.len();
         }
         let mut parts = key.split('.');
@@ -130,15 +140,24 @@ impl Definition {
         self.check_kind(key, value)?;
         super::origins::check(key, value)?;
         if self.effect == Effect::Refused && !self.is_default(value) {
-            return Err(Error::illegal_argument(format!("setting [{key}] supports only its default [{}]. {}", self.default, self.doc)));
+            return Err(Error::illegal_argument(format!(
+                "setting [{key}] supports only its default [{}]. {}",
+                self.default, self.doc
+            )));
         }
         Ok(())
     }
 
-    /// Returns the warning for this value, if any. The warning contains no user input, so it is safe in a header.
+    /// Returns the warning for this value, if any. The warning contains no user input, so it is
+    /// safe in a header.
     pub fn warning(&self, value: &SettingValue) -> Option<String> {
-        let is_padded = matches!(self.kind, SettingKind::Int { .. }) && value.text().is_some_and(|text| text != text.trim());
-        let is_listed = |word: &&str| value.text().is_some_and(|text| word.eq_ignore_ascii_case(text));
+        let is_padded = matches!(self.kind, SettingKind::Int { .. })
+            && value.text().is_some_and(|text| text != text.trim());
+        let is_listed = |word: &&str| {
+            value
+                .text()
+                .is_some_and(|text| word.eq_ignore_ascii_case(text))
+        };
         let is_unknown = matches!(self.kind, SettingKind::LenientOneOf(words) if !words.iter().any(is_listed) && !self.is_default(value));
         let reason = match self.effect {
             Effect::Warned if !self.is_default(value) => self.doc,
@@ -149,10 +168,12 @@ impl Definition {
         Some(format!("setting [{}] has no effect. {reason}", self.key))
     }
 
-    /// Returns the warning for this value in a node's configuration. No client reads it, so every setting without effect gets one.
+    /// Returns the warning for this value in a node's configuration. No client reads it, so every
+    /// setting without effect gets one.
     pub fn warning_at_start(&self, key: &str, value: &SettingValue) -> Option<String> {
         match self.effect {
-            Effect::Warned | Effect::NoEffect => (!self.is_default(value)).then(|| format!("setting [{key}] has no effect. {}", self.doc)),
+            Effect::Warned | Effect::NoEffect => (!self.is_default(value))
+                .then(|| format!("setting [{key}] has no effect. {}", self.doc)),
             Effect::Obeyed | Effect::Refused => self.warning(value),
         }
     }
@@ -168,46 +189,72 @@ impl Definition {
     /// The error messages match OpenSearch's.
     fn check_kind(&self, key: &str, value: &SettingValue) -> Result<()> {
         let text = match (value, self.kind) {
-            (SettingValue::Null, _) | (SettingValue::List(_), SettingKind::List | SettingKind::Text | SettingKind::LenientOneOf(_)) => {
+            (SettingValue::Null, _)
+            | (
+                SettingValue::List(_),
+                SettingKind::List | SettingKind::Text | SettingKind::LenientOneOf(_),
+            ) => {
                 return Ok(());
             }
             (SettingValue::List(items), _) => {
-                return Err(Error::illegal_argument(format!("Failed to parse value {items:?} for setting [{key}]")));
+                return Err(Error::illegal_argument(format!(
+                    "Failed to parse value {items:?} for setting [{key}]"
+                )));
             }
             (SettingValue::One(text), _) => text,
         };
         match self.kind {
             SettingKind::Text | SettingKind::List | SettingKind::LenientOneOf(_) => Ok(()),
-            SettingKind::Bool => parse_bool(text)
-                .map(|_| ())
-                .map_err(|_| Error::illegal_argument(format!("Failed to parse value [{text}] as only [true] or [false] are allowed."))),
+            SettingKind::Bool => parse_bool(text).map(|_| ()).map_err(|_| {
+                Error::illegal_argument(format!(
+                    "Failed to parse value [{text}] as only [true] or [false] are allowed."
+                ))
+            }),
             SettingKind::Int { min, max } => {
                 let number: i64 = text.trim().parse().map_err(|_| Error::IllegalArgument {
                     reason: format!("Failed to parse value [{text}] for setting [{key}]"),
-                    cause: Some(Box::new(Error::NumberFormat { input: text.clone() })),
+                    cause: Some(Box::new(Error::NumberFormat {
+                        input: text.clone(),
+                    })),
                 })?;
                 if number < min {
-                    return Err(Error::illegal_argument(format!("Failed to parse value [{text}] for setting [{key}] must be >= {min}")));
+                    return Err(Error::illegal_argument(format!(
+                        "Failed to parse value [{text}] for setting [{key}] must be >= {min}"
+                    )));
                 }
                 if number > max {
-                    return Err(Error::illegal_argument(format!("Failed to parse value [{text}] for setting [{key}] must be <= {max}")));
+                    return Err(Error::illegal_argument(format!(
+                        "Failed to parse value [{text}] for setting [{key}] must be <= {max}"
+                    )));
                 }
                 Ok(())
             }
-            SettingKind::Float => text
-                .trim()
-                .parse::<f64>()
-                .map(|_| ())
-                .map_err(|_| Error::illegal_argument(format!("Failed to parse value [{text}] for setting [{key}]"))),
+            SettingKind::Float => text.trim().parse::<f64>().map(|_| ()).map_err(|_| {
+                Error::illegal_argument(format!(
+                    "Failed to parse value [{text}] for setting [{key}]"
+                ))
+            }),
             SettingKind::Time => units::parse_time(text, key).map(|_| ()),
             SettingKind::Bytes => units::parse_bytes(text, key).map(|_| ()),
             SettingKind::TimeWithin(min, max) => {
                 let value = units::parse_time(text, key)?;
-                within(key, text, value, (min, units::parse_time(min, key)?), (max, units::parse_time(max, key)?))
+                within(
+                    key,
+                    text,
+                    value,
+                    (min, units::parse_time(min, key)?),
+                    (max, units::parse_time(max, key)?),
+                )
             }
             SettingKind::BytesWithin(min, max) => {
                 let value = units::parse_bytes(text, key)?;
-                within(key, text, value, (min, units::parse_bytes(min, key)?), (max, units::parse_bytes(max, key)?))
+                within(
+                    key,
+                    text,
+                    value,
+                    (min, units::parse_bytes(min, key)?),
+                    (max, units::parse_bytes(max, key)?),
+                )
             }
             SettingKind::Memory => units::parse_memory(text, key, 0).map(|_| ()),
             SettingKind::Replicas => {
@@ -218,7 +265,9 @@ impl Definition {
                 if allowed.iter().any(|word| word.eq_ignore_ascii_case(text)) {
                     Ok(())
                 } else {
-                    Err(Error::illegal_argument(format!("unknown value for [{key}] must be one of {allowed:?} but was: {text}")))
+                    Err(Error::illegal_argument(format!(
+                        "unknown value for [{key}] must be one of {allowed:?} but was: {text}"
+                    )))
                 }
             }
         }
@@ -234,12 +283,20 @@ pub fn replicas(key: &str, text: &str) -> Result<Option<(u32, u32)>> {
         return Ok(None);
     }
     let wrong = || {
-        let dash = text.find('-').map_or_else(|| "-1".to_owned(), |at| at.to_string());
-        Error::illegal_argument(format!("failed to parse [{key}] from value: [{text}] at index {dash}"))
+        let dash = text
+            .find('-')
+            .map_or_else(|| "-1".to_owned(), |at| at.to_string());
+        Error::illegal_argument(format!(
+            "failed to parse [{key}] from value: [{text}] at index {dash}"
+        ))
     };
     let (min, max) = text.split_once('-').ok_or_else(wrong)?;
     let min = min.parse().map_err(|_| wrong())?;
-    let max = if max == "all" { u32::MAX } else { max.parse().map_err(|_| wrong())? };
+    let max = if max == "all" {
+        u32::MAX
+    } else {
+        max.parse().map_err(|_| wrong())?
+    };
     if min > max {
         let reason = format!("[{key}] minReplicas must be =< maxReplicas but wasn't {min} > {max}");
         return Err(Error::illegal_argument(reason));
@@ -248,12 +305,26 @@ pub fn replicas(key: &str, text: &str) -> Result<Option<(u32, u32)>> {
 }
 
 /// Rejects an out-of-bounds duration or size with OpenSearch's message.
-fn within<T: PartialOrd>(key: &str, text: &str, value: T, (min, lowest): (&str, T), (max, highest): (&str, T)) -> Result<()> {
-    let refused = |rule: &str| Err(Error::illegal_argument(format!("failed to parse value [{text}] for setting [{key}], must be {rule}")));
+fn within<T: PartialOrd>(
+    key: &str,
+    text: &str,
+    value: T,
+    (min, lowest): (&str, T),
+    (max, highest): (&str, T),
+) -> Result<()> {
+    let refused = |rule: &str| {
+        Err(Error::illegal_argument(format!(
+            "failed to parse value [{text}] for setting [{key}], must be {rule}"
+        )))
+    };
     if value < lowest {
         return refused(&format!(">= [{min}]"));
     }
-    if value > highest { refused(&format!("<= [{max}]")) } else { Ok(()) }
+    if value > highest {
+        refused(&format!("<= [{max}]"))
+    } else {
+        Ok(())
+    }
 }
 
 #[cfg(test)]

@@ -1,4 +1,5 @@
-//! OpenSearch-style settings: flat keys, string or string list values, and the catalogue of known settings.
+//! OpenSearch-style settings: flat keys, string or string list values, and the catalogue of known
+//! settings.
 
 pub mod analysis;
 pub mod catalogue;
@@ -24,7 +25,12 @@ const NESTED_LEVELS_MAX: usize = 100;
 
 /// Splits at commas. The items are trimmed, and empty ones are left out.
 pub fn split_list(text: &str) -> Vec<String> {
-    text.split(',').inspect(|_| budget::tick()).map(str::trim).filter(|item| !item.is_empty()).map(str::to_owned).collect()
+    text.split(',')
+        .inspect(|_| budget::tick())
+        .map(str::trim)
+        .filter(|item| !item.is_empty())
+        .map(str::to_owned)
+        .collect()
 }
 
 /// The value of one setting.
@@ -59,7 +65,10 @@ impl SettingValue {
     pub fn to_json(&self) -> Value {
         match self {
             SettingValue::One(text) => text.as_str().into(),
-            SettingValue::List(items) => items.iter().map(|item| Value::from(item.as_str())).collect(),
+            SettingValue::List(items) => items
+                .iter()
+                .map(|item| Value::from(item.as_str()))
+                .collect(),
             SettingValue::Null => Value::Null,
         }
     }
@@ -78,7 +87,8 @@ impl Settings {
         Self::default()
     }
 
-    /// Reads nested or flat JSON: `{"index": {"number_of_shards": 2}}` and `{"index.number_of_shards": "2"}` are the same.
+    /// Reads nested or flat JSON: `{"index": {"number_of_shards": 2}}` and
+    /// `{"index.number_of_shards": "2"}` are the same.
     ///
     /// # Errors
     /// The body is neither an object nor null; a key has too many parts.
@@ -86,17 +96,29 @@ impl Settings {
         let mut settings = Self::new();
         match body {
             Value::Object(fields) => {
-                // Each key repeats the names of the objects around it, and settings are copied whenever they are merged.
-                budget::with_room_for_copies(3, || fields.iter().for_each(|(key, value)| settings.flatten(key.clone(), value)));
+                // Each key repeats the names of the objects around it, and settings are copied
+                // whenever they are merged.
+                budget::with_room_for_copies(3, || {
+                    fields
+                        .iter()
+                        .for_each(|(key, value)| settings.flatten(key.clone(), value))
+                });
                 // Null is exempt, so that such a key of an earlier release can be removed.
                 let is_too_deep = |key: &str| key.split('.').nth(KEY_PARTS_MAX).is_some();
-                if settings.iter().any(|(key, value)| *value != SettingValue::Null && is_too_deep(key)) {
-                    return Err(Error::illegal_argument(format!("the key of a setting may have at most [{KEY_PARTS_MAX}] parts")));
+                if settings
+                    .iter()
+                    .any(|(key, value)| *value != SettingValue::Null && is_too_deep(key))
+                {
+                    return Err(Error::illegal_argument(format!(
+                        "the key of a setting may have at most [{KEY_PARTS_MAX}] parts"
+                    )));
                 }
                 Ok(settings)
             }
             Value::Null => Ok(settings),
-            other => Err(Error::illegal_argument(format!("malformed settings, expected an object but found [{other}]"))),
+            other => Err(Error::illegal_argument(format!(
+                "malformed settings, expected an object but found [{other}]"
+            ))),
         }
     }
 
@@ -114,7 +136,8 @@ impl Settings {
                         self.flatten(format!("{key}.{position}"), item);
                     }
                 } else {
-                    self.values.insert(key, SettingValue::List(items.iter().map(text_of).collect()));
+                    self.values
+                        .insert(key, SettingValue::List(items.iter().map(text_of).collect()));
                 }
             }
             Value::Null => {
@@ -128,7 +151,8 @@ impl Settings {
 
     /// Sets a string value.
     pub fn set(&mut self, key: impl Into<String>, value: impl Into<String>) -> &mut Self {
-        self.values.insert(key.into(), SettingValue::One(value.into()));
+        self.values
+            .insert(key.into(), SettingValue::One(value.into()));
         self
     }
 
@@ -144,7 +168,9 @@ impl Settings {
 
     /// The raw value, if set (and not null).
     pub fn get(&self, key: &str) -> Option<&SettingValue> {
-        self.values.get(key).filter(|value| !matches!(value, SettingValue::Null))
+        self.values
+            .get(key)
+            .filter(|value| !matches!(value, SettingValue::Null))
     }
 
     /// Returns the value as a string; `None` for a list.
@@ -165,8 +191,12 @@ impl Settings {
     /// Whether there are keys that begin with `prefix` and a dot.
     pub fn has_below(&self, prefix: &str) -> bool {
         // Avoids allocation: this is called for each of thousands of indices.
-        let after = self.values.range::<str, _>((Bound::Excluded(prefix), Bound::Unbounded));
-        after.map_while(|(key, _)| key.strip_prefix(prefix)).any(|rest| rest.starts_with('.'))
+        let after = self
+            .values
+            .range::<str, _>((Bound::Excluded(prefix), Bound::Unbounded));
+        after
+            .map_while(|(key, _)| key.strip_prefix(prefix))
+            .any(|rest| rest.starts_with('.'))
     }
 
     /// Whether nothing is set.
@@ -198,19 +228,40 @@ impl Settings {
     /// Returns a copy with `index.` prepended to every key that lacks it.
     #[must_use]
     pub fn with_index_prefix(&self) -> Settings {
-        let prefixed = |key: &String| if key.starts_with("index.") { key.clone() } else { format!("index.{key}") };
-        Settings { values: self.values.iter().map(|(key, value)| (prefixed(key), value.clone())).collect() }
+        let prefixed = |key: &String| {
+            if key.starts_with("index.") {
+                key.clone()
+            } else {
+                format!("index.{key}")
+            }
+        };
+        Settings {
+            values: self
+                .values
+                .iter()
+                .map(|(key, value)| (prefixed(key), value.clone()))
+                .collect(),
+        }
     }
 
     /// Returns the settings whose keys start with `prefix`, without stripping it.
     #[must_use]
     pub fn under(&self, prefix: &str) -> Settings {
-        Settings { values: self.values.iter().filter(|(key, _)| key.starts_with(prefix)).map(|(k, v)| (k.clone(), v.clone())).collect() }
+        Settings {
+            values: self
+                .values
+                .iter()
+                .filter(|(key, _)| key.starts_with(prefix))
+                .map(|(k, v)| (k.clone(), v.clone()))
+                .collect(),
+        }
     }
 
     /// Returns the rest of each key that starts with `prefix`, without a look at the other keys.
     pub fn keys_under<'s>(&'s self, prefix: &'s str) -> impl Iterator<Item = &'s str> {
-        self.values.range(prefix.to_owned()..).map_while(move |(key, _)| key.strip_prefix(prefix))
+        self.values
+            .range(prefix.to_owned()..)
+            .map_while(move |(key, _)| key.strip_prefix(prefix))
     }
 
     /// Converts to nested JSON, in key order.
@@ -228,7 +279,10 @@ impl Settings {
                     prefix.push('.');
                     continue;
                 }
-                at = match at.entry(std::mem::take(&mut prefix)).or_insert_with(|| Value::Object(Map::new())) {
+                at = match at
+                    .entry(std::mem::take(&mut prefix))
+                    .or_insert_with(|| Value::Object(Map::new()))
+                {
                     Value::Object(inner) => inner,
                     _ => unreachable!("checked just above"),
                 };
@@ -240,13 +294,20 @@ impl Settings {
 
     /// Converts to flat JSON.
     pub fn to_flat_json(&self) -> Value {
-        Value::Object(self.values.iter().map(|(key, value)| (key.clone(), value.to_json())).collect())
+        Value::Object(
+            self.values
+                .iter()
+                .map(|(key, value)| (key.clone(), value.to_json()))
+                .collect(),
+        )
     }
 }
 
 impl FromIterator<(String, SettingValue)> for Settings {
     fn from_iter<T: IntoIterator<Item = (String, SettingValue)>>(values: T) -> Self {
-        Self { values: values.into_iter().collect() }
+        Self {
+            values: values.into_iter().collect(),
+        }
     }
 }
 
@@ -262,12 +323,14 @@ pub fn parse_bool(text: &str) -> Result<bool> {
     match text {
         "true" => Ok(true),
         "false" => Ok(false),
-        other => Err(Error::illegal_argument(format!("Failed to parse value [{other}] as only [true] or [false] are allowed."))),
+        other => Err(Error::illegal_argument(format!(
+            "Failed to parse value [{other}] as only [true] or [false] are allowed."
+        ))),
     }
 }
 
-/// Returns "did you mean" candidates for `key`, closest first: the known keys with a Levenshtein similarity above 0.7, as in OpenSearch's
-/// `AbstractScopedSettings`.
+/// Returns "did you mean" candidates for `key`, closest first: the known keys with a Levenshtein
+/// similarity above 0.7, as in OpenSearch's `AbstractScopedSettings`.
 pub fn near<'a>(known: impl IntoIterator<Item = &'a str>, key: &str) -> Vec<&'a str> {
     let mut close: Vec<(usize, &str)> = known
         .into_iter()
@@ -293,7 +356,9 @@ pub fn edit_distance(a: &str, b: &str) -> usize {
         let mut diagonal = std::mem::replace(&mut row[0], i + 1);
         for (j, to) in b.iter().enumerate() {
             let above = row[j + 1];
-            row[j + 1] = (diagonal + usize::from(from != *to)).min(above + 1).min(row[j] + 1);
+            row[j + 1] = (diagonal + usize::from(from != *to))
+                .min(above + 1)
+                .min(row[j] + 1);
             diagonal = above;
         }
     }
@@ -316,10 +381,19 @@ mod tests {
 
     #[test]
     fn nested_and_flat_are_the_same_settings() {
-        let nested = Settings::from_json(&json!({"index": {"number_of_shards": 2, "analysis": {"filter": ["a", "b"]}}})).unwrap();
-        let flat = Settings::from_json(&json!({"index.number_of_shards": "2", "index.analysis.filter": ["a", "b"]})).unwrap();
+        let nested = Settings::from_json(
+            &json!({"index": {"number_of_shards": 2, "analysis": {"filter": ["a", "b"]}}}),
+        )
+        .unwrap();
+        let flat = Settings::from_json(
+            &json!({"index.number_of_shards": "2", "index.analysis.filter": ["a", "b"]}),
+        )
+        .unwrap();
         assert_eq!(nested, flat);
-        assert_eq!(nested.to_nested_json(), json!({"index": {"analysis": {"filter": ["a", "b"]}, "number_of_shards": "2"}}));
+        assert_eq!(
+            nested.to_nested_json(),
+            json!({"index": {"analysis": {"filter": ["a", "b"]}, "number_of_shards": "2"}})
+        );
     }
 
     #[test]
@@ -327,7 +401,10 @@ mod tests {
         let key = vec!["a"; 200_000].join(".");
         let mut stored = Settings::new();
         stored.set(key.as_str(), "1");
-        assert_eq!(stored.to_nested_json().to_string().matches('{').count(), NESTED_LEVELS_MAX);
+        assert_eq!(
+            stored.to_nested_json().to_string().matches('{').count(),
+            NESTED_LEVELS_MAX
+        );
         assert!(Settings::from_json(&stored.to_flat_json()).is_err());
         stored.apply(&Settings::from_json(&json!({key: null})).unwrap());
         assert!(stored.is_empty());
@@ -342,7 +419,13 @@ mod tests {
 
     #[test]
     fn the_closest_key_is_suggested() {
-        assert_eq!(nearest(["cluster.name", "node.name"], "cluster.nam"), Some("cluster.name"));
-        assert_eq!(nearest(["cluster.name", "node.name"], "path.repo.whatever"), None);
+        assert_eq!(
+            nearest(["cluster.name", "node.name"], "cluster.nam"),
+            Some("cluster.name")
+        );
+        assert_eq!(
+            nearest(["cluster.name", "node.name"], "path.repo.whatever"),
+            None
+        );
     }
 }

@@ -42,7 +42,10 @@ pub struct Setting<T> {
 
 impl<T: SettingType> Setting<T> {
     pub(super) const fn new(definition: &'static Definition) -> Self {
-        Self { definition, value: PhantomData }
+        Self {
+            definition,
+            value: PhantomData,
+        }
     }
 
     /// Returns the setting's definition.
@@ -52,7 +55,8 @@ impl<T: SettingType> Setting<T> {
 
     /// The value, or the default.
     pub fn get(&self, source: &impl SettingSource) -> T {
-        self.explicit(source).unwrap_or_else(|| self.default_value())
+        self.explicit(source)
+            .unwrap_or_else(|| self.default_value())
     }
 
     /// Returns the value if it is set. An unparsable value counts as unset.
@@ -95,7 +99,8 @@ impl<T> fmt::Display for Setting<T> {
     }
 }
 
-/// The value type of a setting. Raft commands and routing read settings, so the way a stored string parses must never change.
+/// The value type of a setting. Raft commands and routing read settings, so the way a stored string
+/// parses must never change.
 pub trait SettingType: Default {
     /// Parses a string.
     fn of_text(definition: &Definition, text: &str) -> Option<Self>;
@@ -116,7 +121,9 @@ impl SettingType for bool {
 impl SettingType for i64 {
     fn of_text(definition: &Definition, text: &str) -> Option<Self> {
         match definition.kind {
-            SettingKind::Bytes | SettingKind::BytesWithin(..) => units::parse_bytes(text, definition.key).ok(),
+            SettingKind::Bytes | SettingKind::BytesWithin(..) => {
+                units::parse_bytes(text, definition.key).ok()
+            }
             _ => text.parse().ok(),
         }
     }
@@ -148,7 +155,10 @@ impl SettingType for String {
     }
 
     fn of_value(_: &Definition, value: &SettingValue) -> Option<Self> {
-        value.text().map(str::to_owned).or_else(|| Some(value.list()?.join(",")))
+        value
+            .text()
+            .map(str::to_owned)
+            .or_else(|| Some(value.list()?.join(",")))
     }
 }
 
@@ -175,16 +185,29 @@ mod tests {
 
     #[test]
     fn values_and_defaults_are_typed() {
-        let set = settings(&json!({"index.gc_deletes": -1, "cluster.remote.east.seeds": "a:1, b:2"}));
-        assert_eq!((GC_DELETES.get(&set), GC_DELETES.default_value()), (None, Some(Duration::from_secs(60))));
-        assert_eq!((FLUSH_THRESHOLD.get(&set), FLUSH_THRESHOLD.explicit(&set)), (512 << 20, None));
-        assert_eq!(REMOTE_SEEDS.explicit_for("east", &set).unwrap(), ["a:1", "b:2"]);
+        let set =
+            settings(&json!({"index.gc_deletes": -1, "cluster.remote.east.seeds": "a:1, b:2"}));
+        assert_eq!(
+            (GC_DELETES.get(&set), GC_DELETES.default_value()),
+            (None, Some(Duration::from_secs(60)))
+        );
+        assert_eq!(
+            (FLUSH_THRESHOLD.get(&set), FLUSH_THRESHOLD.explicit(&set)),
+            (512 << 20, None)
+        );
+        assert_eq!(
+            REMOTE_SEEDS.explicit_for("east", &set).unwrap(),
+            ["a:1", "b:2"]
+        );
     }
 
     #[test]
     fn the_first_source_with_a_value_wins() {
         let buckets = |value: Value| settings(&json!({"search.max_buckets": value}));
         assert_eq!(MAX_BUCKETS.get(&(buckets(json!(1)), buckets(json!(2)))), 1);
-        assert_eq!(MAX_BUCKETS.get(&(buckets(Value::Null), buckets(json!(2)))), 2);
+        assert_eq!(
+            MAX_BUCKETS.get(&(buckets(Value::Null), buckets(json!(2)))),
+            2
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! Creates, changes and deletes groups. Putting a group on a former leader is the failback: its indices follow by delta resync.
+//! Creates, changes and deletes groups. Putting a group on a former leader is the failback: its
+//! indices follow by delta resync.
 
 use crate::election;
 use crate::group::leader_calls::{Purpose, tell};
@@ -23,7 +24,8 @@ use tandem_state::{FollowRule, resolve};
 const DELAY_MIN: Duration = Duration::from_secs(1);
 /// The maximum delay. The follower retains its translog for the length of the delay.
 const DELAY_MAX: Duration = Duration::from_secs(30 * 24 * 3_600);
-/// How long deleting a group waits for the leader, if the leader's writes do not depend on the group.
+/// How long deleting a group waits for the leader, if the leader's writes do not depend on the
+/// group.
 const WITHDRAW_LIMIT: Duration = Duration::from_secs(2);
 
 /// The parsed body of `PUT _group/{name}`.
@@ -37,7 +39,8 @@ pub struct GroupRequest {
     pub keeps_failover: bool,
     /// Whether `alone_after` stays as it was last set in either cluster, whatever `options` says.
     pub keeps_alone_after: bool,
-    /// Whether `cluster.blocks.read_only` is lifted once the group is stored. A write that was acknowledged before that would be lost.
+    /// Whether `cluster.blocks.read_only` is lifted once the group is stored. A write that was
+    /// acknowledged before that would be lost.
     pub lifts_read_only: bool,
 }
 
@@ -55,14 +58,23 @@ pub struct Joined {
 /// Creates a group or replaces its definition.
 ///
 /// # Errors
-/// The request is invalid; a permission is missing; the leader is unreachable or refuses; a local index conflicts with a follower.
+/// The request is invalid; a permission is missing; the leader is unreachable or refuses; a local
+/// index conflicts with a follower.
 #[tandem_common::boxed]
-pub async fn put(services: &CcrServices, context: &Context, request: GroupRequest) -> Result<Joined> {
+pub async fn put(
+    services: &CcrServices,
+    context: &Context,
+    request: GroupRequest,
+) -> Result<Joined> {
     define(services, context, request, Extent::Whole).await
 }
 
 /// Makes the checks of [`put`], and changes nothing.
-pub(super) async fn try_out(services: &CcrServices, context: &Context, request: GroupRequest) -> Result<()> {
+pub(super) async fn try_out(
+    services: &CcrServices,
+    context: &Context,
+    request: GroupRequest,
+) -> Result<()> {
     define(services, context, request, Extent::Checks).await?;
     Ok(())
 }
@@ -75,7 +87,12 @@ enum Extent {
 }
 
 #[tandem_common::boxed]
-async fn define(services: &CcrServices, context: &Context, request: GroupRequest, extent: Extent) -> Result<Joined> {
+async fn define(
+    services: &CcrServices,
+    context: &Context,
+    request: GroupRequest,
+    extent: Extent,
+) -> Result<Joined> {
     let keeps_failover = request.keeps_failover;
     let keeps_alone_after = request.keeps_alone_after;
     let lifts_read_only = request.lifts_read_only;
@@ -89,7 +106,8 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
     overrides::refuse_files(&group.rule.settings)?;
     let source = services.source(&group.rule.leader_alias);
     check_options(source, &group.options)?;
-    let (rule, there) = rules::authorized(services, context, FollowRule::clone(&group.rule)).await?;
+    let (rule, there) =
+        rules::authorized(services, context, FollowRule::clone(&group.rule)).await?;
     if !lifts_read_only {
         resolve::refuse_read_only(&state)?;
     }
@@ -102,23 +120,42 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
             return Ok(Joined::default());
         }
         // Such a leader is told nothing, and the group's rule starts the members.
-        group.peer = Peer { uuid: there.cluster_uuid, name: there.cluster_name };
-        let put = PutGroup { group, replaces: before.map(|before| before.epoch), ..PutGroup::default() };
-        return publish(services, context, GroupCommand::Put(put)).await.map(|()| Joined::default());
+        group.peer = Peer {
+            uuid: there.cluster_uuid,
+            name: there.cluster_name,
+        };
+        let put = PutGroup {
+            group,
+            replaces: before.map(|before| before.epoch),
+            ..PutGroup::default()
+        };
+        return publish(services, context, GroupCommand::Put(put))
+            .await
+            .map(|()| Joined::default());
     }
 
     let alone_after = std::mem::take(&mut group.options.alone_after);
-    let requested = if keeps_alone_after { None } else { Some(alone_after) };
+    let requested = if keeps_alone_after {
+        None
+    } else {
+        Some(alone_after)
+    };
 
     // The leader only checks the group now. It is announced there once it is stored here.
     let leader = tell(services, context, &group, Purpose::Check).await?;
     check_direction(before, &group, &leader)?;
 
     if extent == Extent::Whole {
-        group.options.alone_after = alone_after::of_definition(services, &state, &group, requested, &leader).await?;
+        group.options.alone_after =
+            alone_after::of_definition(services, &state, &group, requested, &leader).await?;
     }
-    group.promotions = leader.promotions.max(before.map_or(0, |before| before.promotions));
-    group.peer = Peer { uuid: leader.cluster_uuid, name: leader.cluster_name };
+    group.promotions = leader
+        .promotions
+        .max(before.map_or(0, |before| before.promotions));
+    group.peer = Peer {
+        uuid: leader.cluster_uuid,
+        name: leader.cluster_name,
+    };
 
     if !keeps_failover {
         refuse_empty_leader(services, context, &group).await?;
@@ -130,15 +167,25 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
     if group.options.standby {
         standby::check_cluster(services, &state, &group.peer)?;
         if followed.is_some_and(|followed| followed.is_paused() && !followed.options.standby) {
-            return Err(Error::illegal_argument(format!("resume {} before it gets the option [standby]", named_group(&group.name))));
+            return Err(Error::illegal_argument(format!(
+                "resume {} before it gets the option [standby]",
+                named_group(&group.name)
+            )));
         }
     }
 
     let mut replaced = Vec::new();
-    let moves_members = followed.is_some_and(|followed| followed.rule.leader_alias != group.rule.leader_alias);
-    let mut put = PutGroup { group: group.clone(), replaces: before.map(|before| before.epoch), moves_members, ..PutGroup::default() };
+    let moves_members =
+        followed.is_some_and(|followed| followed.rule.leader_alias != group.rule.leader_alias);
+    let mut put = PutGroup {
+        group: group.clone(),
+        replaces: before.map(|before| before.epoch),
+        moves_members,
+        ..PutGroup::default()
+    };
     if followed.is_none_or(|followed| !followed.has_members_of(&group) && !followed.is_paused()) {
-        // The command moves the members before it applies the plan, so the plan must see them moved.
+        // The command moves the members before it applies the plan, so the plan must see them
+        // moved.
         let mut state = Arc::clone(&state);
         if moves_members {
             Arc::make_mut(&mut state).move_members(&group);
@@ -158,7 +205,15 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
 
     let resynced = put.resynced().cloned().collect();
     if lifts_read_only {
-        let stored = submit(services, context, GroupCommand::Put(PutGroup { lifts_read_only, ..put })).await?;
+        let stored = submit(
+            services,
+            context,
+            GroupCommand::Put(PutGroup {
+                lifts_read_only,
+                ..put
+            }),
+        )
+        .await?;
         await_applied(services, context, &stored).await;
     } else {
         publish(services, context, GroupCommand::Put(put)).await?;
@@ -166,16 +221,35 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
 
     standby::log_replaced(&group, &replaced);
     let after = services.cluster.state();
-    let retired = after.retired_indices().filter(|(uuid, retired)| retired.group == group.name && !state.retired.contains_key(*uuid));
+    let retired = after.retired_indices().filter(|(uuid, retired)| {
+        retired.group == group.name && !state.retired.contains_key(*uuid)
+    });
     let retired = retired.map(|(_, retired)| retired.index.clone()).collect();
-    group.metadata_serial = after.groups.get(&group.name).map_or(0, |stored| stored.metadata_serial);
-    log::info!(group = group.name, leader = group.peer.name, "a replication group is stored");
+    group.metadata_serial = after
+        .groups
+        .get(&group.name)
+        .map_or(0, |stored| stored.metadata_serial);
+    log::info!(
+        group = group.name,
+        leader = group.peer.name,
+        "a replication group is stored"
+    );
 
     tell(services, context, &group, Purpose::Announce).await?;
     if !keeps_failover {
-        election::configure(services, context, &group.name, group.options.failover.clone()).await?;
+        election::configure(
+            services,
+            context,
+            &group.name,
+            group.options.failover.clone(),
+        )
+        .await?;
     }
-    Ok(Joined { resynced, retired, replaced })
+    Ok(Joined {
+        resynced,
+        retired,
+        replaced,
+    })
 }
 
 /// Validates a request, and returns its group. Pure.
@@ -186,14 +260,20 @@ pub(super) fn checked(request: GroupRequest) -> Result<Group> {
     }
     let rule = rules::checked(rule)?;
     if rule.name.is_empty() || rule.name.contains(char::is_control) {
-        return Err(Error::invalid_request("the name of a group must not be empty or contain control characters"));
+        return Err(Error::invalid_request(
+            "the name of a group must not be empty or contain control characters",
+        ));
     }
 
     if !options.apply_delay.is_zero() && !(DELAY_MIN..=DELAY_MAX).contains(&options.apply_delay) {
-        return Err(Error::invalid_request("apply_delay must be [0s], or between [1s] and [30d]"));
+        return Err(Error::invalid_request(
+            "apply_delay must be [0s], or between [1s] and [30d]",
+        ));
     }
     if options.alone_after.limit.is_some() && !options.synchronous {
-        return Err(Error::invalid_request("alone_after needs [synchronous]: no write waits for any other follower"));
+        return Err(Error::invalid_request(
+            "alone_after needs [synchronous]: no write waits for any other follower",
+        ));
     }
     if options.failover.is_some() && rule.follower_pattern.is_some() {
         return Err(Error::invalid_request(
@@ -214,7 +294,12 @@ pub(super) fn checked(request: GroupRequest) -> Result<Group> {
     standby::check_options(&rule, &options)?;
     let name = rule.name.clone();
     // The leader learns from the group's options, not from its rule, that it has to wait.
-    let rule = FollowRule { name: Group::rule_name(&name), synchronous: false, saved_objects: options.standby, ..rule };
+    let rule = FollowRule {
+        name: Group::rule_name(&name),
+        synchronous: false,
+        saved_objects: options.standby,
+        ..rule
+    };
     Ok(Group::new(name, rule, options))
 }
 
@@ -242,14 +327,24 @@ fn check_options(source: &dyn Source, options: &GroupOptions) -> Result<()> {
         ("failover", failover.is_some()),
         ("standby", *standby),
     ];
-    match options.iter().find(|(_, is_used)| *is_used && !source.takes_part_in_groups()) {
-        Some((name, _)) => Err(Error::illegal_argument(format!("[{name}] cannot be used with a connection in {} mode", source.mode()))),
+    match options
+        .iter()
+        .find(|(_, is_used)| *is_used && !source.takes_part_in_groups())
+    {
+        Some((name, _)) => Err(Error::illegal_argument(format!(
+            "[{name}] cannot be used with a connection in {} mode",
+            source.mode()
+        ))),
         None => Ok(()),
     }
 }
 
 /// Refuses to follow a cluster that is behind this one in the group's history of promotions. Pure.
-fn check_direction(before: Option<&Group>, group: &Group, leader: &TakeMomentResponse) -> Result<()> {
+fn check_direction(
+    before: Option<&Group>,
+    group: &Group,
+    leader: &TakeMomentResponse,
+) -> Result<()> {
     let name = &group.name;
     let other = &leader.cluster_name;
     if leader.follows_caller {
@@ -268,15 +363,33 @@ fn check_direction(before: Option<&Group>, group: &Group, leader: &TakeMomentRes
     Ok(())
 }
 
-/// Refuses to point a followed group at a new cluster that has none of its indices: all members would be retired.
+/// Refuses to point a followed group at a new cluster that has none of its indices: all members
+/// would be retired.
 #[tandem_common::boxed]
-async fn refuse_empty_leader(services: &CcrServices, context: &Context, wanted: &Group) -> Result<()> {
+async fn refuse_empty_leader(
+    services: &CcrServices,
+    context: &Context,
+    wanted: &Group,
+) -> Result<()> {
     let state = services.cluster.state();
-    let is_moved = |before: &&Arc<Group>| before.peer.uuid != wanted.peer.uuid && !state.followers_of(before).is_empty();
-    if state.followed_group(&wanted.name).ok().filter(is_moved).is_none() {
+    let is_moved = |before: &&Arc<Group>| {
+        before.peer.uuid != wanted.peer.uuid && !state.followers_of(before).is_empty()
+    };
+    if state
+        .followed_group(&wanted.name)
+        .ok()
+        .filter(is_moved)
+        .is_none()
+    {
         return Ok(());
     }
-    let listed = readiness::list_leader(services, context, (&wanted.rule.leader_alias, &wanted.peer), wanted.rule.roles.as_ref()).await?;
+    let listed = readiness::list_leader(
+        services,
+        context,
+        (&wanted.rule.leader_alias, &wanted.peer),
+        wanted.rule.roles.as_ref(),
+    )
+    .await?;
     if listed.iter().any(|index| wanted.covers_name(&index.name)) {
         return Ok(());
     }
@@ -292,20 +405,31 @@ async fn refuse_empty_leader(services: &CcrServices, context: &Context, wanted: 
 /// Deletes a group. Its indices remain, and followers continue to replicate individually.
 ///
 /// # Errors
-/// The group is unknown, or has a delay or failover. It is synchronous, `accept_data_loss` is not set, and this cluster leads it, has
-/// promoted a member, or cannot reach its leader.
+/// The group is unknown, or has a delay or failover. It is synchronous, `accept_data_loss` is not
+/// set, and this cluster leads it, has promoted a member, or cannot reach its leader.
 #[tandem_common::boxed]
-pub async fn delete(services: &CcrServices, context: &Context, name: &str, accept_data_loss: bool) -> Result<()> {
+pub async fn delete(
+    services: &CcrServices,
+    context: &Context,
+    name: &str,
+    accept_data_loss: bool,
+) -> Result<()> {
     let state = services.cluster.state();
     let group = state.group(name)?;
     require_whole(services, context, &state, group, UPDATE)?;
     resolve::refuse_read_only(&state)?;
     state.check_group_deletable(group)?;
 
-    let deletion =
-        GroupCommand::Delete(DeleteGroup { group: name.to_owned(), release: accept_data_loss.then_some(FenceRelease::DataLossAccepted) });
+    let deletion = GroupCommand::Delete(DeleteGroup {
+        group: name.to_owned(),
+        release: accept_data_loss.then_some(FenceRelease::DataLossAccepted),
+    });
     if group.options.synchronous && accept_data_loss {
-        log::warn!(group = name, peer = group.peer.name, "a synchronous group is deleted without the agreement of the other cluster");
+        log::warn!(
+            group = name,
+            peer = group.peer.name,
+            "a synchronous group is deleted without the agreement of the other cluster"
+        );
     } else if group.options.synchronous && group.is_followed() {
         Command::Group(Box::new(deletion.clone())).check_fences(&state)?;
         tell(services, context, group, Purpose::Withdraw).await?;
@@ -320,9 +444,19 @@ pub async fn delete(services: &CcrServices, context: &Context, name: &str, accep
 
     submit(services, context, deletion).await?;
     if group.is_followed()
-        && !matches!(clock::timeout(WITHDRAW_LIMIT, tell(services, context, group, Purpose::Withdraw)).await, Some(Ok(_)))
+        && !matches!(
+            clock::timeout(
+                WITHDRAW_LIMIT,
+                tell(services, context, group, Purpose::Withdraw)
+            )
+            .await,
+            Some(Ok(_))
+        )
     {
-        log::info!(group = name, "the leader was not told that a group is deleted");
+        log::info!(
+            group = name,
+            "the leader was not told that a group is deleted"
+        );
     }
     Ok(())
 }
@@ -334,25 +468,50 @@ mod tests {
 
     fn request(name: &str) -> GroupRequest {
         let text = |text: &str| Some(text.to_owned());
-        let rule = RuleRequest { leader_alias: text("east"), name: text(name), pattern: text("shop-*"), ..RuleRequest::default() };
-        GroupRequest { rule, ..GroupRequest::default() }
+        let rule = RuleRequest {
+            leader_alias: text("east"),
+            name: text(name),
+            pattern: text("shop-*"),
+            ..RuleRequest::default()
+        };
+        GroupRequest {
+            rule,
+            ..GroupRequest::default()
+        }
     }
 
     #[test]
     fn the_rule_of_a_group_has_a_name_that_no_other_rule_can_have() {
         let group = checked(request("shop")).unwrap();
         assert!(!tandem_following::names::violations(&group.rule.name).is_empty());
-        assert!(["", "Shop", "_all", "a\nb"].into_iter().all(|name| checked(request(name)).is_err()));
+        assert!(
+            ["", "Shop", "_all", "a\nb"]
+                .into_iter()
+                .all(|name| checked(request(name)).is_err())
+        );
     }
 
     #[test]
     fn the_cluster_that_was_promoted_last_does_not_follow_the_other() {
         let mut led = Group::default().on_side(Side::Leader);
         led.promotions = 1;
-        let leader = |promotions| TakeMomentResponse { promotions, ..TakeMomentResponse::default() };
+        let leader = |promotions| TakeMomentResponse {
+            promotions,
+            ..TakeMomentResponse::default()
+        };
         assert!(check_direction(Some(&led), &led, &leader(0)).is_err());
         assert_eq!(check_direction(Some(&led), &led, &leader(2)), Ok(()));
         assert_eq!(check_direction(None, &led, &leader(0)), Ok(()));
-        assert!(check_direction(None, &led, &TakeMomentResponse { follows_caller: true, ..leader(0) }).is_err());
+        assert!(
+            check_direction(
+                None,
+                &led,
+                &TakeMomentResponse {
+                    follows_caller: true,
+                    ..leader(0)
+                }
+            )
+            .is_err()
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! The requests about a group that need both its members ([`crate::group`]) and its leader election ([`crate::election`]).
+//! The requests about a group that need both its members ([`crate::group`]) and its leader election
+//! ([`crate::election`]).
 
 mod define;
 pub(crate) mod prerequisites;

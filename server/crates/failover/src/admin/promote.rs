@@ -12,10 +12,15 @@ use tandem_protection::data_loss;
 /// Promotes a group, or some of its members. Works without the leader.
 ///
 /// # Errors
-/// The group is unknown or led here; the target is not available; the voters refuse; a member cannot be pushed back.
-/// Nothing is promoted in these cases.
+/// The group is unknown or led here; the target is not available; the voters refuse; a member
+/// cannot be pushed back. Nothing is promoted in these cases.
 #[tandem_common::boxed]
-pub async fn promote(services: &CcrServices, context: &Context, name: &str, request: GroupPromotion) -> Result<PromotedGroup> {
+pub async fn promote(
+    services: &CcrServices,
+    context: &Context,
+    name: &str,
+    request: GroupPromotion,
+) -> Result<PromotedGroup> {
     let state = services.cluster.state();
     check(services, context, &state, name, &request)?;
 
@@ -35,8 +40,11 @@ pub async fn promote(services: &CcrServices, context: &Context, name: &str, requ
         .cluster
         .state()
         .candidacy(name)
-        .is_some_and(|candidacy| candidacy.record().in_sync.contains(candidacy.me) && !candidacy.lead.is_forced);
-    let has_all = request.takes_up_claim || (is_listed && status.as_ref().is_some_and(|status| status.is_in_sync));
+        .is_some_and(|candidacy| {
+            candidacy.record().in_sync.contains(candidacy.me) && !candidacy.lead.is_forced
+        });
+    let has_all = request.takes_up_claim
+        || (is_listed && status.as_ref().is_some_and(|status| status.is_in_sync));
 
     let late_writes = (!has_all).then(|| late_writes::of_group(&state, group));
     let mut promoted = drain_and_open(services, context, name, &request, late_writes).await?;
@@ -45,11 +53,18 @@ pub async fn promote(services: &CcrServices, context: &Context, name: &str, requ
     }
 
     // The leader may be gone by the time that a dry run is carried out.
-    let warn = if request.dry_run { Promoted::put_in_doubt } else { Promoted::doubt_last_contact };
+    let warn = if request.dry_run {
+        Promoted::put_in_doubt
+    } else {
+        Promoted::doubt_last_contact
+    };
     for one in &mut promoted.indices {
-        if let Some(why) =
-            data_loss::promotion_warning(&state, &one.index, services.cluster.state().incarnations.current().id, status.as_ref())
-        {
+        if let Some(why) = data_loss::promotion_warning(
+            &state,
+            &one.index,
+            services.cluster.state().incarnations.current().id,
+            status.as_ref(),
+        ) {
             warn(one, why);
         }
     }

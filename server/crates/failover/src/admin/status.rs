@@ -51,7 +51,13 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Re
     let (group, mut members) = get(services, context, name)?;
     if group.is_followed() {
         // A failed start has an entry and no index.
-        members = services.cluster.state().followers_of(&group).into_iter().map(|(name, _)| name.clone()).collect();
+        members = services
+            .cluster
+            .state()
+            .followers_of(&group)
+            .into_iter()
+            .map(|(name, _)| name.clone())
+            .collect();
     }
 
     let (indices, mut all, mut seen, delay) = tokio::join!(
@@ -64,12 +70,23 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Re
     let indices = indices?;
     let mut progress = all.remove(name).unwrap_or_default();
     progress.age = age(&group, Some(&progress));
-    progress.not_followed.retain(|follower, _| !indices.iter().any(|(member, _)| member == follower));
-    progress.not_followed.extend(blocked_successors(&services.cluster.state(), &group));
     progress
         .not_followed
-        .extend(group.follow_errors().iter().map(|(name, reason)| (name.clone(), Error::illegal_argument(reason.clone()))));
-    progress.not_followed.extend(indices.iter().filter_map(|(name, index)| Some((name.clone(), unplaced_primary(index)?))));
+        .retain(|follower, _| !indices.iter().any(|(member, _)| member == follower));
+    progress
+        .not_followed
+        .extend(blocked_successors(&services.cluster.state(), &group));
+    progress.not_followed.extend(
+        group
+            .follow_errors()
+            .iter()
+            .map(|(name, reason)| (name.clone(), Error::illegal_argument(reason.clone()))),
+    );
+    progress.not_followed.extend(
+        indices
+            .iter()
+            .filter_map(|(name, index)| Some((name.clone(), unplaced_primary(index)?))),
+    );
 
     let retired = tandem_following::retired::list(services, context, Some(name)).await;
     let awaits_point = group.points.common.is_none() && leader_takes_part(services, &group);
@@ -81,7 +98,10 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Re
         Progress::Steady
     };
 
-    seen.streams = indices.iter().map(|(name, status)| (name.clone(), stream::from_status(status))).collect();
+    seen.streams = indices
+        .iter()
+        .map(|(name, status)| (name.clone(), stream::from_status(status)))
+        .collect();
     let assessment = assess(&services.cluster.state(), &group, &seen);
     let status = assessment.activity(&group, task);
     let protection = assessment.summary();
@@ -101,19 +121,36 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Re
 }
 
 fn unplaced_primary(index: &ReplicationStatus) -> Option<Error> {
-    let primary = index.details.as_ref()?.unplaced.iter().find(|copy| copy.primary)?;
-    Some(Error::UnavailableShards { reason: primary.to_string() })
+    let primary = index
+        .details
+        .as_ref()?
+        .unplaced
+        .iter()
+        .find(|copy| copy.primary)?;
+    Some(Error::UnavailableShards {
+        reason: primary.to_string(),
+    })
 }
 
-/// Returns the indices that were recreated on the leader, and whose names are still used by the followers of the deleted ones. Pure.
+/// Returns the indices that were recreated on the leader, and whose names are still used by the
+/// followers of the deleted ones. Pure.
 fn blocked_successors(state: &ClusterState, group: &Group) -> Vec<(String, Error)> {
     let blocked = |position: &Arc<IndexPosition>| {
         let name = group.rule.follower_of(&position.name)?;
-        state.replications.get(&name).filter(|entry| group.has_lost(&entry.leader_uuid))?;
+        state
+            .replications
+            .get(&name)
+            .filter(|entry| group.has_lost(&entry.leader_uuid))?;
         let reason = format!(
             "index [{name}] follows an index that was deleted and made anew; _resume it with [force_resume] to take over the new one"
         );
         Some((name, Error::illegal_argument(reason)))
     };
-    group.points.newest().into_iter().flat_map(|point| point.indices.values()).filter_map(blocked).collect()
+    group
+        .points
+        .newest()
+        .into_iter()
+        .flat_map(|point| point.indices.values())
+        .filter_map(blocked)
+        .collect()
 }

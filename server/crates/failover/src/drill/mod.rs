@@ -1,7 +1,8 @@
 //! DR drills (drills): a writable branch of a followed group, which ends with a report.
 //!
-//! A request or a schedule commits the record, and the workflow in `steps` does the rest: `point` chooses what the branch holds, `branch`
-//! describes its indices, and `observe` fills the report. The cluster state keeps the branch apart from all real indices.
+//! A request or a schedule commits the record, and the workflow in `steps` does the rest: `point`
+//! chooses what the branch holds, `branch` describes its indices, and `observe` fills the report.
+//! The cluster state keeps the branch apart from all real indices.
 
 mod branch;
 mod observe;
@@ -52,7 +53,11 @@ pub struct DrillRequest {
 
 impl Default for DrillRequest {
     fn default() -> Self {
-        Self { prefix: DEFAULT_PREFIX.to_owned(), ttl: Duration::from_secs(3600), timeout: Duration::from_secs(30) }
+        Self {
+            prefix: DEFAULT_PREFIX.to_owned(),
+            ttl: Duration::from_secs(3600),
+            timeout: Duration::from_secs(30),
+        }
     }
 }
 
@@ -65,19 +70,42 @@ pub fn start(services: &CcrServices) {
 /// Opens a branch of a followed group, and waits until all its shards have started.
 ///
 /// # Errors
-/// A permission is missing; the prefix is invalid or in use; the group is being drilled; the branch did not open.
+/// A permission is missing; the prefix is invalid or in use; the group is being drilled; the branch
+/// did not open.
 #[tandem_common::boxed]
-pub async fn open(services: &CcrServices, context: &Context, group: &str, request: DrillRequest) -> Result<Arc<Drill>> {
+pub async fn open(
+    services: &CcrServices,
+    context: &Context,
+    group: &str,
+    request: DrillRequest,
+) -> Result<Arc<Drill>> {
     let id = ids::random_text_id();
     let terms = terms_of(services, context, group, request).await?;
     let waiting = context.within(terms.timeout + PUBLISH_LIMIT);
-    announce(services, context, DrillCommand::Begin(id.clone(), group.to_owned(), terms)).await?;
-    let has_settled =
-        |state: &ClusterState| state.drills.get(&id).ok().filter(|one| !matches!(one.phase, Phase::Choosing | Phase::Filling)).cloned();
+    announce(
+        services,
+        context,
+        DrillCommand::Begin(id.clone(), group.to_owned(), terms),
+    )
+    .await?;
+    let has_settled = |state: &ClusterState| {
+        state
+            .drills
+            .get(&id)
+            .ok()
+            .filter(|one| !matches!(one.phase, Phase::Choosing | Phase::Filling))
+            .cloned()
+    };
     match services.cluster.wait_for(&waiting, has_settled).await {
         Some(drill) if drill.opened_millis.is_some() => Ok(drill),
-        Some(ended) => Err(Error::named("illegal_state_exception", 409, format!("drill [{id}] did not open: {}", ended.detail))),
-        None => Err(Error::Timeout { reason: format!("drill [{id}] has neither opened nor failed in time") }),
+        Some(ended) => Err(Error::named(
+            "illegal_state_exception",
+            409,
+            format!("drill [{id}] did not open: {}", ended.detail),
+        )),
+        None => Err(Error::Timeout {
+            reason: format!("drill [{id}] has neither opened nor failed in time"),
+        }),
     }
 }
 
@@ -88,23 +116,61 @@ pub async fn open(services: &CcrServices, context: &Context, group: &str, reques
 #[tandem_common::boxed]
 pub async fn end(services: &CcrServices, context: &Context, group: &str) -> Result<Arc<Drill>> {
     let state = services.cluster.read_index(context).await?;
-    let none = || Error::ResourceNotFound { reason: format!("{} has no open drill", named_group(group)) };
-    let drill = state.drills.running().find(|one| one.group == group).ok_or_else(none)?;
+    let none = || Error::ResourceNotFound {
+        reason: format!("{} has no open drill", named_group(group)),
+    };
+    let drill = state
+        .drills
+        .running()
+        .find(|one| one.group == group)
+        .ok_or_else(none)?;
     require(services, context, &drill.terms)?;
     let id = drill.id.clone();
     let observed = observe::observe(services, drill).await;
     let ending = Ending::Request;
     let detail = "a request has ended it".to_owned();
-    submit(services, context, DrillCommand::End { id: id.clone(), ending, detail, observed }).await?.drills.get(&id).cloned()
+    submit(
+        services,
+        context,
+        DrillCommand::End {
+            id: id.clone(),
+            ending,
+            detail,
+            observed,
+        },
+    )
+    .await?
+    .drills
+    .get(&id)
+    .cloned()
 }
 
 /// Returns the drills that the caller may see, newest first, and the schedules by group.
-pub fn list(services: &CcrServices, context: &Context) -> (Vec<Arc<Drill>>, Vec<(String, Schedule)>) {
+pub fn list(
+    services: &CcrServices,
+    context: &Context,
+) -> (Vec<Arc<Drill>>, Vec<(String, Schedule)>) {
     let state = services.cluster.state();
     let is_shown = roles::shown(services, context);
-    let drills = state.drills.all.iter().rev().filter(|one| is_shown(&one.terms.pattern)).cloned().collect();
-    let schedules = state.drills.schedules.iter().filter(|(_, schedule)| is_shown(&schedule.terms.pattern));
-    (drills, schedules.map(|(group, schedule)| (group.clone(), schedule.clone())).collect())
+    let drills = state
+        .drills
+        .all
+        .iter()
+        .rev()
+        .filter(|one| is_shown(&one.terms.pattern))
+        .cloned()
+        .collect();
+    let schedules = state
+        .drills
+        .schedules
+        .iter()
+        .filter(|(_, schedule)| is_shown(&schedule.terms.pattern));
+    (
+        drills,
+        schedules
+            .map(|(group, schedule)| (group.clone(), schedule.clone()))
+            .collect(),
+    )
 }
 
 /// Returns one drill.
@@ -128,23 +194,51 @@ pub async fn forget(services: &CcrServices, context: &Context, id: &str) -> Resu
 
 /// Requires the permission of the request on the pattern of the group.
 fn require(services: &CcrServices, context: &Context, terms: &Terms) -> Result<()> {
-    roles::require_each(services, context, context.action.0, std::slice::from_ref(&terms.pattern))
+    roles::require_each(
+        services,
+        context,
+        context.action.0,
+        std::slice::from_ref(&terms.pattern),
+    )
 }
 
-/// Checks a request against the permissions of its user and the names of the leader. The command checks the rest.
+/// Checks a request against the permissions of its user and the names of the leader. The command
+/// checks the rest.
 #[tandem_common::boxed]
-async fn terms_of(services: &CcrServices, context: &Context, name: &str, request: DrillRequest) -> Result<Terms> {
-    let DrillRequest { prefix, ttl, timeout } = request;
+async fn terms_of(
+    services: &CcrServices,
+    context: &Context,
+    name: &str,
+    request: DrillRequest,
+) -> Result<Terms> {
+    let DrillRequest {
+        prefix,
+        ttl,
+        timeout,
+    } = request;
     if ttl.is_zero() || ttl > TTL_MAX || timeout.is_zero() || timeout > TIMEOUT_MAX {
-        return Err(Error::illegal_argument("[ttl] must be above 0 and at most 30d, and [timeout] above 0 and at most 10m"));
+        return Err(Error::illegal_argument(
+            "[ttl] must be above 0 and at most 30d, and [timeout] above 0 and at most 10m",
+        ));
     }
     let state = services.cluster.state();
     let (group, _) = group::get(services, context, name)?;
     state.followed_group(name)?;
     if !access::may_open_branch(&services.access, context, &prefix) {
         // Whoever may read the branch reads every document of the group.
-        group::require_whole(services, context, &state, &group, "indices:data/read/search")?;
-        roles::require_each(services, context, "indices:admin/create", &[format!("{prefix}*")])?;
+        group::require_whole(
+            services,
+            context,
+            &state,
+            &group,
+            "indices:data/read/search",
+        )?;
+        roles::require_each(
+            services,
+            context,
+            "indices:admin/create",
+            &[format!("{prefix}*")],
+        )?;
     }
 
     if !group::leader_takes_part(services, &group) {
@@ -154,25 +248,58 @@ async fn terms_of(services: &CcrServices, context: &Context, name: &str, request
         )));
     }
     if !prefix.is_empty() && leader_uses(services, &group, &prefix).await {
-        return Err(Error::illegal_argument(format!("the prefix [{prefix}] collides with an index of the leader; choose another")));
+        return Err(Error::illegal_argument(format!(
+            "the prefix [{prefix}] collides with an index of the leader; choose another"
+        )));
     }
 
-    let user = if let Subject::User(user) = &context.subject { Some(user.name.clone()) } else { None };
-    Ok(Terms { prefix, ttl, timeout, pattern: group.local_pattern(), user })
+    let user = if let Subject::User(user) = &context.subject {
+        Some(user.name.clone())
+    } else {
+        None
+    };
+    Ok(Terms {
+        prefix,
+        ttl,
+        timeout,
+        pattern: group.local_pattern(),
+        user,
+    })
 }
 
 async fn leader_uses(services: &CcrServices, group: &Group, prefix: &str) -> bool {
     let context = Context::background(ACTION);
-    let listing = readiness::list_leader(services, &context, (group.rule.leader_alias.as_str(), &group.peer), group.rule.roles.as_ref());
-    clock::timeout(LIST_LIMIT, listing).await.and_then(Result::ok).is_some_and(|all| all.iter().any(|index| is_under(prefix, &index.name)))
+    let listing = readiness::list_leader(
+        services,
+        &context,
+        (group.rule.leader_alias.as_str(), &group.peer),
+        group.rule.roles.as_ref(),
+    );
+    clock::timeout(LIST_LIMIT, listing)
+        .await
+        .and_then(Result::ok)
+        .is_some_and(|all| all.iter().any(|index| is_under(prefix, &index.name)))
 }
 
-async fn submit(services: &CcrServices, context: &Context, command: DrillCommand) -> Result<Arc<ClusterState>> {
-    services.cluster.submit(context, Command::Drill(Box::new(command))).await
+async fn submit(
+    services: &CcrServices,
+    context: &Context,
+    command: DrillCommand,
+) -> Result<Arc<ClusterState>> {
+    services
+        .cluster
+        .submit(context, Command::Drill(Box::new(command)))
+        .await
 }
 
-/// As [`submit`], but waits for all nodes. One that did not know a prefix would forward its writes to the leader.
+/// As [`submit`], but waits for all nodes. One that did not know a prefix would forward its writes
+/// to the leader.
 async fn announce(services: &CcrServices, context: &Context, command: DrillCommand) -> Result<()> {
-    publish(services, &context.within(PUBLISH_LIMIT), Command::Drill(Box::new(command))).await?;
+    publish(
+        services,
+        &context.within(PUBLISH_LIMIT),
+        Command::Drill(Box::new(command)),
+    )
+    .await?;
     Ok(())
 }

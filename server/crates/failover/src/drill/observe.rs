@@ -1,4 +1,5 @@
-//! Gathers the report of an open branch: what the loss of the leader would cost, and which requests the branch has had.
+//! Gathers the report of an open branch: what the loss of the leader would cost, and which requests
+//! the branch has had.
 
 use super::ACTION;
 use crate::observe::readiness::preflights::Preflights;
@@ -23,14 +24,34 @@ pub(super) async fn observe(services: &CcrServices, drill: &Drill) -> Observed {
         return observed;
     }
 
-    if observed.assessment.is_none() && services.cluster.state().followed_group(&drill.group).is_ok() {
-        observed.assessment = clock::timeout(READINESS_LIMIT, assess(services, &context, &drill.group)).await.flatten();
+    if observed.assessment.is_none()
+        && services
+            .cluster
+            .state()
+            .followed_group(&drill.group)
+            .is_ok()
+    {
+        observed.assessment =
+            clock::timeout(READINESS_LIMIT, assess(services, &context, &drill.group))
+                .await
+                .flatten();
     }
 
-    let names: Vec<String> = services.cluster.state().branch_of(drill).map(|index| index.name.clone()).collect();
+    let names: Vec<String> = services
+        .cluster
+        .state()
+        .branch_of(drill)
+        .map(|index| index.name.clone())
+        .collect();
     // No names would stand for all indices.
     if !names.is_empty() {
-        let names = IndexNames { names, options: IndicesOptions { ignore_unavailable: true, ..IndicesOptions::default() } };
+        let names = IndexNames {
+            names,
+            options: IndicesOptions {
+                ignore_unavailable: true,
+                ..IndicesOptions::default()
+            },
+        };
         if let Ok((_, indices)) = stats::execute(services, &context, names, false, false).await {
             observed.count(indices.iter().map(activity).collect());
         }
@@ -41,7 +62,12 @@ pub(super) async fn observe(services: &CcrServices, drill: &Drill) -> Observed {
 #[tandem_common::boxed]
 async fn assess(services: &CcrServices, context: &Context, name: &str) -> Option<Assessment> {
     let leaders = readiness::of_cluster(services, context, LAG_MAX).await;
-    let (leader, group) = leaders.iter().find_map(|leader| Some((leader, leader.groups.iter().find(|group| group.name == name)?)))?;
+    let (leader, group) = leaders.iter().find_map(|leader| {
+        Some((
+            leader,
+            leader.groups.iter().find(|group| group.name == name)?,
+        ))
+    })?;
     let findings = &group.findings;
     let mut assessment = Assessment {
         at_millis: clock::wall_millis(),
@@ -55,12 +81,17 @@ async fn assess(services: &CcrServices, context: &Context, name: &str) -> Option
         preflights: findings.preflights.as_ref().map(preflight_result),
     };
     // What the leader has outside the group would be lost as well.
-    let others = leader.findings.problems.iter().filter(|problem| !findings.problems.contains(problem));
-    findings
+    let others = leader
+        .findings
         .problems
         .iter()
-        .chain(others)
-        .for_each(|problem| assessment.add(problem.kind.readiness_word(), &wording::plain(&problem.reason)));
+        .filter(|problem| !findings.problems.contains(problem));
+    findings.problems.iter().chain(others).for_each(|problem| {
+        assessment.add(
+            problem.kind.readiness_word(),
+            &wording::plain(&problem.reason),
+        )
+    });
     Some(assessment)
 }
 
@@ -71,13 +102,20 @@ fn preflight_result(preflights: &Preflights) -> PreflightResult {
         is_compared: preflights.is_compared,
         failed: Vec::new(),
     };
-    preflights.failed.iter().for_each(|failed| result.add(failed.kind.name(), &failed.subject, &wording::plain(&failed.reason)));
+    preflights.failed.iter().for_each(|failed| {
+        result.add(
+            failed.kind.name(),
+            &failed.subject,
+            &wording::plain(&failed.reason),
+        )
+    });
     result
 }
 
 fn activity(index: &IndexStats) -> (String, Activity) {
     let all = stats::sum_of(&index.copies).unwrap_or_default();
-    let primaries = stats::sum_of(index.copies.iter().filter(|copy| copy.primary)).unwrap_or_default();
+    let primaries =
+        stats::sum_of(index.copies.iter().filter(|copy| copy.primary)).unwrap_or_default();
     let activity = Activity {
         writes: primaries.indexing.count + primaries.delete.count,
         refused_writes: primaries.rejected_documents,

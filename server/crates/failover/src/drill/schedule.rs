@@ -18,7 +18,11 @@ pub(super) fn start(services: &CcrServices) {
     let owned = services.clone();
     services.tasks.spawn("rehearsal-schedules", async move {
         let mut states = owned.cluster.watch();
-        while states.wait_for(|state| !state.drills.schedules.is_empty()).await.is_ok() {
+        while states
+            .wait_for(|state| !state.drills.schedules.is_empty())
+            .await
+            .is_ok()
+        {
             for command in due(&owned) {
                 if let Err(error) = submit(&owned, &Context::background(ACTION), command).await {
                     log::debug!(%error, "a scheduled drill begins later");
@@ -32,7 +36,9 @@ pub(super) fn start(services: &CcrServices) {
 fn due(services: &CcrServices) -> Vec<DrillCommand> {
     let state = services.cluster.state();
     let now_millis = clock::wall_millis();
-    let due = state.drills.schedules.iter().filter(|(_, schedule)| schedule.next_millis <= now_millis && services.cluster.is_manager());
+    let due = state.drills.schedules.iter().filter(|(_, schedule)| {
+        schedule.next_millis <= now_millis && services.cluster.is_manager()
+    });
     let command = |(group, schedule): (&String, &Schedule)| DrillCommand::Due {
         group: group.clone(),
         id: ids::random_text_id(),
@@ -43,7 +49,9 @@ fn due(services: &CcrServices) -> Vec<DrillCommand> {
 }
 
 fn next(definition: &Value, after_millis: i64) -> Result<i64> {
-    policies::Schedule::parse(definition)?.next(after_millis).ok_or_else(|| Error::illegal_argument("the schedule has no further time"))
+    policies::Schedule::parse(definition)?
+        .next(after_millis)
+        .ok_or_else(|| Error::illegal_argument("the schedule has no further time"))
 }
 
 /// Puts the schedule of a group. `definition` is as in a snapshot policy.
@@ -51,10 +59,25 @@ fn next(definition: &Value, after_millis: i64) -> Result<i64> {
 /// # Errors
 /// The schedule is invalid, or a drill would be refused now.
 #[tandem_common::boxed]
-pub async fn put_schedule(services: &CcrServices, context: &Context, group: &str, definition: Value, request: DrillRequest) -> Result<()> {
+pub async fn put_schedule(
+    services: &CcrServices,
+    context: &Context,
+    group: &str,
+    definition: Value,
+    request: DrillRequest,
+) -> Result<()> {
     let terms = terms_of(services, context, group, request).await?;
-    let schedule = Schedule { next_millis: next(&definition, clock::wall_millis())?, definition, terms };
-    announce(services, context, DrillCommand::Schedule(group.to_owned(), Some(schedule))).await
+    let schedule = Schedule {
+        next_millis: next(&definition, clock::wall_millis())?,
+        definition,
+        terms,
+    };
+    announce(
+        services,
+        context,
+        DrillCommand::Schedule(group.to_owned(), Some(schedule)),
+    )
+    .await
 }
 
 /// Deletes the schedule of a group. A drill that it has begun goes on.
@@ -64,7 +87,18 @@ pub async fn put_schedule(services: &CcrServices, context: &Context, group: &str
 #[tandem_common::boxed]
 pub async fn delete_schedule(services: &CcrServices, context: &Context, group: &str) -> Result<()> {
     let state = services.cluster.state();
-    let none = || Error::ResourceNotFound { reason: format!("{} has no schedule of drills", named_group(group)) };
-    require(services, context, &state.drills.schedules.get(group).ok_or_else(none)?.terms)?;
-    announce(services, context, DrillCommand::Schedule(group.to_owned(), None)).await
+    let none = || Error::ResourceNotFound {
+        reason: format!("{} has no schedule of drills", named_group(group)),
+    };
+    require(
+        services,
+        context,
+        &state.drills.schedules.get(group).ok_or_else(none)?.terms,
+    )?;
+    announce(
+        services,
+        context,
+        DrillCommand::Schedule(group.to_owned(), None),
+    )
+    .await
 }

@@ -7,7 +7,8 @@ use tandem_following::CcrServices;
 use tandem_protection::election::CLONE_ADVICE;
 use tandem_state::lead::{Change, Record, Vote};
 
-/// Chooses this cluster over all others with its UUID. It also votes again, if it had stopped because it runs on a copied folder.
+/// Chooses this cluster over all others with its UUID. It also votes again, if it had stopped
+/// because it runs on a copied folder.
 ///
 /// # Errors
 /// The change is not committed.
@@ -20,8 +21,15 @@ pub async fn keep(services: &CcrServices, context: &Context) -> Result<()> {
 
 /// Returns the sentence about two clusters with one identity.
 pub fn describe_clones(record: &Record, clones: &Clones) -> String {
-    let Clones { cluster, heard, barred } = clones;
-    format!("two clusters have run as [{}] at the same time, at [{heard}] and at [{barred}]", record.name_of(cluster))
+    let Clones {
+        cluster,
+        heard,
+        barred,
+    } = clones;
+    format!(
+        "two clusters have run as [{}] at the same time, at [{heard}] and at [{barred}]",
+        record.name_of(cluster)
+    )
 }
 
 /// Returns the name of an objection, for programs.
@@ -35,9 +43,13 @@ pub fn objection_type(objection: Objection) -> &'static str {
     }
 }
 
-/// Refuses to hand leadership to the candidate `uuid` while it is not known which of two clusters that is.
+/// Refuses to hand leadership to the candidate `uuid` while it is not known which of two clusters
+/// that is.
 pub(super) fn refuse_cloned(vote: &Vote, uuid: &str) -> Result<()> {
-    match Clones::known_to(vote).iter().find(|clones| clones.cluster == uuid) {
+    match Clones::known_to(vote)
+        .iter()
+        .find(|clones| clones.cluster == uuid)
+    {
         Some(clones) => Err(cloned(&vote.record, clones)),
         None => Ok(()),
     }
@@ -45,5 +57,9 @@ pub(super) fn refuse_cloned(vote: &Vote, uuid: &str) -> Result<()> {
 
 /// Returns the error for a request that needs an operator's choice first.
 pub(super) fn cloned(record: &Record, clones: &Clones) -> Error {
-    Error::named("illegal_state_exception", 409, format!("{}; {CLONE_ADVICE}", describe_clones(record, clones)))
+    Error::named(
+        "illegal_state_exception",
+        409,
+        format!("{}; {CLONE_ADVICE}", describe_clones(record, clones)),
+    )
 }

@@ -1,7 +1,9 @@
-//! On every node of a pair's cluster that does not lead: asks the other cluster whether it leads, and asks the voters while that cluster
-//! is silent. A node that is cut off from its own cluster also learns from them whether the rest of its cluster leads.
+//! On every node of a pair's cluster that does not lead: asks the other cluster whether it leads,
+//! and asks the voters while that cluster is silent. A node that is cut off from its own cluster
+//! also learns from them whether the rest of its cluster leads.
 //!
-//! The requests are long polls, which end as soon as this cluster falls out of sync. They change nothing, and no election depends on them.
+//! The requests are long polls, which end as soon as this cluster falls out of sync. They change
+//! nothing, and no election depends on them.
 
 use super::calls::{self, Call};
 use super::overload::{self, PeerLoad};
@@ -12,7 +14,9 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
-use tandem_action::write::forward::leader_watch::{LeaderEvidence, PeerAnswer, Silence, WitnessedLease};
+use tandem_action::write::forward::leader_watch::{
+    LeaderEvidence, PeerAnswer, Silence, WitnessedLease,
+};
 use tandem_cluster::lead::Fault;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, Reconciler, Result};
@@ -33,7 +37,8 @@ const OVERLOADED_GRACE: Duration = Duration::from_secs(3);
 const REFUSAL_TIME: Duration = Duration::from_millis(500);
 /// After this long a call fails, and its connection is replaced.
 const CALL_TIMEOUT: Duration = Duration::from_secs(4);
-/// A node of the other cluster that lacks a cluster manager for this long is not just waiting for an election.
+/// A node of the other cluster that lacks a cluster manager for this long is not just waiting for
+/// an election.
 const ELECTION_TIME: Duration = Duration::from_millis(2_500);
 
 /// What a cluster of a pair says to the other.
@@ -47,7 +52,8 @@ pub(super) struct PeerView {
     /// Whether the node that answers is out of touch with its own cluster.
     #[serde(default)]
     lacks_manager: bool,
-    /// Whether it hears from a healthy node of the caller's cluster that the caller's cluster leads.
+    /// Whether it hears from a healthy node of the caller's cluster that the caller's cluster
+    /// leads.
     #[serde(default)]
     hears_caller_lead: bool,
 }
@@ -63,7 +69,11 @@ impl WitnessView {
     /// Dates the view by when it was asked for.
     fn as_lease(&self, record: &Record, asked: Instant) -> Option<WitnessedLease> {
         let renewed = asked.checked_sub(self.renewal_age)?;
-        Some(WitnessedLease { renewed, overdue: renewed + WITNESS_HOLD * 2 + record.terms.silence(), is_in_sync: self.is_caller_in_sync })
+        Some(WitnessedLease {
+            renewed,
+            overdue: renewed + WITNESS_HOLD * 2 + record.terms.silence(),
+            is_in_sync: self.is_caller_in_sync,
+        })
     }
 }
 
@@ -80,7 +90,9 @@ pub(super) fn record_grant(services: &CcrServices, record: &Record) {
 }
 
 fn is_leading(services: &CcrServices, group: &str) -> bool {
-    status::leader(services, &background(CALL_TIMEOUT), group, None).refusal.is_none()
+    status::leader(services, &background(CALL_TIMEOUT), group, None)
+        .refusal
+        .is_none()
 }
 
 fn is_out_of_touch(services: &CcrServices) -> bool {
@@ -88,14 +100,27 @@ fn is_out_of_touch(services: &CcrServices) -> bool {
 }
 
 /// Answers the other cluster of a group, once the answer differs from `known`.
-pub(super) async fn answer_as_peer(services: &CcrServices, caller: &Peer, group: &str, known: Option<PeerView>) -> PeerView {
+pub(super) async fn answer_as_peer(
+    services: &CcrServices,
+    caller: &Peer,
+    group: &str,
+    known: Option<PeerView>,
+) -> PeerView {
     let has_fault = || {
         let state = services.cluster.state();
-        let led = state.groups.get(group).filter(|group| !group.is_followed() && !is_leading(services, &group.name));
-        services.cluster.faulty_disks().values().any(|disk| disk.fault.stops_writes())
+        let led = state
+            .groups
+            .get(group)
+            .filter(|group| !group.is_followed() && !is_leading(services, &group.name));
+        services
+            .cluster
+            .faulty_disks()
+            .values()
+            .any(|disk| disk.fault.stops_writes())
             || led.is_some_and(|group| {
-                faults::find(&state, group, &NodeConditions::new())
-                    .is_some_and(|(fault, _)| fault == Fault::DiskFull || !services.cluster.is_overloaded())
+                faults::find(&state, group, &NodeConditions::new()).is_some_and(|(fault, _)| {
+                    fault == Fault::DiskFull || !services.cluster.is_overloaded()
+                })
             })
     };
 
@@ -103,23 +128,54 @@ pub(super) async fn answer_as_peer(services: &CcrServices, caller: &Peer, group:
         is_overloaded: services.cluster.is_overloaded(),
         has_fault: has_fault(),
         is_leading: is_leading(services, group),
-        is_caller_in_sync: services.cluster.state().is_group_complete(group, &caller.uuid),
+        is_caller_in_sync: services
+            .cluster
+            .state()
+            .is_group_complete(group, &caller.uuid),
         lacks_manager: is_out_of_touch(services),
         hears_caller_lead: services.leader_watch.evidence().hears_leader(clock::now()),
     };
 
     // A change of these two fields alone does not end the wait.
-    let news = |view: PeerView| PeerView { lacks_manager: false, hears_caller_lead: false, ..view };
+    let news = |view: PeerView| PeerView {
+        lacks_manager: false,
+        hears_caller_lead: false,
+        ..view
+    };
     let mut states = services.cluster.watch();
-    clock::timeout(PEER_HOLD, async { while Some(news(view())) == known.map(news) && states.changed().await.is_ok() {} }).await;
+    clock::timeout(PEER_HOLD, async {
+        while Some(news(view())) == known.map(news) && states.changed().await.is_ok() {}
+    })
+    .await;
     view()
 }
 
 /// Answers a candidate of the record `id`, early if it leaves the in-sync set.
-pub(super) async fn answer_as_witness(services: &CcrServices, caller: Peer, id: String, was_in_sync: bool) -> Result<Option<WitnessView>> {
-    let has_left = |state: &ClusterState| state.leads.votes.get(&id).is_some_and(|vote| !vote.record.in_sync.contains(&caller.uuid));
-    services.cluster.wait_until(&background(WITNESS_HOLD), |state| was_in_sync && has_left(state)).await;
-    ask_manager(services, &background(GRACE), GetWitnessView(caller.uuid, id)).await
+pub(super) async fn answer_as_witness(
+    services: &CcrServices,
+    caller: Peer,
+    id: String,
+    was_in_sync: bool,
+) -> Result<Option<WitnessView>> {
+    let has_left = |state: &ClusterState| {
+        state
+            .leads
+            .votes
+            .get(&id)
+            .is_some_and(|vote| !vote.record.in_sync.contains(&caller.uuid))
+    };
+    services
+        .cluster
+        .wait_until(&background(WITNESS_HOLD), |state| {
+            was_in_sync && has_left(state)
+        })
+        .await;
+    ask_manager(
+        services,
+        &background(GRACE),
+        GetWitnessView(caller.uuid, id),
+    )
+    .await
 }
 
 /// On the cluster manager of a witness: returns the lease of the caller's peer, if that has one.
@@ -131,7 +187,10 @@ pub(super) fn witness_view(services: &CcrServices, caller: &str, id: &str) -> Op
     if !is_open || !record.is_contender(caller) || holder != record.holder || holder == caller {
         return None;
     }
-    Some(WitnessView { renewal_age: clock::now().saturating_duration_since(granted), is_caller_in_sync: record.in_sync.contains(caller) })
+    Some(WitnessView {
+        renewal_age: clock::now().saturating_duration_since(granted),
+        is_caller_in_sync: record.in_sync.contains(caller),
+    })
 }
 
 /// On the cluster manager of a witness: returns how long ago it has renewed the caller's own lease.
@@ -141,7 +200,11 @@ pub(super) fn renewal_age(services: &CcrServices, caller: &str, id: &str) -> Opt
 }
 
 /// Answers a node of the holder of the record `id` that has lost its cluster.
-pub(super) async fn answer_lost_node(services: &CcrServices, caller: Peer, id: String) -> Result<Option<Duration>> {
+pub(super) async fn answer_lost_node(
+    services: &CcrServices,
+    caller: Peer,
+    id: String,
+) -> Result<Option<Duration>> {
     ask_manager(services, &background(GRACE), GetRenewalAge(caller.uuid, id)).await
 }
 
@@ -151,7 +214,9 @@ pub(super) fn start(services: &CcrServices) {
     let mut watchers = Reconciler::restarting(&services.tasks, "leader-watch");
     services.tasks.clone().spawn("leader-watches", async move {
         let reconcile = |state: &ClusterState| {
-            let wanted = state.relaying_group().map(|group| ((group.peer.uuid.clone(), group.promotions), ()));
+            let wanted = state
+                .relaying_group()
+                .map(|group| ((group.peer.uuid.clone(), group.promotions), ()));
             watchers.reconcile(wanted, |_, ()| watch(services.clone()));
             Duration::from_secs(3_600)
         };
@@ -161,7 +226,12 @@ pub(super) fn start(services: &CcrServices) {
 
 async fn watch(services: CcrServices) {
     *services.leader_watch.evidence() = LeaderEvidence::default();
-    tokio::join!(watch_peer(&services), watch_witness(&services), watch_own_voter(&services), watch_own_lease(&services));
+    tokio::join!(
+        watch_peer(&services),
+        watch_witness(&services),
+        watch_own_voter(&services),
+        watch_own_lease(&services)
+    );
 }
 
 #[tandem_common::boxed]
@@ -170,8 +240,11 @@ async fn watch_peer(services: &CcrServices) {
     let mut lacks_manager_since = None;
     loop {
         let group = services.cluster.state().relaying_group().cloned();
-        match group.filter(|group| !is_leading(services, &group.name) || is_out_of_touch(services)) {
-            Some(group) => known = poll_peer(services, &group, known, &mut lacks_manager_since).await,
+        match group.filter(|group| !is_leading(services, &group.name) || is_out_of_touch(services))
+        {
+            Some(group) => {
+                known = poll_peer(services, &group, known, &mut lacks_manager_since).await
+            }
             None => {
                 known = None;
                 *services.leader_watch.evidence() = LeaderEvidence::default();
@@ -195,13 +268,27 @@ async fn poll_peer(
     let record_silence = || {
         let noticed = clock::now();
         let lacks_witness = services.cluster.state().leads.record(&group.name).is_none();
-        let silence = Silence { began: noticed.min(asked + PEER_HOLD), noticed, lacks_witness, lease: None, own_lease: None };
-        services.leader_watch.evidence().silence.get_or_insert(silence);
+        let silence = Silence {
+            began: noticed.min(asked + PEER_HOLD),
+            noticed,
+            lacks_witness,
+            lease: None,
+            own_lease: None,
+        };
+        services
+            .leader_watch
+            .evidence()
+            .silence
+            .get_or_insert(silence);
     };
 
     let mut call = std::pin::pin!(ask_peer(services, group, known, lacks_manager_since));
     // A late answer counts as silence at once, but the call goes on until its own timeout.
-    let grace = if overload::extra_wait(services).is_zero() { GRACE } else { OVERLOADED_GRACE };
+    let grace = if overload::extra_wait(services).is_zero() {
+        GRACE
+    } else {
+        OVERLOADED_GRACE
+    };
     let outcome = match clock::timeout(PEER_HOLD + grace, &mut call).await {
         Some(outcome) => outcome,
         None => {
@@ -224,14 +311,34 @@ async fn poll_peer(
     }
 
     let view = outcome.inspect_err(|_| record_silence()).ok()?;
-    let before = services.leader_watch.evidence().answer.and_then(|answer| answer.leading_since);
+    let before = services
+        .leader_watch
+        .evidence()
+        .answer
+        .and_then(|answer| answer.leading_since);
     let leading_since = view.is_leading.then(|| before.unwrap_or_else(clock::now));
-    let PeerView { is_leading, is_caller_in_sync: is_in_sync, .. } = view;
-    let answer = PeerAnswer { asked, leading_since, is_leading, has_manager: !view.lacks_manager, is_in_sync };
+    let PeerView {
+        is_leading,
+        is_caller_in_sync: is_in_sync,
+        ..
+    } = view;
+    let answer = PeerAnswer {
+        asked,
+        leading_since,
+        is_leading,
+        has_manager: !view.lacks_manager,
+        is_in_sync,
+    };
 
     let mut evidence = services.leader_watch.evidence();
-    let others_served = evidence.others_served.max(view.hears_caller_lead.then_some(asked));
-    *evidence = LeaderEvidence { answer: Some(answer), silence: None, others_served };
+    let others_served = evidence
+        .others_served
+        .max(view.hears_caller_lead.then_some(asked));
+    *evidence = LeaderEvidence {
+        answer: Some(answer),
+        silence: None,
+        others_served,
+    };
     Some(view)
 }
 
@@ -246,10 +353,15 @@ async fn ask_peer(
 
     // A node that has lost its cluster may not know that the cluster was promoted.
     let follows = group.is_followed() && !is_out_of_touch(services);
-    let call = if follows { Call::WatchLeader(group.name.clone(), known) } else { Call::WatchPeer(group.name.clone(), known) };
+    let call = if follows {
+        Call::WatchLeader(group.name.clone(), known)
+    } else {
+        Call::WatchPeer(group.name.clone(), known)
+    };
     let view: PeerView = calls::exchange(&remote, &call, CALL_TIMEOUT).await?;
 
-    // The node that answers may be cut off while the rest of its cluster is healthy, so another node is tried after a while.
+    // The node that answers may be cut off while the rest of its cluster is healthy, so another
+    // node is tried after a while.
     if !view.lacks_manager {
         *lacks_manager_since = None;
         remote.abandon_left_nodes();
@@ -265,14 +377,20 @@ async fn watch_witness(services: &CcrServices) {
     let mut was_in_sync = true;
     loop {
         let state = services.cluster.state();
-        let record = state.relaying_group().and_then(|group| state.leads.record(&group.name));
+        let record = state
+            .relaying_group()
+            .and_then(|group| state.leads.record(&group.name));
         let is_silent = services.leader_watch.evidence().silence.is_some();
         if is_silent && let Some(record) = record {
             let outcome = ask_witness(services, record, was_in_sync).await;
             let lease = outcome.as_ref().ok().copied().flatten();
             if let Some(silence) = &mut services.leader_watch.evidence().silence {
                 silence.lacks_witness = outcome.is_err();
-                silence.lease = if outcome.is_ok() { lease } else { silence.lease };
+                silence.lease = if outcome.is_ok() {
+                    lease
+                } else {
+                    silence.lease
+                };
             }
             if let Some(lease) = lease {
                 was_in_sync = lease.is_in_sync;
@@ -285,10 +403,19 @@ async fn watch_witness(services: &CcrServices) {
 }
 
 #[tandem_common::boxed]
-async fn ask_witness(services: &CcrServices, record: &Record, was_in_sync: bool) -> Result<Option<WitnessedLease>> {
+async fn ask_witness(
+    services: &CcrServices,
+    record: &Record,
+    was_in_sync: bool,
+) -> Result<Option<WitnessedLease>> {
     let remote = peers::connection_to(services, &record.terms.witness, CALL_TIMEOUT).await?;
     let asked = clock::now();
-    let view: Option<WitnessView> = calls::exchange(&remote, &Call::WatchLease(record.id.clone(), was_in_sync), CALL_TIMEOUT).await?;
+    let view: Option<WitnessView> = calls::exchange(
+        &remote,
+        &Call::WatchLease(record.id.clone(), was_in_sync),
+        CALL_TIMEOUT,
+    )
+    .await?;
     Ok(view.and_then(|view| view.as_lease(record, asked)))
 }
 
@@ -298,13 +425,23 @@ async fn watch_own_voter(services: &CcrServices) {
     loop {
         clock::sleep(clock::until_tick()).await;
         let state = services.cluster.state();
-        let Some(record) = state.relaying_group().and_then(|group| state.leads.record(&group.name)) else { continue };
+        let Some(record) = state
+            .relaying_group()
+            .and_then(|group| state.leads.record(&group.name))
+        else {
+            continue;
+        };
         if services.leader_watch.evidence().silence.is_none() {
             continue;
         }
 
         let asked = clock::now();
-        let view = ask_manager(services, &background(GRACE), GetWitnessView(state.cluster_uuid.clone(), record.id.clone())).await;
+        let view = ask_manager(
+            services,
+            &background(GRACE),
+            GetWitnessView(state.cluster_uuid.clone(), record.id.clone()),
+        )
+        .await;
         if let Ok(view) = view
             && let Some(silence) = &mut services.leader_watch.evidence().silence
         {
@@ -313,14 +450,19 @@ async fn watch_own_voter(services: &CcrServices) {
     }
 }
 
-/// While this node is out of touch with its cluster, asks the witness whether the cluster renews the leader lease. Only a cluster manager
-/// with a quorum does.
+/// While this node is out of touch with its cluster, asks the witness whether the cluster renews
+/// the leader lease. Only a cluster manager with a quorum does.
 #[tandem_common::boxed]
 async fn watch_own_lease(services: &CcrServices) {
     loop {
         clock::sleep(clock::until_tick()).await;
         let state = services.cluster.state();
-        let Some(record) = state.relaying_group().and_then(|group| state.leads.record(&group.name)) else { continue };
+        let Some(record) = state
+            .relaying_group()
+            .and_then(|group| state.leads.record(&group.name))
+        else {
+            continue;
+        };
         if !is_out_of_touch(services) || record.holder != state.cluster_uuid {
             continue;
         }

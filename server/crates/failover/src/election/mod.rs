@@ -1,7 +1,8 @@
 //! Automatic failover: the tasks and calls around the protocol of [`tandem_cluster::lead`].
 //!
-//! The cluster manager is the voter (`voting`), and runs one task for each group that its cluster may lead (`contend`). Any node can be
-//! called by another cluster (`serve`) or by a client (`configure`, `promote`, `status`).
+//! The cluster manager is the voter (`voting`), and runs one task for each group that its cluster
+//! may lead (`contend`). Any node can be called by another cluster (`serve`) or by a client
+//! (`configure`, `promote`, `status`).
 
 pub(crate) mod announcements;
 mod ca_rotation;
@@ -39,7 +40,9 @@ pub use serve::answer;
 pub use status::{Leader, leader, status};
 pub(crate) use status::{lease, report};
 pub use tandem_cluster::lead::Clones;
-pub use tandem_protection::election::{LeadStatus, Report, Takeover, accepted_in_sync, describe_objection};
+pub use tandem_protection::election::{
+    LeadStatus, Report, Takeover, accepted_in_sync, describe_objection,
+};
 pub use tandem_protection::fitness::is_ready;
 
 use parking_lot::Mutex;
@@ -57,18 +60,24 @@ use tandem_state::lead::Change;
 
 const ACTION: Action = Action("internal:replication/lead");
 
-/// The latest report of each candidate's task and the time behind its `witness_answer_age`, by the id of its record.
+/// The latest report of each candidate's task and the time behind its `witness_answer_age`, by the
+/// id of its record.
 #[derive(Default)]
 struct Reports(Mutex<BTreeMap<String, (Report, Option<clock::Instant>)>>);
 
 impl Reports {
     fn get(&self, id: &str) -> Option<Report> {
         let (report, witness_asked) = self.0.lock().get(id).cloned()?;
-        Some(Report { witness_answer_age: witness_asked.map(|asked| clock::lease_now().saturating_duration_since(asked)), ..report })
+        Some(Report {
+            witness_answer_age: witness_asked
+                .map(|asked| clock::lease_now().saturating_duration_since(asked)),
+            ..report
+        })
     }
 }
 
-/// Starts the task that runs the voter and the candidates whenever this node is the cluster manager.
+/// Starts the task that runs the voter and the candidates whenever this node is the cluster
+/// manager.
 pub fn start(services: &CcrServices) {
     announcements::start(services);
     leader_watch::start(services);
@@ -77,17 +86,37 @@ pub fn start(services: &CcrServices) {
     let mut contenders = Reconciler::restarting(&services.tasks, "lead");
     services.tasks.clone().spawn("leads", async move {
         let reconcile = |state: &ClusterState| {
-            let term = if state.leads.votes.is_empty() { None } else { services.cluster.manager_term() };
+            let term = if state.leads.votes.is_empty() {
+                None
+            } else {
+                services.cluster.manager_term()
+            };
             if let Some(term) = term {
                 services.memory::<voting::Voters>().observe(&services, term);
             }
             let mut wanted = Vec::new();
             if term.is_some() {
-                wanted.extend(state.leads.groups.iter().map(|(group, lead)| (lead.id.clone(), group.clone())));
+                wanted.extend(
+                    state
+                        .leads
+                        .groups
+                        .iter()
+                        .map(|(group, lead)| (lead.id.clone(), group.clone())),
+                );
             }
-            contenders.reconcile(wanted, |id, group| run_contender(services.clone(), group, id.clone()));
-            services.memory::<Reports>().0.lock().retain(|id, _| contenders.keys().any(|wanted| wanted == id));
-            if state.leads.votes.is_empty() { Duration::from_secs(3600) } else { clock::until_tick() }
+            contenders.reconcile(wanted, |id, group| {
+                run_contender(services.clone(), group, id.clone())
+            });
+            services
+                .memory::<Reports>()
+                .0
+                .lock()
+                .retain(|id, _| contenders.keys().any(|wanted| wanted == id));
+            if state.leads.votes.is_empty() {
+                Duration::from_secs(3600)
+            } else {
+                clock::until_tick()
+            }
         };
         services.cluster.for_each_state(reconcile).await;
     });
@@ -102,10 +131,30 @@ fn background(limit: Duration) -> Context {
     Context::with_timeout(Subject::Node, ACTION, limit)
 }
 
-async fn commit(services: &CcrServices, context: &Context, id: &str, change: Change) -> Result<Arc<ClusterState>> {
-    submit(&services.cluster, context, LeadCommand { id: id.to_owned(), change, witness_alias: None }).await
+async fn commit(
+    services: &CcrServices,
+    context: &Context,
+    id: &str,
+    change: Change,
+) -> Result<Arc<ClusterState>> {
+    submit(
+        &services.cluster,
+        context,
+        LeadCommand {
+            id: id.to_owned(),
+            change,
+            witness_alias: None,
+        },
+    )
+    .await
 }
 
-async fn submit(cluster: &ClusterService, context: &Context, command: LeadCommand) -> Result<Arc<ClusterState>> {
-    cluster.submit(context, Command::Lead(Box::new(command))).await
+async fn submit(
+    cluster: &ClusterService,
+    context: &Context,
+    command: LeadCommand,
+) -> Result<Arc<ClusterState>> {
+    cluster
+        .submit(context, Command::Lead(Box::new(command)))
+        .await
 }

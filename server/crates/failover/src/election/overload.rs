@@ -1,4 +1,5 @@
-//! Tells a busy leader from a lost one. Overload can delay renewals beyond the lease, and a failover would only move the load.
+//! Tells a busy leader from a lost one. Overload can delay renewals beyond the lease, and a
+//! failover would only move the load.
 
 use parking_lot::Mutex;
 use std::time::Duration;
@@ -13,7 +14,8 @@ const ANSWERING_WAIT: Duration = Duration::from_secs(30);
 const ANSWER_LIFETIME: Duration = Duration::from_secs(12);
 /// The same once a connection is refused. That may be one node that restarts.
 const REFUSED_LIFETIME: Duration = Duration::from_secs(4);
-/// For how long overload is remembered. The load drops once the writes stop, and a node that has just restarted knows nothing of it.
+/// For how long overload is remembered. The load drops once the writes stop, and a node that has
+/// just restarted knows nothing of it.
 const OVERLOAD_LIFETIME: Duration = Duration::from_secs(60);
 
 /// What a call to the other cluster of the pair has shown.
@@ -50,7 +52,8 @@ impl Evidence {
 
     /// `own` is the load of this node.
     fn extra_wait(&self, own: PeerLoad, now: Instant) -> Duration {
-        let is_within = |time: Option<Instant>, lifetime| time.is_some_and(|time| now < time + lifetime);
+        let is_within =
+            |time: Option<Instant>, lifetime| time.is_some_and(|time| now < time + lifetime);
         let was_overloaded = is_within(self.overloaded, OVERLOAD_LIFETIME);
         match self.last {
             PeerLoad::Faulty => Duration::ZERO,
@@ -63,13 +66,24 @@ impl Evidence {
 }
 
 pub(super) fn record(services: &CcrServices, load: PeerLoad) {
-    services.memory::<Mutex<Evidence>>().lock().record(load, clock::now());
+    services
+        .memory::<Mutex<Evidence>>()
+        .lock()
+        .record(load, clock::now());
 }
 
-/// Returns how long to wait beyond the lease, because overload in either cluster may be why renewals are missing.
+/// Returns how long to wait beyond the lease, because overload in either cluster may be why
+/// renewals are missing.
 pub(super) fn extra_wait(services: &CcrServices) -> Duration {
-    let own = if services.cluster.is_overloaded() { PeerLoad::Overloaded } else { PeerLoad::Normal };
-    services.memory::<Mutex<Evidence>>().lock().extra_wait(own, clock::now())
+    let own = if services.cluster.is_overloaded() {
+        PeerLoad::Overloaded
+    } else {
+        PeerLoad::Normal
+    };
+    services
+        .memory::<Mutex<Evidence>>()
+        .lock()
+        .extra_wait(own, clock::now())
 }
 
 #[cfg(test)]
@@ -83,11 +97,23 @@ mod tests {
         let at = |seconds| origin + Duration::from_secs(seconds);
         for (calls, now, expected) in [
             (vec![(0, Normal)], 7, Duration::ZERO),
-            (vec![(0, Overloaded), (1, Refused), (20, Normal)], 21, ANSWERING_WAIT),
+            (
+                vec![(0, Overloaded), (1, Refused), (20, Normal)],
+                21,
+                ANSWERING_WAIT,
+            ),
             (vec![(0, Overloaded)], 13, SILENT_WAIT),
             (vec![(0, Overloaded), (1, Refused)], 7, Duration::ZERO),
-            (vec![(0, Overloaded), (1, Refused), (4, Silent)], 7, ANSWERING_WAIT),
-            (vec![(0, Overloaded), (2, Faulty), (6, Silent)], 7, Duration::ZERO),
+            (
+                vec![(0, Overloaded), (1, Refused), (4, Silent)],
+                7,
+                ANSWERING_WAIT,
+            ),
+            (
+                vec![(0, Overloaded), (2, Faulty), (6, Silent)],
+                7,
+                Duration::ZERO,
+            ),
             (vec![(0, Overloaded), (70, Normal)], 71, Duration::ZERO),
         ] {
             let mut evidence = Evidence::default();

@@ -1,4 +1,5 @@
-//! Manual promotion of a group with automatic failover. It acquires the leader lease first, which proves that the old leader has stopped.
+//! Manual promotion of a group with automatic failover. It acquires the leader lease first, which
+//! proves that the old leader has stopped.
 
 use super::calls::{self, Call};
 use super::configure::CHANGE_LIMIT;
@@ -17,7 +18,8 @@ use tandem_state::lead::{Change, Phase, Record};
 const OPEN_LIMIT: Duration = Duration::from_secs(20);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// A request's claim on the leader lease. If it is dropped before the group is promoted, leadership returns to the old leader.
+/// A request's claim on the leader lease. If it is dropped before the group is promoted, leadership
+/// returns to the old leader.
 pub(crate) struct Claim {
     services: CcrServices,
     id: String,
@@ -33,39 +35,65 @@ impl Drop for Claim {
         }
         self.services.tasks.spawn("lead-claim", async move {
             // If this fails, the claim expires.
-            let _ = commit(&services, &background(CHANGE_LIMIT), &id, Change::Claim(false)).await;
+            let _ = commit(
+                &services,
+                &background(CHANGE_LIMIT),
+                &id,
+                Change::Claim(false),
+            )
+            .await;
         });
     }
 }
 
-/// Returns once this cluster has won the group's next epoch; `None` if the group has no failover. A leader that can be reached releases
-/// its lease; otherwise the lease has to expire. With `accept_two_leaders` no voter is asked.
+/// Returns once this cluster has won the group's next epoch; `None` if the group has no failover. A
+/// leader that can be reached releases its lease; otherwise the lease has to expire. With
+/// `accept_two_leaders` no voter is asked.
 ///
 /// # Errors
 /// The group is being promoted already; 503 if there is no quorum.
 #[tandem_common::boxed]
-pub(crate) async fn claim(services: &CcrServices, context: &Context, name: &str, request: &GroupPromotion) -> Result<Option<Claim>> {
+pub(crate) async fn claim(
+    services: &CcrServices,
+    context: &Context,
+    name: &str,
+    request: &GroupPromotion,
+) -> Result<Option<Claim>> {
     let state = services.cluster.state();
-    let Some(candidacy) = state.candidacy(name) else { return Ok(None) };
+    let Some(candidacy) = state.candidacy(name) else {
+        return Ok(None);
+    };
     state.followed_group(name)?;
     let record = candidacy.record();
     let id = &candidacy.lead.id;
     if candidacy.lead.is_claimed && !request.accept_two_leaders && !request.takes_up_claim {
-        return Err(Error::AlreadyExists { reason: format!("{} is being promoted already", named_group(name)) });
+        return Err(Error::AlreadyExists {
+            reason: format!("{} is being promoted already", named_group(name)),
+        });
     }
 
-    let claim = Claim { services: services.clone(), id: id.clone(), is_automatic: record.is_automatic() };
+    let claim = Claim {
+        services: services.clone(),
+        id: id.clone(),
+        is_automatic: record.is_automatic(),
+    };
     if !claim.is_automatic {
         return Ok(Some(claim));
     }
 
     if request.accept_two_leaders {
-        log::warn!(group = name, "the leader lease is taken without the voters, on request; two clusters may take writes");
+        log::warn!(
+            group = name,
+            "the leader lease is taken without the voters, on request; two clusters may take writes"
+        );
         commit(services, context, id, Change::Force).await?;
         return Ok(Some(claim));
     }
 
-    let clones = status(services, context, name).await.map(|status| status.report.clones).unwrap_or_default();
+    let clones = status(services, context, name)
+        .await
+        .map(|status| status.report.clones)
+        .unwrap_or_default();
     if let Some(clones) = clones.iter().find(|clones| clones.cluster == candidacy.me) {
         return Err(copies::cloned(record, clones));
     }
@@ -74,14 +102,22 @@ pub(crate) async fn claim(services: &CcrServices, context: &Context, name: &str,
     let waiting = background(record.terms.binding() * 2 + ClusterService::STALE_NODE_LIMIT);
     let is_won = |state: &ClusterState| {
         let candidacy = state.candidacy(name)?;
-        // A leader that has won a later epoch may have given the switchover up, and taken writes since.
-        if request.takes_up_claim && !candidacy.is_holder() && candidacy.record().epoch > record.epoch {
+        // A leader that has won a later epoch may have given the switchover up, and taken writes
+        // since.
+        if request.takes_up_claim
+            && !candidacy.is_holder()
+            && candidacy.record().epoch > record.epoch
+        {
             return Some(false);
         }
-        (candidacy.is_holder() && candidacy.is_settled() && candidacy.record().phase != Phase::Released).then_some(true)
+        (candidacy.is_holder()
+            && candidacy.is_settled()
+            && candidacy.record().phase != Phase::Released)
+            .then_some(true)
     };
 
-    // Asking the leader only saves the wait for its lease to expire. The election decides, so this future never completes.
+    // Asking the leader only saves the wait for its lease to expire. The election decides, so this
+    // future never completes.
     let ask_to_yield = async {
         if let Err(error) = ask_to_yield(services, &waiting, record, candidacy.me).await {
             log::info!(group = name, %error, "the leader has not released its lease, so the lease has to expire");
@@ -100,12 +136,26 @@ pub(crate) async fn claim(services: &CcrServices, context: &Context, name: &str,
          does not vote while it hears the leader. If you are sure that [{leader}] takes no writes, use [accept_two_leaders]",
         named_group(name)
     );
-    if won == Some(true) { Ok(Some(claim)) } else { Err(Error::named("no_quorum_exception", 503, reason)) }
+    if won == Some(true) {
+        Ok(Some(claim))
+    } else {
+        Err(Error::named("no_quorum_exception", 503, reason))
+    }
 }
 
-async fn ask_to_yield(services: &CcrServices, context: &Context, record: &Record, me: &str) -> Result<()> {
+async fn ask_to_yield(
+    services: &CcrServices,
+    context: &Context,
+    record: &Record,
+    me: &str,
+) -> Result<()> {
     let leader = peers::connection_to(services, record.other(me), record.terms.lease).await?;
-    let released = calls::call(&leader, &Call::Yield(record.group.clone()), context.remaining()).await?;
+    let released = calls::call(
+        &leader,
+        &Call::Yield(record.group.clone()),
+        context.remaining(),
+    )
+    .await?;
     if let Some(released) = released.filter(|released| released.continues(record)) {
         commit(services, context, &record.id, Change::Learn(released)).await?;
     }
@@ -118,13 +168,23 @@ pub(crate) async fn confirm(claim: Claim, name: &str) -> Result<()> {
     let services = &claim.services;
     let context = background(OPEN_LIMIT);
     if !claim.is_automatic {
-        // Failover was only observing, so the old leader was not stopped. The leader lease is meaningless now, so switch failover off.
+        // Failover was only observing, so the old leader was not stopped. The leader lease is
+        // meaningless now, so switch failover off.
         commit(services, &context, &claim.id, Change::ForceOff).await?;
         return Ok(());
     }
-    let is_confirmed = || services.cluster.state().candidacy(name).is_none_or(|candidacy| services.cluster.lead_left(candidacy).is_ok());
+    let is_confirmed = || {
+        services
+            .cluster
+            .state()
+            .candidacy(name)
+            .is_none_or(|candidacy| services.cluster.lead_left(candidacy).is_ok())
+    };
     if !wait_until(POLL_INTERVAL, context.remaining(), is_confirmed).await {
-        let reason = format!("{} was promoted, but the voters have not confirmed its leader lease in time", named_group(name));
+        let reason = format!(
+            "{} was promoted, but the voters have not confirmed its leader lease in time",
+            named_group(name)
+        );
         return Err(Error::Timeout { reason });
     }
     Ok(())

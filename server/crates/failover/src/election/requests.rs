@@ -15,7 +15,8 @@ use tandem_state::groups::Peer;
 tandem_action::requests! {
     HANDLERS by ask_replication, |services: &CcrServices, context|
 
-    /// The feature level that the voter with this UUID has at least. Only 0.13 asks, before it stores a maintenance window.
+    /// The feature level that the voter with this UUID has at least. Only 0.13 asks, before it
+    /// stores a maintenance window.
     GetVoterLevel(_uuid: String) -> Option<u32>, "Lead/Level" => "Lead/Level" { Ok(Some(tandem_common::feature_level::OLDEST_PEER)) }
 
     /// What this witness tells the cluster with this UUID about the lease of a record.
@@ -44,11 +45,17 @@ tandem_action::requests! {
 }
 
 /// Asks the cluster manager, until the context's deadline.
-pub(crate) async fn ask_manager<R>(services: &CcrServices, context: &Context, request: R) -> Result<R::Response>
+pub(crate) async fn ask_manager<R>(
+    services: &CcrServices,
+    context: &Context,
+    request: R,
+) -> Result<R::Response>
 where
     R: ask::Request<Services = CcrServices>,
 {
-    let unknown = || Error::ClusterManagerNotDiscovered { reason: "the cluster manager is not known".into() };
+    let unknown = || Error::ClusterManagerNotDiscovered {
+        reason: "the cluster manager is not known".into(),
+    };
     let manager = services.cluster.manager().ok_or_else(unknown)?;
     ask(services, context, &manager.id, request, context.remaining()).await
 }

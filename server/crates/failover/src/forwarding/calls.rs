@@ -1,4 +1,5 @@
-//! The client of `Region.Relay`. Calls and replies are sent as JSON, so their names must not change between releases.
+//! The client of `Region.Relay`. Calls and replies are sent as JSON, so their names must not change
+//! between releases.
 
 use super::catch_up::CatchUp;
 use super::{Purpose, Request, Response};
@@ -45,23 +46,36 @@ pub(super) enum Reply {
     CaughtUp,
 }
 
-/// When an optional call of this node last went unanswered; `None` if the other cluster has answered since.
+/// When an optional call of this node last went unanswered; `None` if the other cluster has
+/// answered since.
 #[derive(Default)]
 struct Unanswered(Mutex<Option<Instant>>);
 
 impl Call {
     pub(super) fn run(services: &CcrServices, purpose: &Purpose, request: &Request) -> Self {
-        let user = request.user.as_deref().map(|user| forwarded_user(services, user));
-        Self::Run(purpose.clone(), Box::new(Request { user, ..request.clone() }))
+        let user = request
+            .user
+            .as_deref()
+            .map(|user| forwarded_user(services, user));
+        Self::Run(
+            purpose.clone(),
+            Box::new(Request {
+                user,
+                ..request.clone()
+            }),
+        )
     }
 }
 
-pub(super) async fn connection(services: &CcrServices, group: &Group) -> Result<Arc<RemoteCluster>> {
+pub(super) async fn connection(
+    services: &CcrServices,
+    group: &Group,
+) -> Result<Arc<RemoteCluster>> {
     connection_for(services, group, REACH_LIMIT).await
 }
 
-/// Returns a connection on which the other cluster has just answered. Only a call reveals that an idle connection is broken, and after
-/// this one it is certain that nothing was sent.
+/// Returns a connection on which the other cluster has just answered. Only a call reveals that an
+/// idle connection is broken, and after this one it is certain that nothing was sent.
 #[tandem_common::boxed]
 pub(super) async fn reach(services: &CcrServices, group: &Group) -> Result<Arc<RemoteCluster>> {
     let remote = connection(services, group).await?;
@@ -71,14 +85,28 @@ pub(super) async fn reach(services: &CcrServices, group: &Group) -> Result<Arc<R
 
 /// Makes one call, which is never repeated.
 #[tandem_common::boxed]
-pub(super) async fn send(remote: &RemoteCluster, group: &Group, call: Call, limit: Duration) -> Result<Reply> {
+pub(super) async fn send(
+    remote: &RemoteCluster,
+    group: &Group,
+    call: Call,
+    limit: Duration,
+) -> Result<Reply> {
     let body = match &call {
         Call::Run(_, request) => request.body.clone(),
         Call::CatchUp(_) => Bytes::new(),
     };
-    let message = wire::RelayRequest { cluster_uuid: group.peer.uuid.clone(), call: to_bytes(&call)?, body };
+    let message = wire::RelayRequest {
+        cluster_uuid: group.peer.uuid.clone(),
+        call: to_bytes(&call)?,
+        body,
+    };
     let message = remote.relay(message, limit).await?;
-    let unreadable = |_| Error::internal(format!("the reply of cluster [{}] cannot be read", group.peer.name));
+    let unreadable = |_| {
+        Error::internal(format!(
+            "the reply of cluster [{}] cannot be read",
+            group.peer.name
+        ))
+    };
     let mut reply: Reply = serde_json::from_slice(&message.reply).map_err(unreadable)?;
     if let Reply::Answered(response, _) = &mut reply {
         response.body = message.body;
@@ -86,19 +114,29 @@ pub(super) async fn send(remote: &RemoteCluster, group: &Group, call: Call, limi
     Ok(reply)
 }
 
-/// Makes a call that the request can do without. While the other cluster is away, only one request in a while waits for it.
+/// Makes a call that the request can do without. While the other cluster is away, only one request
+/// in a while waits for it.
 #[tandem_common::boxed]
-pub(super) async fn send_if_there(services: &CcrServices, group: &Group, call: Call) -> Result<Reply> {
+pub(super) async fn send_if_there(
+    services: &CcrServices,
+    group: &Group,
+    call: Call,
+) -> Result<Reply> {
     let set_unanswered = |at: Option<Instant>| *services.memory::<Unanswered>().0.lock() = at;
     let last = *services.memory::<Unanswered>().0.lock();
     let remote = match last {
         None => connection(services, group).await,
         Some(at) if clock::now() < at + SILENCE => {
-            return Err(Error::unreachable(format!("cluster [{}] does not answer", group.peer.name)));
+            return Err(Error::unreachable(format!(
+                "cluster [{}] does not answer",
+                group.peer.name
+            )));
         }
         Some(_) => {
             set_unanswered(Some(clock::now()));
-            reach(services, group).await.inspect(|_| set_unanswered(None))
+            reach(services, group)
+                .await
+                .inspect(|_| set_unanswered(None))
         }
     };
 
@@ -107,7 +145,10 @@ pub(super) async fn send_if_there(services: &CcrServices, group: &Group, call: C
         Err(error) => Err(error),
     };
 
-    if outcome.as_ref().is_err_and(Error::is_unreachable_or_timeout) {
+    if outcome
+        .as_ref()
+        .is_err_and(Error::is_unreachable_or_timeout)
+    {
         set_unanswered(Some(clock::now()));
     }
     outcome

@@ -1,8 +1,11 @@
-//! Forwarded requests: the two clusters of a group with `forward_requests` answer an application alike, so that its client can use both.
+//! Forwarded requests: the two clusters of a group with `forward_requests` answer an application
+//! alike, so that its client can use both.
 //!
-//! The cluster that the client calls signs the user in, checks the request, and decides where it runs (`route`, `purpose`). The other
-//! cluster admits the caller and runs it as that user, through its own REST handlers (`serve`). It never forwards it again, so there is no
-//! loop. After a change or a refresh the standby catches up before the client is answered (`catch_up`), whichever cluster was called.
+//! The cluster that the client calls signs the user in, checks the request, and decides where it
+//! runs (`route`, `purpose`). The other cluster admits the caller and runs it as that user, through
+//! its own REST handlers (`serve`). It never forwards it again, so there is no loop. After a change
+//! or a refresh the standby catches up before the client is answered (`catch_up`), whichever
+//! cluster was called.
 
 mod calls;
 mod catch_up;
@@ -72,6 +75,13 @@ impl Role {
         if group.is_followed() {
             return Self::Follows;
         }
-        if election::leader(services, context, &group.name, None).refusal.is_some() { Self::Between } else { Self::Leads }
+        if election::leader(services, context, &group.name, None)
+            .refusal
+            .is_some()
+        {
+            Self::Between
+        } else {
+            Self::Leads
+        }
     }
 }

@@ -16,7 +16,8 @@ pub enum Kind {
     Deletion,
     /// Runs in both clusters.
     Refresh,
-    /// Runs in the leader only while the called cluster has no usable copy, or may lack acknowledged writes.
+    /// Runs in the leader only while the called cluster has no usable copy, or may lack
+    /// acknowledged writes.
     Read,
     /// Is about a scroll, a point in time or a task of the other cluster, whichever leads.
     Context,
@@ -37,26 +38,47 @@ impl Purpose {
         matches!(self.kind, Kind::Change | Kind::Deletion)
     }
 
-    /// Returns the indices of this cluster that the request names: the members of `group`, and the others.
-    pub(super) fn resolve(&self, state: &ClusterState, group: &Group) -> (Vec<Arc<IndexMetadata>>, Vec<Arc<IndexMetadata>>) {
-        let found = self.indices.as_ref().and_then(|names| resolve::indices(state, names, resolve::Purpose::Metadata).ok());
-        found.unwrap_or_default().into_iter().partition(|index| state.group_of(index).is_some_and(|found| found.name == group.name))
+    /// Returns the indices of this cluster that the request names: the members of `group`, and the
+    /// others.
+    pub(super) fn resolve(
+        &self,
+        state: &ClusterState,
+        group: &Group,
+    ) -> (Vec<Arc<IndexMetadata>>, Vec<Arc<IndexMetadata>>) {
+        let found = self
+            .indices
+            .as_ref()
+            .and_then(|names| resolve::indices(state, names, resolve::Purpose::Metadata).ok());
+        found.unwrap_or_default().into_iter().partition(|index| {
+            state
+                .group_of(index)
+                .is_some_and(|found| found.name == group.name)
+        })
     }
 
     /// Returns the names without a wildcard that this cluster has nothing under.
     pub(super) fn missing(&self, state: &ClusterState) -> Vec<&String> {
-        let is_plain = |name: &&String| !name.contains('*') && !name.starts_with('-') && name.as_str() != "_all";
+        let is_plain = |name: &&String| {
+            !name.contains('*') && !name.starts_with('-') && name.as_str() != "_all"
+        };
         let names = self.indices.iter().flat_map(|indices| &indices.names);
-        names.filter(is_plain).filter(|name| !index_names::exists(state, name)).collect()
+        names
+            .filter(is_plain)
+            .filter(|name| !index_names::exists(state, name))
+            .collect()
     }
 
     /// Whether the request names an index of a remote cluster.
     pub(super) fn names_remote(&self) -> bool {
-        self.indices.iter().flat_map(|indices| &indices.names).any(|name| name.contains(':'))
+        self.indices
+            .iter()
+            .flat_map(|indices| &indices.names)
+            .any(|name| name.contains(':'))
     }
 
-    /// Whether the request is about the group and nothing else. A wildcard that matches nothing here is not: it may be meant for
-    /// indices of this cluster that are gone, and must not reach those of the other.
+    /// Whether the request is about the group and nothing else. A wildcard that matches nothing
+    /// here is not: it may be meant for indices of this cluster that are gone, and must not reach
+    /// those of the other.
     pub(super) fn is_within(&self, state: &ClusterState, group: &Group) -> bool {
         if self.indices.is_none() {
             return true;
@@ -64,14 +86,19 @@ impl Purpose {
         let (members, others) = self.resolve(state, group);
         let missing = self.missing(state);
         let names_something = !members.is_empty() || !missing.is_empty();
-        names_something && !self.names_remote() && others.is_empty() && missing.iter().all(|name| would_have(state, group, name))
+        names_something
+            && !self.names_remote()
+            && others.is_empty()
+            && missing.iter().all(|name| would_have(state, group, name))
     }
 }
 
-/// Whether a new index of this name belongs into the cluster that leads. One that the group leaves out does, too.
+/// Whether a new index of this name belongs into the cluster that leads. One that the group leaves
+/// out does, too.
 fn would_have(state: &ClusterState, group: &Group, name: &str) -> bool {
     if group.is_followed() {
-        group_for_new(state, name).is_some_and(|found| found.name == group.name) || is_left_out(state, group, name)
+        group_for_new(state, name).is_some_and(|found| found.name == group.name)
+            || is_left_out(state, group, name)
     } else {
         group.covers_name(name) && !state.is_drill_name(name)
     }

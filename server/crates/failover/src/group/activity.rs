@@ -1,4 +1,5 @@
-//! Tells whether anything was written in the cluster between two times, at a cost that does not grow with the number of shards.
+//! Tells whether anything was written in the cluster between two times, at a cost that does not
+//! grow with the number of shards.
 
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
 use std::time::Duration;
@@ -21,14 +22,19 @@ tandem_action::requests! {
     }
 }
 
-/// Returns a fingerprint of `state` and of the activity of its data nodes. Between two calls with the same result, the cluster state was
-/// the same, no global checkpoint of a primary has advanced, and no write has waited for a follower.
+/// Returns a fingerprint of `state` and of the activity of its data nodes. Between two calls with
+/// the same result, the cluster state was the same, no global checkpoint of a primary has advanced,
+/// and no write has waited for a follower.
 ///
 /// Returns `None` if a node does not answer.
 #[tandem_common::boxed]
 pub(crate) async fn of_cluster(services: &CcrServices, state: &ClusterState) -> Option<u64> {
     let context = Context::with_timeout(Subject::Node, ACTION, ASK_LIMIT);
-    let asked = state.nodes.values().filter(|node| node.is_data()).map(|node| ask(services, &context, &node.id, GetActivity, ASK_LIMIT));
+    let asked = state
+        .nodes
+        .values()
+        .filter(|node| node.is_data())
+        .map(|node| ask(services, &context, &node.id, GetActivity, ASK_LIMIT));
     let of_nodes = futures::future::try_join_all(asked).await.ok()?;
     Some(fingerprint((state.version, of_nodes)))
 }

@@ -1,5 +1,5 @@
-//! Repeats a force merge on the standby. It builds its own segments, so they would otherwise keep the documents that the leader has
-//! expunged.
+//! Repeats a force merge on the standby. It builds its own segments, so they would otherwise keep
+//! the documents that the leader has expunged.
 
 use crate::peers::calls::{self, MergeOnStandby, StandbyMerge};
 use crate::{group, peers};
@@ -24,14 +24,22 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(30);
 /// How many indices it merges at once.
 const INDICES_AT_ONCE: usize = 16;
 
-/// Runs a force merge here, and then on the standby. The copies of the standby are counted only if they fail.
+/// Runs a force merge here, and then on the standby. The copies of the standby are counted only if
+/// they fail.
 ///
 /// # Errors
 /// An index is missing or blocked.
 #[tandem_common::boxed]
-pub async fn in_both_regions(services: &CcrServices, context: &Context, names: IndexNames, order: BroadcastAction) -> Result<ShardsHeader> {
+pub async fn in_both_regions(
+    services: &CcrServices,
+    context: &Context,
+    names: IndexNames,
+    order: BroadcastAction,
+) -> Result<ShardsHeader> {
     let indices = resolve::indices(&services.cluster.state(), &names, Purpose::Open)?;
-    context.audit.add_indices(indices.iter().map(|index| &index.name));
+    context
+        .audit
+        .add_indices(indices.iter().map(|index| &index.name));
     let mut header = broadcast::execute(services, context, names, order).await?;
 
     for failure in on_standby(services, context, &indices, order).await {
@@ -45,7 +53,8 @@ pub async fn in_both_regions(services: &CcrServices, context: &Context, names: I
     Ok(header)
 }
 
-/// Has the standby of this cluster, if there is one, merge those of the indices that it follows. Returns the failures, and logs the first.
+/// Has the standby of this cluster, if there is one, merge those of the indices that it follows.
+/// Returns the failures, and logs the first.
 #[tandem_common::boxed]
 pub async fn on_standby(
     services: &CcrServices,
@@ -54,33 +63,58 @@ pub async fn on_standby(
     order: BroadcastAction,
 ) -> Vec<ShardFailure> {
     let state = services.cluster.state();
-    let Some(group) = state.standby_group().filter(|group| !group.is_followed()) else { return Vec::new() };
-    let members: Vec<&Arc<IndexMetadata>> =
-        indices.iter().filter(|index| state.group_of(index).is_some_and(|own| own.name == group.name)).collect();
+    let Some(group) = state.standby_group().filter(|group| !group.is_followed()) else {
+        return Vec::new();
+    };
+    let members: Vec<&Arc<IndexMetadata>> = indices
+        .iter()
+        .filter(|index| {
+            state
+                .group_of(index)
+                .is_some_and(|own| own.name == group.name)
+        })
+        .collect();
     if members.is_empty() {
         return Vec::new();
     }
 
     let standby = &group.peer.name;
-    let mut failures: Vec<ShardFailure> = match peers::reach(services, &group.peer, IDENTIFY_TIMEOUT).await {
-        Ok(remote) => {
-            let mut merges = Vec::new();
-            for index in members {
-                let merge = request_merge(services, remote.alias(), group, index, order);
-                merges.push(async move { merge.await.unwrap_or_else(|error| fail_each_shard(index, &error)) });
+    let mut failures: Vec<ShardFailure> =
+        match peers::reach(services, &group.peer, IDENTIFY_TIMEOUT).await {
+            Ok(remote) => {
+                let mut merges = Vec::new();
+                for index in members {
+                    let merge = request_merge(services, remote.alias(), group, index, order);
+                    merges.push(async move {
+                        merge
+                            .await
+                            .unwrap_or_else(|error| fail_each_shard(index, &error))
+                    });
+                }
+                join_in_batches(INDICES_AT_ONCE, merges)
+                    .await
+                    .into_iter()
+                    .flatten()
+                    .collect()
             }
-            join_in_batches(INDICES_AT_ONCE, merges).await.into_iter().flatten().collect()
-        }
-        // Such a group needs no connection in this direction.
-        Err(error) if !group.options.forward_requests && group.options.failover.is_none() => {
-            context.warnings.extend([format!("the standby [{standby}] has not merged, which needs a connection to it: {error}")]);
-            return Vec::new();
-        }
-        Err(error) => members.into_iter().flat_map(|index| fail_each_shard(index, &error)).collect(),
-    };
+            // Such a group needs no connection in this direction.
+            Err(error) if !group.options.forward_requests && group.options.failover.is_none() => {
+                context.warnings.extend([format!(
+                "the standby [{standby}] has not merged, which needs a connection to it: {error}"
+            )]);
+                return Vec::new();
+            }
+            Err(error) => members
+                .into_iter()
+                .flat_map(|index| fail_each_shard(index, &error))
+                .collect(),
+        };
 
     for failure in &mut failures {
-        let reason = format!("the standby [{standby}] has not merged its copy: {}", failure.reason);
+        let reason = format!(
+            "the standby [{standby}] has not merged its copy: {}",
+            failure.reason
+        );
         *failure.reason = Error::UnavailableShards { reason };
     }
     if let Some(first) = failures.first() {
@@ -90,7 +124,12 @@ pub async fn on_standby(
 }
 
 fn fail_each_shard(index: &IndexMetadata, error: &Error) -> Vec<ShardFailure> {
-    let failure = |shard: u32| ShardFailure { shard, index: index.name.clone(), node: None, reason: Box::new(error.clone()) };
+    let failure = |shard: u32| ShardFailure {
+        shard,
+        index: index.name.clone(),
+        node: None,
+        reason: Box::new(error.clone()),
+    };
     (0u32..).take(index.shards.len()).map(failure).collect()
 }
 
@@ -101,18 +140,51 @@ async fn request_merge(
     index: &Arc<IndexMetadata>,
     order: BroadcastAction,
 ) -> Result<Vec<ShardFailure>> {
-    let BroadcastAction::ForceMerge { max_segments, only_primaries } = order else { return Ok(Vec::new()) };
+    let BroadcastAction::ForceMerge {
+        max_segments,
+        only_primaries,
+    } = order
+    else {
+        return Ok(Vec::new());
+    };
     let checkpoints = group::checkpoints(services, &services.cluster.state(), &[index]).await?;
-    let checkpoints = checkpoints.into_iter().map(|((_, shard), checkpoint)| (shard, checkpoint)).collect();
-    let merge = StandbyMerge { index: index.name.clone(), uuid: index.uuid.clone(), checkpoints, max_segments, only_primaries };
-    calls::call(services, (alias, &group.peer), MergeOnStandby(merge), FORCE_MERGE_LIMIT).await
+    let checkpoints = checkpoints
+        .into_iter()
+        .map(|((_, shard), checkpoint)| (shard, checkpoint))
+        .collect();
+    let merge = StandbyMerge {
+        index: index.name.clone(),
+        uuid: index.uuid.clone(),
+        checkpoints,
+        max_segments,
+        only_primaries,
+    };
+    calls::call(
+        services,
+        (alias, &group.peer),
+        MergeOnStandby(merge),
+        FORCE_MERGE_LIMIT,
+    )
+    .await
 }
 
-/// On the standby: merges an index once it has the deletions of its leader, which has checked the user.
+/// On the standby: merges an index once it has the deletions of its leader, which has checked the
+/// user.
 #[tandem_common::boxed]
-pub(crate) async fn answer(services: &CcrServices, state: &ClusterState, caller: &Peer, merge: StandbyMerge) -> Result<Vec<ShardFailure>> {
-    let Some(group) = state.followed_standby_group().filter(|group| group.peer.uuid == caller.uuid) else {
-        return Err(Error::illegal_argument(format!("it does not follow cluster [{}]", caller.name)));
+pub(crate) async fn answer(
+    services: &CcrServices,
+    state: &ClusterState,
+    caller: &Peer,
+    merge: StandbyMerge,
+) -> Result<Vec<ShardFailure>> {
+    let Some(group) = state
+        .followed_standby_group()
+        .filter(|group| group.peer.uuid == caller.uuid)
+    else {
+        return Err(Error::illegal_argument(format!(
+            "it does not follow cluster [{}]",
+            caller.name
+        )));
     };
     if group.is_paused() {
         return Err(Error::illegal_argument("its replication group is paused"));
@@ -121,9 +193,13 @@ pub(crate) async fn answer(services: &CcrServices, state: &ClusterState, caller:
     let context = Context::with_timeout(Subject::Node, ACTION, CATCH_UP_TIMEOUT);
     let find_copy = |state: &ClusterState| {
         let index = state.indices.get(&merge.index)?;
-        let is_copy = state.is_standby_member(&merge.index) && state.replications.get(&merge.index)?.leader_uuid == merge.uuid;
-        let has_started =
-            merge.checkpoints.iter().all(|(shard, _)| state.primary(&index.uuid, *shard).is_some_and(|copy| copy.is_started()));
+        let is_copy = state.is_standby_member(&merge.index)
+            && state.replications.get(&merge.index)?.leader_uuid == merge.uuid;
+        let has_started = merge.checkpoints.iter().all(|(shard, _)| {
+            state
+                .primary(&index.uuid, *shard)
+                .is_some_and(|copy| copy.is_started())
+        });
         (is_copy && has_started).then(|| Arc::clone(index))
     };
     let index = services
@@ -132,13 +208,35 @@ pub(crate) async fn answer(services: &CcrServices, state: &ClusterState, caller:
         .await
         .ok_or_else(|| Error::illegal_argument("it has no started copy of the index"))?;
 
-    // The merge can expunge only the deletions that have arrived, so each shard first reaches the leader's checkpoint.
+    // The merge can expunge only the deletions that have arrived, so each shard first reaches the
+    // leader's checkpoint.
     for (shard, checkpoint) in &merge.checkpoints {
-        let refreshed = refresh_follower(services, &context, &index, *shard, *checkpoint, RefreshPolicy::Immediate).await;
+        let refreshed = refresh_follower(
+            services,
+            &context,
+            &index,
+            *shard,
+            *checkpoint,
+            RefreshPolicy::Immediate,
+        )
+        .await;
         // Not a timeout, after which the caller would drop its connection.
-        refreshed.map_err(|error| Error::UnavailableShards { reason: format!("it has not caught up: {error}") })?;
+        refreshed.map_err(|error| Error::UnavailableShards {
+            reason: format!("it has not caught up: {error}"),
+        })?;
     }
 
-    let order = BroadcastAction::ForceMerge { max_segments: merge.max_segments, only_primaries: merge.only_primaries };
-    Ok(broadcast::run_unchecked(services, &context, &services.cluster.state(), slice::from_ref(&index), order).await.failures)
+    let order = BroadcastAction::ForceMerge {
+        max_segments: merge.max_segments,
+        only_primaries: merge.only_primaries,
+    };
+    Ok(broadcast::run_unchecked(
+        services,
+        &context,
+        &services.cluster.state(),
+        slice::from_ref(&index),
+        order,
+    )
+    .await
+    .failures)
 }

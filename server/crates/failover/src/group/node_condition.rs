@@ -1,4 +1,5 @@
-//! Asks the nodes of this cluster for what the cluster state does not show in time: the condition of their disks, and a shutdown.
+//! Asks the nodes of this cluster for what the cluster state does not show in time: the condition
+//! of their disks, and a shutdown.
 
 use parking_lot::Mutex;
 use std::path::Path;
@@ -39,7 +40,10 @@ struct Stopping(AtomicBool);
 
 /// Records that this node has begun to shut down.
 pub(crate) fn mark_stopping(services: &CcrServices) {
-    services.memory::<Stopping>().0.store(true, Ordering::Relaxed);
+    services
+        .memory::<Stopping>()
+        .0
+        .store(true, Ordering::Relaxed);
 }
 
 pub(crate) fn is_stopping(services: &CcrServices) -> bool {
@@ -50,7 +54,10 @@ pub(crate) fn is_stopping(services: &CcrServices) -> bool {
 #[tandem_common::boxed]
 pub(crate) async fn local(services: &CcrServices) -> NodeCondition {
     let mut condition = NodeCondition {
-        has_failed_disk: matches!(services.cluster.disk_health(), DiskHealth::Stalled | DiskHealth::Failing),
+        has_failed_disk: matches!(
+            services.cluster.disk_health(),
+            DiskHealth::Stalled | DiskHealth::Failing
+        ),
         is_stopping: is_stopping(services),
         ..NodeCondition::default()
     };
@@ -60,10 +67,20 @@ pub(crate) async fn local(services: &CcrServices) -> NodeCondition {
 
     condition.is_full = has_full_shard(services);
     let path = DATA_PATH.get(&services.settings);
-    if let Some(Ok(space)) = clock::timeout(SPACE_LIMIT, blocking::run(move || Ok(fs::disk_space(Path::new(&path))?))).await {
+    if let Some(Ok(space)) = clock::timeout(
+        SPACE_LIMIT,
+        blocking::run(move || Ok(fs::disk_space(Path::new(&path))?)),
+    )
+    .await
+    {
         let settings = services.cluster_settings();
-        let disk = services.cluster.state().disk_usage_with(&services.cluster.local_node().id, space.total, space.available);
-        condition.is_low_on_disk = DISK_THRESHOLD.get(&settings) && Watermarks::new(&settings).has_reached(DiskLevel::High, &disk);
+        let disk = services.cluster.state().disk_usage_with(
+            &services.cluster.local_node().id,
+            space.total,
+            space.available,
+        );
+        condition.is_low_on_disk = DISK_THRESHOLD.get(&settings)
+            && Watermarks::new(&settings).has_reached(DiskLevel::High, &disk);
         condition.is_full |= space.total > 0 && space.available < FREE_BYTES_MIN;
     }
     condition
@@ -75,7 +92,11 @@ fn has_full_shard(services: &CcrServices) -> bool {
         return false;
     }
     let indices: Vec<IndexUuid> = services.cluster.state().routing.keys().cloned().collect();
-    let is_full = services.indices.open_copies(&indices).iter().any(|(_, shard)| shard.is_out_of_space());
+    let is_full = services
+        .indices
+        .open_copies(&indices)
+        .iter()
+        .any(|(_, shard)| shard.is_out_of_space());
     let mut last_full = services.memory::<LastFull>().0.lock();
     if is_full {
         *last_full = Some(clock::now());
@@ -83,13 +104,24 @@ fn has_full_shard(services: &CcrServices) -> bool {
     last_full.is_some_and(|last| clock::now() < last + FULL_MIN)
 }
 
-/// Returns the conditions of the nodes that answer in time. Silence is no fault here, because it may be overload.
+/// Returns the conditions of the nodes that answer in time. Silence is no fault here, because it
+/// may be overload.
 #[tandem_common::boxed]
 pub(crate) async fn of_cluster(services: &CcrServices) -> NodeConditions {
     let state = services.cluster.state();
     let context = &Context::with_timeout(Subject::Node, ACTION, ASK_LIMIT);
     let nodes = state.nodes.values();
-    let asked =
-        nodes.map(|node| async move { Some((node.id.clone(), ask(services, context, &node.id, GetCondition, ASK_LIMIT).await.ok()?)) });
-    tandem_common::join_all(asked).await.into_iter().flatten().collect()
+    let asked = nodes.map(|node| async move {
+        Some((
+            node.id.clone(),
+            ask(services, context, &node.id, GetCondition, ASK_LIMIT)
+                .await
+                .ok()?,
+        ))
+    });
+    tandem_common::join_all(asked)
+        .await
+        .into_iter()
+        .flatten()
+        .collect()
 }

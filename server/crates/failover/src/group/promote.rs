@@ -1,5 +1,5 @@
-//! Promotes a group: one command makes all its members writable. They keep all received operations or, under a delay, go back to a retained
-//! consistent point.
+//! Promotes a group: one command makes all its members writable. They keep all received operations
+//! or, under a delay, go back to a retained consistent point.
 
 use super::drain::{await_replacements, drain, refuse_fallback, unknown_while_paused};
 use super::{progress, require_whole, submit};
@@ -25,7 +25,8 @@ use tandem_state::{ClusterState, IndexMetadata, resolve};
 const ATTEMPTS: usize = 3;
 /// How many members are reported on, or release their retention leases, at once.
 const AT_ONCE: usize = 64;
-/// How long a promotion to a target waits for a primary to report its checkpoints, as after the failure of a node.
+/// How long a promotion to a target waits for a primary to report its checkpoints, as after the
+/// failure of a node.
 const PRIMARY_WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// The parsed request of `_group/{name}/_promote`.
@@ -41,7 +42,8 @@ pub struct GroupPromotion {
     pub target: Option<Target>,
     /// Whether to promote a group with automatic failover without asking its voters.
     pub accept_two_leaders: bool,
-    /// Whether an existing claim on the leadership belongs to this promotion, as when an operation continues under a new cluster manager.
+    /// Whether an existing claim on the leadership belongs to this promotion, as when an operation
+    /// continues under a new cluster manager.
     pub takes_up_claim: bool,
     /// Whether each member is pushed to its leader index from then on.
     pub pushes_back: bool,
@@ -85,8 +87,20 @@ struct Planned {
 }
 
 /// Checks that the caller may promote a group in this way.
-pub(crate) fn check(services: &CcrServices, context: &Context, state: &ClusterState, name: &str, request: &GroupPromotion) -> Result<()> {
-    require_whole(services, context, state, state.followed_group(name)?, PROMOTE)?;
+pub(crate) fn check(
+    services: &CcrServices,
+    context: &Context,
+    state: &ClusterState,
+    name: &str,
+    request: &GroupPromotion,
+) -> Result<()> {
+    require_whole(
+        services,
+        context,
+        state,
+        state.followed_group(name)?,
+        PROMOTE,
+    )?;
     resolve::refuse_read_only(state)?;
     if request.pushes_back {
         sink_of(services, state, name)?;
@@ -94,7 +108,8 @@ pub(crate) fn check(services: &CcrServices, context: &Context, state: &ClusterSt
     Ok(())
 }
 
-/// Does what has to come before the leader is told to stop: validates the request, and lets unfinished copies finish.
+/// Does what has to come before the leader is told to stop: validates the request, and lets
+/// unfinished copies finish.
 #[tandem_common::boxed]
 pub(crate) async fn prepare(
     services: &CcrServices,
@@ -104,41 +119,77 @@ pub(crate) async fn prepare(
     request: &GroupPromotion,
 ) -> Result<()> {
     plan(services, context, name, request).await?;
-    if request.target.is_none() && !request.drain_timeout.is_zero() && state.candidacy(name).is_some() {
+    if request.target.is_none()
+        && !request.drain_timeout.is_zero()
+        && state.candidacy(name).is_some()
+    {
         await_replacements(services, context, name, request.drain_timeout).await?;
     }
     Ok(())
 }
 
-/// Promotes a group for an automatic failover: without a drain, a report or a call to its leader. Returns once that is committed.
+/// Promotes a group for an automatic failover: without a drain, a report or a call to its leader.
+/// Returns once that is committed.
 ///
 /// # Errors
 /// The group is unknown or led here, or the command is not committed.
 #[tandem_common::boxed]
-pub(crate) async fn open(services: &CcrServices, context: &Context, name: &str, last_renewal: Option<Instant>) -> Result<()> {
+pub(crate) async fn open(
+    services: &CcrServices,
+    context: &Context,
+    name: &str,
+    last_renewal: Option<Instant>,
+) -> Result<()> {
     let state = services.cluster.state();
     // Without `max_loss`, only an in-sync standby is elected.
-    let may_lack_writes = state
-        .candidacy(name)
-        .is_some_and(|candidacy| candidacy.record().phase == Phase::Taken && !candidacy.record().terms.max_loss.is_zero());
+    let may_lack_writes = state.candidacy(name).is_some_and(|candidacy| {
+        candidacy.record().phase == Phase::Taken && !candidacy.record().terms.max_loss.is_zero()
+    });
 
     if may_lack_writes {
-        late_writes::note(services, Group::rule_name(name), late_writes::within_max_loss(state.followed_group(name)?)).await;
+        late_writes::note(
+            services,
+            Group::rule_name(name),
+            late_writes::within_max_loss(state.followed_group(name)?),
+        )
+        .await;
     }
-    // A leader that gives up the leadership because of a fault keeps answering, but stops renewing its lease.
-    let outage = Outage { began: last_heard(services, name).await.into_iter().chain(last_renewal).min(), is_lossless: !may_lack_writes };
+    // A leader that gives up the leadership because of a fault keeps answering, but stops renewing
+    // its lease.
+    let outage = Outage {
+        began: last_heard(services, name)
+            .await
+            .into_iter()
+            .chain(last_renewal)
+            .min(),
+        is_lossless: !may_lack_writes,
+    };
 
-    let (planned, after) = commit(services, context, name, &GroupPromotion::default(), outage).await?;
+    let (planned, after) =
+        commit(services, context, name, &GroupPromotion::default(), outage).await?;
     let services = services.clone();
     let context = context.within(OPEN_LIMIT);
     // If the old leader is still up, it need not retain history for these followers.
     services.tasks.clone().spawn("promoted-group", async move {
-        // A leader that stays silent loses these leases with its resync. Releasing them later could hit the leases of a failback.
-        for some in planned.opened.chunks(AT_ONCE).take_while(|_| !context.remaining().is_zero()) {
+        // A leader that stays silent loses these leases with its resync. Releasing them later could
+        // hit the leases of a failback.
+        for some in planned
+            .opened
+            .chunks(AT_ONCE)
+            .take_while(|_| !context.remaining().is_zero())
+        {
             let mut stops = Vec::new();
             for index in some {
-                let Some(entry) = planned.before.replications.get(&index.name) else { continue };
-                stops.push(api::finish_stop(&services, &context, (&planned.before, &after), entry, index));
+                let Some(entry) = planned.before.replications.get(&index.name) else {
+                    continue;
+                };
+                stops.push(api::finish_stop(
+                    &services,
+                    &context,
+                    (&planned.before, &after),
+                    entry,
+                    index,
+                ));
             }
             tandem_common::join_all(stops).await;
         }
@@ -146,7 +197,8 @@ pub(crate) async fn open(services: &CcrServices, context: &Context, name: &str, 
     Ok(())
 }
 
-/// Lets the members catch up, opens them unless it is a dry run, and reports on each. `if_silent` is recorded unless the leader answers.
+/// Lets the members catch up, opens them unless it is a dry run, and reports on each. `if_silent`
+/// is recorded unless the leader answers.
 #[tandem_common::boxed]
 pub(crate) async fn drain_and_open(
     services: &CcrServices,
@@ -157,8 +209,18 @@ pub(crate) async fn drain_and_open(
 ) -> Result<PromotedGroup> {
     let drain_began = clock::now();
     let waits = request.target.is_none() && !request.dry_run;
-    let (seen, mut unfollowed) =
-        drain(services, context, name, &request.indices, if waits { request.drain_timeout } else { Duration::ZERO }).await;
+    let (seen, mut unfollowed) = drain(
+        services,
+        context,
+        name,
+        &request.indices,
+        if waits {
+            request.drain_timeout
+        } else {
+            Duration::ZERO
+        },
+    )
+    .await;
     if waits && request.indices.is_empty() && !request.drain_timeout.is_zero() {
         refuse_fallback(services, name).await?;
     }
@@ -180,14 +242,27 @@ pub(crate) async fn drain_and_open(
         (plan(services, context, name, request).await?, None)
     } else {
         // Only a leader that has lost a vote is known to have stopped before the drain.
-        let is_stopped =
-            !request.accept_two_leaders && services.cluster.state().candidacy(name).is_some_and(|candidacy| candidacy.is_holder());
+        let is_stopped = !request.accept_two_leaders
+            && services
+                .cluster
+                .state()
+                .candidacy(name)
+                .is_some_and(|candidacy| candidacy.is_holder());
         let state = services.cluster.state();
         let has_all = |index: &Promoted| {
-            let caught_up = index.shards.iter().filter(|shard| shard.missing() == 0).count();
-            index.leader_answered && state.indices.get(&index.index).is_some_and(|metadata| metadata.shards.len() == caught_up)
+            let caught_up = index
+                .shards
+                .iter()
+                .filter(|shard| shard.missing() == 0)
+                .count();
+            index.leader_answered
+                && state
+                    .indices
+                    .get(&index.index)
+                    .is_some_and(|metadata| metadata.shards.len() == caught_up)
         };
-        let is_drained = is_stopped && !is_silent && unfollowed.is_empty() && seen.iter().all(has_all);
+        let is_drained =
+            is_stopped && !is_silent && unfollowed.is_empty() && seen.iter().all(has_all);
 
         let began = if request.takes_up_claim {
             request.writes_stopped_at
@@ -196,27 +271,62 @@ pub(crate) async fn drain_and_open(
         } else {
             is_stopped.then_some(drain_began)
         };
-        let outage = Outage { began, is_lossless: request.target.is_none() && (is_vouched_for || is_drained) };
-        commit(services, context, name, request, outage).await.map(|(planned, after)| (planned, Some(after)))?
+        let outage = Outage {
+            began,
+            is_lossless: request.target.is_none() && (is_vouched_for || is_drained),
+        };
+        commit(services, context, name, request, outage)
+            .await
+            .map(|(planned, after)| (planned, Some(after)))?
     };
 
-    let reports = planned.opened.iter().map(|index| report(services, context, (&planned.before, after.as_deref()), index, &seen));
+    let reports = planned.opened.iter().map(|index| {
+        report(
+            services,
+            context,
+            (&planned.before, after.as_deref()),
+            index,
+            &seen,
+        )
+    });
     let indices = join_in_batches(AT_ONCE, reports).await;
 
     if request.pushes_back && !request.dry_run {
         let sink = sink_of(services, &planned.before, name)?;
-        join_in_batches(AT_ONCE, planned.opened.iter().map(|index| sink.begin(services, context, &index.name))).await;
+        join_in_batches(
+            AT_ONCE,
+            planned
+                .opened
+                .iter()
+                .map(|index| sink.begin(services, context, &index.name)),
+        )
+        .await;
     }
 
     let mut not_promoted = left_out(&planned);
     if request.target.is_none() {
         let is_new = |name: &&String| !planned.before.replications.contains_key(*name);
-        let whole_group = if planned.command.whole { planned.before.groups.get(name) } else { None };
-        let known = whole_group.into_iter().flat_map(|group| group.follow_errors().keys());
-        let unfollowed: BTreeSet<String> = known.filter(is_new).cloned().chain(unfollowed).collect();
-        not_promoted.extend(unfollowed.into_iter().map(|leader| (leader, "the leader has it, and it was not followed")));
+        let whole_group = if planned.command.whole {
+            planned.before.groups.get(name)
+        } else {
+            None
+        };
+        let known = whole_group
+            .into_iter()
+            .flat_map(|group| group.follow_errors().keys());
+        let unfollowed: BTreeSet<String> =
+            known.filter(is_new).cloned().chain(unfollowed).collect();
+        not_promoted.extend(
+            unfollowed
+                .into_iter()
+                .map(|leader| (leader, "the leader has it, and it was not followed")),
+        );
     }
-    Ok(PromotedGroup { indices, not_promoted, way_back: planned.way_back })
+    Ok(PromotedGroup {
+        indices,
+        not_promoted,
+        way_back: planned.way_back,
+    })
 }
 
 /// Plans and commits the promotion. Returns the plan and the state after it.
@@ -234,12 +344,23 @@ async fn commit(
             prepare_pushes(services, context, &planned, request).await?;
         }
 
-        let paused_millis = outage.began.and_then(|began| u64::try_from(clock::now().saturating_duration_since(began).as_millis()).ok());
-        let mut command =
-            PromoteGroup { cost: Some(PromotionCost { paused_millis, is_lossless: outage.is_lossless }), ..planned.command.clone() };
+        let paused_millis = outage.began.and_then(|began| {
+            u64::try_from(clock::now().saturating_duration_since(began).as_millis()).ok()
+        });
+        let mut command = PromoteGroup {
+            cost: Some(PromotionCost {
+                paused_millis,
+                is_lossless: outage.is_lossless,
+            }),
+            ..planned.command.clone()
+        };
         planted!(GroupOneByOne, {
             while command.indices.len() > 1 {
-                let one = PromoteGroup { indices: vec![command.indices.remove(0)], whole: false, ..command.clone() };
+                let one = PromoteGroup {
+                    indices: vec![command.indices.remove(0)],
+                    whole: false,
+                    ..command.clone()
+                };
                 submit(services, context, GroupCommand::Promote(one)).await?;
                 command.epoch += 1;
             }
@@ -249,9 +370,24 @@ async fn commit(
             Err(Error::IllegalState { .. }) if attempts < ATTEMPTS => attempts += 1,
             outcome => {
                 let after = outcome?;
-                log::info!(group = name, indices = planned.opened.len(), whole = planned.command.whole, "a replication group is promoted");
-                for (index, why) in after.groups.get(name).into_iter().flat_map(|group| &group.missing) {
-                    log::warn!(group = name, index, why, "a promoted group lacks an index of its former leader");
+                log::info!(
+                    group = name,
+                    indices = planned.opened.len(),
+                    whole = planned.command.whole,
+                    "a replication group is promoted"
+                );
+                for (index, why) in after
+                    .groups
+                    .get(name)
+                    .into_iter()
+                    .flat_map(|group| &group.missing)
+                {
+                    log::warn!(
+                        group = name,
+                        index,
+                        why,
+                        "a promoted group lacks an index of its former leader"
+                    );
                 }
                 return Ok((planned, after));
             }
@@ -261,17 +397,37 @@ async fn commit(
 
 /// Returns what pushes the members of a group back to its leader.
 fn sink_of(services: &CcrServices, state: &ClusterState, name: &str) -> Result<&'static dyn Sink> {
-    services.source(&state.followed_group(name)?.rule.leader_alias).sink()
+    services
+        .source(&state.followed_group(name)?.rule.leader_alias)
+        .sink()
 }
 
 /// Puts the push of every member that is about to be opened, or of none.
-async fn prepare_pushes(services: &CcrServices, context: &Context, planned: &Planned, request: &GroupPromotion) -> Result<()> {
+async fn prepare_pushes(
+    services: &CcrServices,
+    context: &Context,
+    planned: &Planned,
+    request: &GroupPromotion,
+) -> Result<()> {
     let sink = sink_of(services, &planned.before, &planned.command.group)?;
     let mut prepared = Vec::new();
     for some in planned.opened.chunks(AT_ONCE) {
-        let each = some.iter().map(|index| sink.prepare(services, context, &planned.before, &index.name, request.keeps_versions));
+        let each = some.iter().map(|index| {
+            sink.prepare(
+                services,
+                context,
+                &planned.before,
+                &index.name,
+                request.keeps_versions,
+            )
+        });
         let outcomes = tandem_common::join_all(each).await;
-        prepared.extend(some.iter().zip(&outcomes).filter(|(_, outcome)| outcome.is_ok()).map(|(index, _)| index.name.clone()));
+        prepared.extend(
+            some.iter()
+                .zip(&outcomes)
+                .filter(|(_, outcome)| outcome.is_ok())
+                .map(|(index, _)| index.name.clone()),
+        );
         if let Some(error) = outcomes.into_iter().find_map(Result::err) {
             // The failure may have used up the time of the request.
             let context = context.within(OPEN_LIMIT);
@@ -284,7 +440,12 @@ async fn prepare_pushes(services: &CcrServices, context: &Context, planned: &Pla
     Ok(())
 }
 
-async fn plan(services: &CcrServices, context: &Context, name: &str, request: &GroupPromotion) -> Result<Planned> {
+async fn plan(
+    services: &CcrServices,
+    context: &Context,
+    name: &str,
+    request: &GroupPromotion,
+) -> Result<Planned> {
     let before = services.cluster.state();
     let group = before.followed_group(name)?;
 
@@ -292,20 +453,54 @@ async fn plan(services: &CcrServices, context: &Context, name: &str, request: &G
         (None, true) => None,
         (target, _) => {
             let target = target.as_ref().unwrap_or(&Target::Received);
-            let limit = if request.dry_run { Duration::ZERO } else { PRIMARY_WAIT_MAX.min(context.remaining()) };
+            let limit = if request.dry_run {
+                Duration::ZERO
+            } else {
+                PRIMARY_WAIT_MAX.min(context.remaining())
+            };
             let contact = progress::contact_for(services, context, name, target).await?;
-            Some(delay::plan(services, context, name, (target, contact), &request.indices, limit).await?)
+            Some(
+                delay::plan(
+                    services,
+                    context,
+                    name,
+                    (target, contact),
+                    &request.indices,
+                    limit,
+                )
+                .await?,
+            )
         }
     };
 
-    let (opened, deleted) = members_to_open(&before, group, cut.as_ref().map(|cut| cut.indices.as_slice()));
-    let deleted = deleted.into_iter().map(|uuid| (uuid, Some(RetiredReason::Deleted))).collect();
-    opened.iter().try_for_each(|index| synchronous::check_promote(&before, &index.name))?;
+    let (opened, deleted) = members_to_open(
+        &before,
+        group,
+        cut.as_ref().map(|cut| cut.indices.as_slice()),
+    );
+    let deleted = deleted
+        .into_iter()
+        .map(|uuid| (uuid, Some(RetiredReason::Deleted)))
+        .collect();
+    opened
+        .iter()
+        .try_for_each(|index| synchronous::check_promote(&before, &index.name))?;
 
-    let copies = copy_stats(services, context, opened.iter().map(|index| index.uuid.clone()).collect()).await;
+    let copies = copy_stats(
+        services,
+        context,
+        opened.iter().map(|index| index.uuid.clone()).collect(),
+    )
+    .await;
     let with_term = |index: &Arc<IndexMetadata>| {
-        let op_terms = copies.values().filter(|copy| copy.uuid == index.uuid).filter_map(|copy| copy.last_op_term);
-        OpenedIndex { uuid: index.uuid.clone(), highest_op_term: op_terms.max().unwrap_or(PrimaryTerm(0)) }
+        let op_terms = copies
+            .values()
+            .filter(|copy| copy.uuid == index.uuid)
+            .filter_map(|copy| copy.last_op_term);
+        OpenedIndex {
+            uuid: index.uuid.clone(),
+            highest_op_term: op_terms.max().unwrap_or(PrimaryTerm(0)),
+        }
     };
 
     let command = PromoteGroup {
@@ -317,20 +512,40 @@ async fn plan(services: &CcrServices, context: &Context, name: &str, request: &G
         removed: super::metadata::removals(services, context, deleted).await,
         cost: None,
     };
-    Ok(Planned { before: Arc::clone(&before), command, opened, way_back: cut })
+    Ok(Planned {
+        before: Arc::clone(&before),
+        command,
+        opened,
+        way_back: cut,
+    })
 }
 
-/// Returns the members that a promotion opens, and those that it retires. Without `chosen` it applies all that has arrived. That includes
-/// the deletions, except those of indices that take the place of an unfinished copy. Pure.
-pub(crate) fn members_to_open(state: &ClusterState, group: &Group, chosen: Option<&[String]>) -> (Vec<Arc<IndexMetadata>>, Vec<IndexUuid>) {
+/// Returns the members that a promotion opens, and those that it retires. Without `chosen` it
+/// applies all that has arrived. That includes the deletions, except those of indices that take the
+/// place of an unfinished copy. Pure.
+pub(crate) fn members_to_open(
+    state: &ClusterState,
+    group: &Group,
+    chosen: Option<&[String]>,
+) -> (Vec<Arc<IndexMetadata>>, Vec<IndexUuid>) {
     let unfinished = state.unfinished_replacements(group);
     let mut opened = Vec::new();
     let mut deleted = Vec::new();
     for index in state.members_of(group) {
-        let is_source = unfinished.values().any(|replacement| replacement.sources.contains_key(&index.uuid));
-        if chosen.is_none() && !is_source && state.replications.get(&index.name).is_some_and(|entry| entry.is_marked_deleted()) {
+        let is_source = unfinished
+            .values()
+            .any(|replacement| replacement.sources.contains_key(&index.uuid));
+        if chosen.is_none()
+            && !is_source
+            && state
+                .replications
+                .get(&index.name)
+                .is_some_and(|entry| entry.is_marked_deleted())
+        {
             deleted.push(index.uuid.clone());
-        } else if chosen.map_or(state.can_be_promoted(index), |chosen| chosen.contains(&index.name)) {
+        } else if chosen.map_or(state.can_be_promoted(index), |chosen| {
+            chosen.contains(&index.name)
+        }) {
             opened.push(Arc::clone(index));
         }
     }
@@ -346,12 +561,17 @@ async fn report(
     seen: &[Promoted],
 ) -> Promoted {
     let last_seen = seen.iter().find(|seen| seen.index == index.name).cloned();
-    let mut promoted = last_seen.unwrap_or_else(|| Promoted { index: index.name.clone(), ..Promoted::default() });
+    let mut promoted = last_seen.unwrap_or_else(|| Promoted {
+        index: index.name.clone(),
+        ..Promoted::default()
+    });
     let Some((after, entry)) = after.zip(before.replications.get(&index.name)) else {
         single::describe(services, before, &mut promoted).await;
         return promoted;
     };
-    promoted.failure = api::finish_stop(services, context, (before, after), entry, index).await.err();
+    promoted.failure = api::finish_stop(services, context, (before, after), entry, index)
+        .await
+        .err();
     single::complete(services, context, before, &mut promoted).await;
     // A `.held-` index has been renamed to its final name by now.
     if let Some(opened) = after.index_by_uuid(&index.uuid) {
@@ -362,13 +582,26 @@ async fn report(
 
 /// Returns the members that stay followers when the whole group is promoted. Pure.
 fn left_out(planned: &Planned) -> Vec<(String, &'static str)> {
-    let Planned { before, command, opened, .. } = planned;
+    let Planned {
+        before,
+        command,
+        opened,
+        ..
+    } = planned;
     if !command.whole {
         return Vec::new();
     }
-    let Some(group) = before.groups.get(&command.group) else { return Vec::new() };
+    let Some(group) = before.groups.get(&command.group) else {
+        return Vec::new();
+    };
     let why = |follower: &IndexUuid| match command.way_back {
-        _ if command.removed.iter().any(|removal| removal.uuid == *follower) => "the leader has deleted it, and it is retired",
+        _ if command
+            .removed
+            .iter()
+            .any(|removal| removal.uuid == *follower) =>
+        {
+            "the leader has deleted it, and it is retired"
+        }
         Some(_) => "it is not in the chosen consistent point, and stays as a paused follower",
         None => "its first copy was not complete, and is dropped",
     };

@@ -11,8 +11,8 @@ use tandem_indices::ShardKey;
 tandem_action::requests! {
     HANDLERS by ask_replication, |services: &CcrServices, context|
 
-    /// The global checkpoint and the primary term of primaries, in their order. `hold` is the id of the consistent point for which to hold
-    /// them.
+    /// The global checkpoint and the primary term of primaries, in their order. `hold` is the id of
+    /// the consistent point for which to hold them.
     GetCheckpoints { shards: Vec<ShardKey>, hold: Option<u64> } -> Vec<(SeqNo, PrimaryTerm)>, "Group/Places" => "Group/Places" {
         services.indices.commit_early_writes(shards.clone(), context.remaining()).await?;
         take::checkpoints_here(services, &shards, hold)

@@ -8,14 +8,19 @@ use tandem_common::{HistoryId, IndexUuid, Settings};
 use tandem_state::command::snapshots::{SnapshotCommand, StartRestore};
 use tandem_state::command::streams::{Resize, StreamCommand};
 use tandem_state::command::synchronous::SynchronousCommand;
-use tandem_state::command::{AliasChange, Command, CreateIndex, DeleteIndex, SetIndexState, UpdateAliases, UpdateIndexSettings};
+use tandem_state::command::{
+    AliasChange, Command, CreateIndex, DeleteIndex, SetIndexState, UpdateAliases,
+    UpdateIndexSettings,
+};
 use tandem_state::snapshots::SnapshotSource;
 use tandem_state::{IndexMetadata, IndexOrigin, IndexState};
 
 impl World {
     pub(super) fn has_lease_for(&self, site: Site, name: &str) -> bool {
         self.sites[site].check_not_replaced(name).is_ok()
-            && self.sites[site].lead_over(name).is_none_or(|candidacy| may_serve(candidacy, self.held_lease(site), clock::now()).is_ok())
+            && self.sites[site].lead_over(name).is_none_or(|candidacy| {
+                may_serve(candidacy, self.held_lease(site), clock::now()).is_ok()
+            })
     }
 
     pub(super) fn write_everywhere(&mut self) {
@@ -26,17 +31,27 @@ impl World {
         }
     }
 
-    /// Passes the checks of the write path, in its order. Returns `None` unless the write is acknowledged.
+    /// Passes the checks of the write path, in its order. Returns `None` unless the write is
+    /// acknowledged.
     pub(super) fn write(&mut self, site: Site, index: &IndexMetadata) -> Option<()> {
         let peer = identity(other(site)).uuid;
         let uuid = &index.uuid;
         if !self.has_lease_for(site, &index.name) {
             return None;
         }
-        let awaited = |world: &World| world.sites[site].synchronous.part(uuid, &peer).filter(|part| part.state.holds_writes()).cloned();
+        let awaited = |world: &World| {
+            world.sites[site]
+                .synchronous
+                .part(uuid, &peer)
+                .filter(|part| part.state.holds_writes())
+                .cloned()
+        };
         let mut copies = vec![uuid.clone()];
         if let Some(part) = awaited(self) {
-            match self.link(site, uuid).filter(|link| link.follower.is(&part.follower)) {
+            match self
+                .link(site, uuid)
+                .filter(|link| link.follower.is(&part.follower))
+            {
                 Some(link) => copies.push(IndexUuid(link.follower.index_uuid)),
                 None => {
                     self.decide_sync_states(site, Some(uuid));
@@ -51,22 +66,37 @@ impl World {
             if state.first_write_blocker(index, state.version).is_some() {
                 return None;
             }
-            self.commit_decision(site, &Command::Synchronous(Box::new(SynchronousCommand::FirstWrite(uuid.clone()))))?;
+            self.commit_decision(
+                site,
+                &Command::Synchronous(Box::new(SynchronousCommand::FirstWrite(uuid.clone()))),
+            )?;
         }
         self.writes += 1;
         let mut documents = self.documents_in(uuid);
         documents.insert(self.writes);
-        self.documents.extend(copies.into_iter().map(|copy| (copy, documents.clone())));
+        self.documents
+            .extend(copies.into_iter().map(|copy| (copy, documents.clone())));
         while let Some(candidacy) = self.sites[site].lead_over(&index.name)
-            && may_acknowledge(candidacy, self.held_lease(site), clock::now(), self.sites[site].is_follower_complete(index, &peer)).is_err()
+            && may_acknowledge(
+                candidacy,
+                self.held_lease(site),
+                clock::now(),
+                self.sites[site].is_follower_complete(index, &peer),
+            )
+            .is_err()
         {
             if !candidacy.is_holder() {
                 return None;
             }
             self.vote(site)?;
         }
-        if self.sites[site].groups.get(GROUP).is_none_or(|group| !group.is_followed()) {
-            self.acknowledged.insert(self.writes, (index.name.clone(), site));
+        if self.sites[site]
+            .groups
+            .get(GROUP)
+            .is_none_or(|group| !group.is_followed())
+        {
+            self.acknowledged
+                .insert(self.writes, (index.name.clone(), site));
         }
         Some(())
     }
@@ -89,47 +119,105 @@ impl World {
     }
 
     pub(super) fn own_uuid(&self, site: Site, name: &str) -> Option<IndexUuid> {
-        self.own_indices(site).iter().find(|index| index.name == name).map(|index| index.uuid.clone())
+        self.own_indices(site)
+            .iter()
+            .find(|index| index.name == name)
+            .map(|index| index.uuid.clone())
     }
 
     pub(super) fn create_index(&mut self, site: Site, name: &str) -> Option<()> {
         let index = self.new_index(site, name, IndexOrigin::Empty);
-        self.commit(site, &Command::CreateIndex(index.clone())).ok()?;
+        self.commit(site, &Command::CreateIndex(index.clone()))
+            .ok()?;
         self.start_primary(site, &index.uuid)
     }
 
     pub(super) fn delete_index(&mut self, site: Site, name: &str) -> Option<()> {
         let uuids = vec![self.own_uuid(site, name)?];
         self.forget_writes(site, name);
-        self.commit(site, &Command::DeleteIndex(DeleteIndex { uuids })).ok()
+        self.commit(site, &Command::DeleteIndex(DeleteIndex { uuids }))
+            .ok()
     }
 
     fn forget_writes(&mut self, site: Site, name: &str) {
-        self.acknowledged.retain(|_, (index, owner)| index != name || *owner != site);
+        self.acknowledged
+            .retain(|_, (index, owner)| index != name || *owner != site);
     }
 
     pub(super) fn move_alias(&mut self, site: Site, name: &str) -> Option<()> {
         let holders = self.sites[site].alias(ALIAS);
-        let mut changes: Vec<_> =
-            holders.iter().map(|index| AliasChange::Remove { uuid: index.uuid.clone(), alias: ALIAS.into() }).collect();
-        changes.push(AliasChange::Add { uuid: self.own_uuid(site, name)?, alias: ALIAS.into(), metadata: Default::default() });
-        self.commit(site, &Command::UpdateAliases(UpdateAliases { changes })).ok()
+        let mut changes: Vec<_> = holders
+            .iter()
+            .map(|index| AliasChange::Remove {
+                uuid: index.uuid.clone(),
+                alias: ALIAS.into(),
+            })
+            .collect();
+        changes.push(AliasChange::Add {
+            uuid: self.own_uuid(site, name)?,
+            alias: ALIAS.into(),
+            metadata: Default::default(),
+        });
+        self.commit(site, &Command::UpdateAliases(UpdateAliases { changes }))
+            .ok()
     }
 
-    pub(super) fn setting_update(&self, site: Site, name: &str, key: &str, value: &str) -> Option<UpdateIndexSettings> {
+    pub(super) fn setting_update(
+        &self,
+        site: Site,
+        name: &str,
+        key: &str,
+        value: &str,
+    ) -> Option<UpdateIndexSettings> {
         let mut changes = Settings::new();
         changes.set(key, value);
-        Some(UpdateIndexSettings { uuids: vec![self.own_uuid(site, name)?], changes, preserve_existing: false, release: None })
+        Some(UpdateIndexSettings {
+            uuids: vec![self.own_uuid(site, name)?],
+            changes,
+            preserve_existing: false,
+            release: None,
+        })
     }
 
     pub(super) fn clone_index(&mut self, site: Site, source: &str, target: &str) -> Option<()> {
         let uuid = self.own_uuid(site, source)?;
-        let mut index = self.new_index(site, target, IndexOrigin::Resize { index: source.into(), uuid: uuid.clone() });
+        let mut index = self.new_index(
+            site,
+            target,
+            IndexOrigin::Resize {
+                index: source.into(),
+                uuid: uuid.clone(),
+            },
+        );
         index.settings.set(RESIZE_SOURCE_UUID.key, uuid.as_str());
-        self.commit(site, &Command::UpdateIndexSettings(self.setting_update(site, source, BLOCKS_WRITE.key, "true")?)).ok()?;
-        self.commit(site, &Command::Stream(Box::new(StreamCommand::Resize(Box::new(Resize { index: index.clone() }))))).ok()?;
+        self.commit(
+            site,
+            &Command::UpdateIndexSettings(self.setting_update(
+                site,
+                source,
+                BLOCKS_WRITE.key,
+                "true",
+            )?),
+        )
+        .ok()?;
+        self.commit(
+            site,
+            &Command::Stream(Box::new(StreamCommand::Resize(Box::new(Resize {
+                index: index.clone(),
+            })))),
+        )
+        .ok()?;
         self.start_primary(site, &index.uuid)?;
-        self.commit(site, &Command::UpdateIndexSettings(self.setting_update(site, source, BLOCKS_WRITE.key, "false")?)).ok()
+        self.commit(
+            site,
+            &Command::UpdateIndexSettings(self.setting_update(
+                site,
+                source,
+                BLOCKS_WRITE.key,
+                "false",
+            )?),
+        )
+        .ok()
     }
 
     /// Restores a snapshot from before the first write over an index.
@@ -145,7 +233,14 @@ impl World {
             replay: None,
         }));
         index.shards[0].in_sync.clear();
-        self.commit(site, &Command::SetIndexState(SetIndexState { uuids: vec![uuid.clone()], state: IndexState::Close })).ok()?;
+        self.commit(
+            site,
+            &Command::SetIndexState(SetIndexState {
+                uuids: vec![uuid.clone()],
+                state: IndexState::Close,
+            }),
+        )
+        .ok()?;
         let restore = StartRestore {
             id: "restore".into(),
             repository: "backups".into(),
@@ -158,10 +253,18 @@ impl World {
             key: None,
             archive: None,
         };
-        self.commit(site, &Command::Snapshot(Box::new(SnapshotCommand::StartRestore(restore)))).ok()?;
+        self.commit(
+            site,
+            &Command::Snapshot(Box::new(SnapshotCommand::StartRestore(restore))),
+        )
+        .ok()?;
         self.start_primary(site, &uuid)?;
         self.documents.remove(&uuid);
         self.forget_writes(site, name);
-        self.commit(site, &Command::Snapshot(Box::new(SnapshotCommand::EndRestore("restore".into())))).ok()
+        self.commit(
+            site,
+            &Command::Snapshot(Box::new(SnapshotCommand::EndRestore("restore".into()))),
+        )
+        .ok()
     }
 }

@@ -1,14 +1,17 @@
 //! What can happen to a pair: faults, requests of applications, and the commands of an operator.
 
-use super::world::{FALLBACK_TIMEOUT, GROUP, Message, NAMES, NOW_MILLIS, Network, PAIR, Promise, Site, WITNESS, World, identity, other};
+use super::world::{
+    FALLBACK_TIMEOUT, GROUP, Message, NAMES, NOW_MILLIS, Network, PAIR, Promise, Site, WITNESS,
+    World, identity, other,
+};
 use crate::group::promote::members_to_open;
 use crate::group::synchronous::{self, settings::lifted_by_update};
 use std::sync::Arc;
 use tandem_common::PrimaryTerm;
 use tandem_common::settings::catalogue::{ALONE_AFTER, MAY_HOLD_WRITES};
 use tandem_state::command::groups::{
-    AdoptGroup, DeleteGroup, GroupCommand, OpenedIndex, PauseGroup, PromoteGroup, PutGroup, Removal, ResumeGroup, SetAloneAfter,
-    WithdrawGroup,
+    AdoptGroup, DeleteGroup, GroupCommand, OpenedIndex, PauseGroup, PromoteGroup, PutGroup,
+    Removal, ResumeGroup, SetAloneAfter, WithdrawGroup,
 };
 use tandem_state::command::{Command, FenceRelease, ResumeReplication};
 use tandem_state::groups::{Group, Side};
@@ -68,10 +71,16 @@ impl Event {
         if has_witness {
             networks.extend((0..NAMES.len()).map(Network::Isolated));
         }
-        let mut events: Vec<Event> = networks.into_iter().filter(|network| *network != world.network).map(Event::Network).collect();
+        let mut events: Vec<Event> = networks
+            .into_iter()
+            .filter(|network| *network != world.network)
+            .map(Event::Network)
+            .collect();
         events.extend([Event::Write, Event::LateMessageArrives]);
         for site in PAIR {
-            let Some(group) = world.group(site) else { continue };
+            let Some(group) = world.group(site) else {
+                continue;
+            };
             let mut commands = vec![ToggleFallback, DeleteGroup];
             if group.is_followed() {
                 commands.extend([
@@ -84,10 +93,24 @@ impl Event {
                     DeletePromotedMember,
                 ]);
             } else {
-                commands.extend([Rejoin, ForceFallback, IndexFallback("a"), IndexFallback("c"), RevokeConsent, Maintenance]);
-                events.extend([Rollover, Clone, Delete("a"), Restore("a"), Restore("b")].map(|request| Event::Client(site, request)));
+                commands.extend([
+                    Rejoin,
+                    ForceFallback,
+                    IndexFallback("a"),
+                    IndexFallback("c"),
+                    RevokeConsent,
+                    Maintenance,
+                ]);
+                events.extend(
+                    [Rollover, Clone, Delete("a"), Restore("a"), Restore("b")]
+                        .map(|request| Event::Client(site, request)),
+                );
             }
-            events.extend(commands.into_iter().map(|command| Event::Operator(site, command)));
+            events.extend(
+                commands
+                    .into_iter()
+                    .map(|command| Event::Operator(site, command)),
+            );
         }
         events
     }
@@ -106,14 +129,17 @@ impl Event {
                     return None;
                 }
                 match request {
-                    ClientRequest::Rollover => world.create_index(site, "c").and_then(|()| world.move_alias(site, "c")),
+                    ClientRequest::Rollover => world
+                        .create_index(site, "c")
+                        .and_then(|()| world.move_alias(site, "c")),
                     ClientRequest::Clone => world.clone_index(site, "a", "c"),
                     ClientRequest::Delete(name) => world.delete_index(site, name),
                     ClientRequest::Restore(name) => world.restore_index(site, name),
                 }?;
             }
             Event::Operator(site, command) => {
-                world.needs_no_operator &= command == OperatorCommand::Promote && world.record(site).is_some();
+                world.needs_no_operator &=
+                    command == OperatorCommand::Promote && world.record(site).is_some();
                 world.operate(site, command)?;
             }
         }
@@ -130,17 +156,37 @@ impl World {
                 if !self.is_linked() {
                     return None;
                 }
-                let resume =
-                    |name: &String| ResumeReplication { follower_index: name.clone(), deltas: Default::default(), restored_leader: None };
-                let resumed = self.sites[site].followers_of(&group).into_iter().map(|(name, _)| resume(name)).collect();
-                let command = ResumeGroup { group: group.name, epoch: group.epoch, resumed, replaced: Vec::new(), rewound: None };
+                let resume = |name: &String| ResumeReplication {
+                    follower_index: name.clone(),
+                    deltas: Default::default(),
+                    restored_leader: None,
+                };
+                let resumed = self.sites[site]
+                    .followers_of(&group)
+                    .into_iter()
+                    .map(|(name, _)| resume(name))
+                    .collect();
+                let command = ResumeGroup {
+                    group: group.name,
+                    epoch: group.epoch,
+                    resumed,
+                    replaced: Vec::new(),
+                    rewound: None,
+                };
                 self.commit_group(site, GroupCommand::Resume(command))
             }
-            OperatorCommand::PauseOrResume => {
-                self.commit_group(site, GroupCommand::Pause(PauseGroup { group: group.name, reason: "work".into(), cause: None }))
-            }
+            OperatorCommand::PauseOrResume => self.commit_group(
+                site,
+                GroupCommand::Pause(PauseGroup {
+                    group: group.name,
+                    reason: "work".into(),
+                    cause: None,
+                }),
+            ),
             OperatorCommand::Promote => {
-                let Some(record) = record else { return self.promote(site, None) };
+                let Some(record) = record else {
+                    return self.promote(site, None);
+                };
                 if self.is_linked() {
                     self.change_lead(other(site), Change::Yield(record.epoch))?;
                 } else {
@@ -156,11 +202,15 @@ impl World {
                 self.is_forced = true;
                 self.change_lead(site, Change::Force)
             }
-            OperatorCommand::Rejoin => record.is_none().then(|| self.rejoin(site))?.map(|()| self.announce(site)),
+            OperatorCommand::Rejoin => record
+                .is_none()
+                .then(|| self.rejoin(site))?
+                .map(|()| self.announce(site)),
             OperatorCommand::ToggleSynchronous => {
                 group.options.synchronous = !group.options.synchronous;
                 if group.options.alone_after.limit.is_some() {
-                    group.options.alone_after = group.options.alone_after.changed_to(None, NOW_MILLIS);
+                    group.options.alone_after =
+                        group.options.alone_after.changed_to(None, NOW_MILLIS);
                 }
                 self.put_group(site, group).map(|()| self.announce(site))
             }
@@ -169,17 +219,28 @@ impl World {
                     return None;
                 }
                 let excludes = &mut Arc::make_mut(&mut group.rule).excludes;
-                *excludes = if excludes.is_empty() { vec!["a".to_owned()] } else { Vec::new() };
+                *excludes = if excludes.is_empty() {
+                    vec!["a".to_owned()]
+                } else {
+                    Vec::new()
+                };
                 self.put_group(site, group).map(|()| self.announce(site))
             }
             OperatorCommand::ToggleFallback => self.toggle_fallback(site, &group, None),
             OperatorCommand::ForceFallback => {
-                group.options.alone_after.limit.is_none().then(|| self.promises.clear())?;
+                group
+                    .options
+                    .alone_after
+                    .limit
+                    .is_none()
+                    .then(|| self.promises.clear())?;
                 self.toggle_fallback(site, &group, Some(FenceRelease::DataLossAccepted))
             }
             OperatorCommand::IndexFallback(name) => self.let_index_fall_back(site, name),
             OperatorCommand::RevokeConsent => {
-                self.sites[site].persistent.set(MAY_HOLD_WRITES.key, "nobody");
+                self.sites[site]
+                    .persistent
+                    .set(MAY_HOLD_WRITES.key, "nobody");
                 // The documented way to end synchronous replication for new indices.
                 self.promises.remove(&Promise::Site(site));
                 Some(())
@@ -199,10 +260,13 @@ impl World {
         let state = &self.sites[site];
         for fence in fences {
             let has_answered = match fence.kind {
-                FenceKind::InSyncFollower => {
-                    self.link(site, &fence.index)?.follower.is(&state.synchronous.part(&fence.index, &fence.cluster)?.follower)
-                }
-                FenceKind::NewIndex => state.first_write_blocker(state.index_by_uuid(&fence.index)?, state.version).is_none(),
+                FenceKind::InSyncFollower => self.link(site, &fence.index)?.follower.is(&state
+                    .synchronous
+                    .part(&fence.index, &fence.cluster)?
+                    .follower),
+                FenceKind::NewIndex => state
+                    .first_write_blocker(state.index_by_uuid(&fence.index)?, state.version)
+                    .is_none(),
                 FenceKind::Lease => false,
             };
             if !has_answered {
@@ -217,20 +281,34 @@ impl World {
             return None;
         }
         let mut update = self.setting_update(site, name, ALONE_AFTER.key, "5s")?;
-        update.release = Some(self.ask_followers(site, &lifted_by_update(&self.sites[site], &update).ok()?)?);
-        self.commit(site, &Command::UpdateIndexSettings(update)).ok()
+        update.release =
+            Some(self.ask_followers(site, &lifted_by_update(&self.sites[site], &update).ok()?)?);
+        self.commit(site, &Command::UpdateIndexSettings(update))
+            .ok()
     }
 
-    fn toggle_fallback(&mut self, site: Site, group: &Group, release: Option<FenceRelease>) -> Option<()> {
+    fn toggle_fallback(
+        &mut self,
+        site: Site,
+        group: &Group,
+        release: Option<FenceRelease>,
+    ) -> Option<()> {
         if !group.options.synchronous || (!self.is_linked() && group.is_followed()) {
             return None;
         }
         let stored = group.options.alone_after;
         let alone_after = stored.changed_to(stored.limit.xor(Some(FALLBACK_TIMEOUT)), NOW_MILLIS);
-        let mut command = SetAloneAfter { group: group.name.clone(), alone_after, release };
+        let mut command = SetAloneAfter {
+            group: group.name.clone(),
+            alone_after,
+            release,
+        };
         if !group.is_followed() && release.is_none() {
-            let after = Command::Group(Box::new(GroupCommand::SetAloneAfter(command.clone()))).preview(&self.sites[site]).ok()?;
-            command.release = Some(self.ask_followers(site, &self.sites[site].fences_lifted_in(&after))?);
+            let after = Command::Group(Box::new(GroupCommand::SetAloneAfter(command.clone())))
+                .preview(&self.sites[site])
+                .ok()?;
+            command.release =
+                Some(self.ask_followers(site, &self.sites[site].fences_lifted_in(&after))?);
         }
         self.commit_group(site, GroupCommand::SetAloneAfter(command))?;
         self.announce(site);
@@ -238,11 +316,21 @@ impl World {
     }
 
     fn delete_group(&mut self, site: Site, group: &Group) -> Option<()> {
-        let deletion = Command::Group(Box::new(GroupCommand::Delete(DeleteGroup { group: GROUP.into(), release: None })));
+        let deletion = Command::Group(Box::new(GroupCommand::Delete(DeleteGroup {
+            group: GROUP.into(),
+            release: None,
+        })));
         deletion.check_fences(&self.sites[site]).ok()?;
         if group.is_followed() {
-            let withdrawal = GroupCommand::Withdraw(WithdrawGroup { group: GROUP.into(), follower: identity(site).uuid });
-            if self.send(other(site), Message::Commit(Box::new(withdrawal))).is_none() && group.options.synchronous {
+            let withdrawal = GroupCommand::Withdraw(WithdrawGroup {
+                group: GROUP.into(),
+                follower: identity(site).uuid,
+            });
+            if self
+                .send(other(site), Message::Commit(Box::new(withdrawal)))
+                .is_none()
+                && group.options.synchronous
+            {
                 return self.late_message.is_some().then_some(());
             }
         } else if group.options.synchronous {
@@ -256,20 +344,34 @@ impl World {
         if !self.is_linked() || self.followed_group(other(site)).is_some() {
             return None;
         }
-        synchronous::check_group(&self.sites[other(site)], &group.for_leader(identity(site))).ok()?;
+        synchronous::check_group(&self.sites[other(site)], &group.for_leader(identity(site)))
+            .ok()?;
         group.peer = identity(other(site));
         Arc::make_mut(&mut group.rule).leader_alias = NAMES[other(site)].to_owned();
         let mut metadata = None;
-        if self.followed_group(site).is_none_or(|before| !before.has_members_of(&group) && !before.is_paused()) {
+        if self
+            .followed_group(site)
+            .is_none_or(|before| !before.has_members_of(&group) && !before.is_paused())
+        {
             metadata = Some(Box::new(self.plan_metadata(site, &group, true)?.0));
         }
         let replaces = self.group(site).map(|before| before.epoch);
-        self.commit_group(site, GroupCommand::Put(PutGroup { group, replaces, metadata, ..PutGroup::default() }))
+        self.commit_group(
+            site,
+            GroupCommand::Put(PutGroup {
+                group,
+                replaces,
+                metadata,
+                ..PutGroup::default()
+            }),
+        )
     }
 
     pub(super) fn announce(&mut self, site: Site) {
         if let Some(group) = self.followed_group(site) {
-            let adoption = GroupCommand::Adopt(AdoptGroup { group: group.for_leader(identity(site)) });
+            let adoption = GroupCommand::Adopt(AdoptGroup {
+                group: group.for_leader(identity(site)),
+            });
             self.send(other(site), Message::Commit(Box::new(adoption)));
         }
     }
@@ -287,7 +389,8 @@ impl World {
         Some(())
     }
 
-    /// Promotes the whole group, or one member. The promoted cluster answers for the writes that it has, and the others are lost.
+    /// Promotes the whole group, or one member. The promoted cluster answers for the writes that it
+    /// has, and the others are lost.
     pub(super) fn promote(&mut self, site: Site, member: Option<&str>) -> Option<()> {
         let group = self.followed_group(site)?;
         let state = &self.sites[site];
@@ -301,9 +404,22 @@ impl World {
         let command = PromoteGroup {
             group: GROUP.into(),
             epoch: group.epoch,
-            indices: opened.iter().map(|index| OpenedIndex { uuid: index.uuid.clone(), highest_op_term }).collect(),
+            indices: opened
+                .iter()
+                .map(|index| OpenedIndex {
+                    uuid: index.uuid.clone(),
+                    highest_op_term,
+                })
+                .collect(),
             whole: member.is_none(),
-            removed: deleted.into_iter().map(|uuid| Removal { uuid, highest_op_term, reason: Some(RetiredReason::Deleted) }).collect(),
+            removed: deleted
+                .into_iter()
+                .map(|uuid| Removal {
+                    uuid,
+                    highest_op_term,
+                    reason: Some(RetiredReason::Deleted),
+                })
+                .collect(),
             ..PromoteGroup::default()
         };
         self.commit_group(site, GroupCommand::Promote(command))?;
@@ -314,7 +430,9 @@ impl World {
         if member.is_none() {
             let lost = self.missing_writes(site);
             self.acknowledged.retain(|write, _| !lost.contains(write));
-            self.acknowledged.values_mut().for_each(|(_, owner)| *owner = site);
+            self.acknowledged
+                .values_mut()
+                .for_each(|(_, owner)| *owner = site);
         }
         Some(())
     }

@@ -1,11 +1,14 @@
 //! Searches all short histories of two clusters and a witness, with stateright.
 //!
-//! The cluster states, their commands, the guard of write fences, the comparison of metadata, the decisions about synchronous followers,
-//! the voting protocol and the assessment are the product's. The model supplies what lies between them: documents, links and scheduling.
+//! The cluster states, their commands, the guard of write fences, the comparison of metadata, the
+//! decisions about synchronous followers, the voting protocol and the assessment are the product's.
+//! The model supplies what lies between them: documents, links and scheduling.
 //!
-//! A step is one [`Event`], after which the background tasks run until they are idle. A bounded number of steps are *races* instead: the
-//! tasks stop after a few changes, or the message to the other cluster is lost. Restarts and copies of disks have a search of their own, in
-//! `replaced_leader`. Races between the nodes of one cluster, and clocks, are left to the simulations.
+//! A step is one [`Event`], after which the background tasks run until they are idle. A bounded
+//! number of steps are *races* instead: the tasks stop after a few changes, or the message to the
+//! other cluster is lost. Restarts and copies of disks have a search of their own, in
+//! `replaced_leader`. Races between the nodes of one cluster, and clocks, are left to the
+//! simulations.
 
 mod background;
 mod clients;
@@ -26,14 +29,38 @@ use world::{Acknowledgement, Guard, Setup, World};
 
 /// The pairs that `tandem protect` makes, and a strict one in which one index may fall back.
 const SETUPS: [Setup; 8] = [
-    Setup { acknowledgement: Acknowledgement::Strict, guard: Guard::None },
-    Setup { acknowledgement: Acknowledgement::Mixed, guard: Guard::None },
-    Setup { acknowledgement: Acknowledgement::FallsBack, guard: Guard::None },
-    Setup { acknowledgement: Acknowledgement::Asynchronous, guard: Guard::None },
-    Setup { acknowledgement: Acknowledgement::Asynchronous, guard: Guard::AsksStandby },
-    Setup { acknowledgement: Acknowledgement::Strict, guard: Guard::Witness },
-    Setup { acknowledgement: Acknowledgement::FallsBack, guard: Guard::Witness },
-    Setup { acknowledgement: Acknowledgement::Asynchronous, guard: Guard::Witness },
+    Setup {
+        acknowledgement: Acknowledgement::Strict,
+        guard: Guard::None,
+    },
+    Setup {
+        acknowledgement: Acknowledgement::Mixed,
+        guard: Guard::None,
+    },
+    Setup {
+        acknowledgement: Acknowledgement::FallsBack,
+        guard: Guard::None,
+    },
+    Setup {
+        acknowledgement: Acknowledgement::Asynchronous,
+        guard: Guard::None,
+    },
+    Setup {
+        acknowledgement: Acknowledgement::Asynchronous,
+        guard: Guard::AsksStandby,
+    },
+    Setup {
+        acknowledgement: Acknowledgement::Strict,
+        guard: Guard::Witness,
+    },
+    Setup {
+        acknowledgement: Acknowledgement::FallsBack,
+        guard: Guard::Witness,
+    },
+    Setup {
+        acknowledgement: Acknowledgement::Asynchronous,
+        guard: Guard::Witness,
+    },
 ];
 /// A race stops the background tasks after at most this many changes.
 const RACE_CHANGES_MAX: usize = 3;
@@ -74,14 +101,21 @@ impl Hash for Node {
 
 impl PartialEq for Node {
     fn eq(&self, other: &Self) -> bool {
-        (self.fingerprint, self.races_left, &self.violation) == (other.fingerprint, other.races_left, &other.violation)
+        (self.fingerprint, self.races_left, &self.violation)
+            == (other.fingerprint, other.races_left, &other.violation)
     }
 }
 
 impl Node {
     fn new(world: World, events_left: usize, races_left: usize) -> Self {
         let violation = properties::check(&world).err();
-        Self { fingerprint: world.fingerprint(), world: (events_left > 0).then(|| Arc::new(world)), events_left, races_left, violation }
+        Self {
+            fingerprint: world.fingerprint(),
+            world: (events_left > 0).then(|| Arc::new(world)),
+            events_left,
+            races_left,
+            violation,
+        }
     }
 
     fn after(&self, event: Event, schedule: Schedule) -> Option<Self> {
@@ -93,7 +127,11 @@ impl Node {
             Schedule::Settle | Schedule::MessageLost => world.settle(),
             Schedule::StopAfter(changes) => world.run_background(changes)?,
         }
-        Some(Self::new(world, self.events_left - 1, self.races_left - usize::from(schedule != Schedule::Settle)))
+        Some(Self::new(
+            world,
+            self.events_left - 1,
+            self.races_left - usize::from(schedule != Schedule::Settle),
+        ))
     }
 }
 
@@ -113,7 +151,9 @@ impl Model for Search {
             actions.push((event, Schedule::Settle));
             if node.races_left > 0 {
                 actions.push((event, Schedule::MessageLost));
-                actions.extend((0..=RACE_CHANGES_MAX).map(|changes| (event, Schedule::StopAfter(changes))));
+                actions.extend(
+                    (0..=RACE_CHANGES_MAX).map(|changes| (event, Schedule::StopAfter(changes))),
+                );
             }
         }
     }
@@ -126,23 +166,50 @@ impl Model for Search {
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
-        vec![Property::always("safe", |_, node: &Node| node.violation.is_none())]
+        vec![Property::always("safe", |_, node: &Node| {
+            node.violation.is_none()
+        })]
     }
 }
 
 impl Search {
     /// Returns a shortest history that violates a property.
     fn run(self) -> Option<String> {
-        let checker = self.checker().finish_when(HasDiscoveries::AnyFailures).spawn_bfs().join();
-        eprintln!("{:?}, {} events, {} races: {} states", self.setup, self.events, self.races, checker.unique_state_count());
+        let checker = self
+            .checker()
+            .finish_when(HasDiscoveries::AnyFailures)
+            .spawn_bfs()
+            .join();
+        eprintln!(
+            "{:?}, {} events, {} races: {} states",
+            self.setup,
+            self.events,
+            self.races,
+            checker.unique_state_count()
+        );
         let path = checker.discovery("safe")?;
         let violation = path.last_state().violation.clone()?;
-        Some(format!("{violation}\n  {:?}: {:?}", self.setup, path.into_actions()))
+        Some(format!(
+            "{violation}\n  {:?}: {:?}",
+            self.setup,
+            path.into_actions()
+        ))
     }
 }
 
 fn assert_safe(events: usize, races: usize) {
-    let violations: Vec<String> = SETUPS.into_iter().filter_map(|setup| Search { setup, events, races, bug: None }.run()).collect();
+    let violations: Vec<String> = SETUPS
+        .into_iter()
+        .filter_map(|setup| {
+            Search {
+                setup,
+                events,
+                races,
+                bug: None,
+            }
+            .run()
+        })
+        .collect();
     assert!(violations.is_empty(), "{}", violations.join("\n"));
 }
 
@@ -154,8 +221,12 @@ fn the_status_is_true_and_the_fences_hold_after_any_two_events() {
 
 #[test]
 fn nightly_the_status_is_true_and_the_fences_hold_in_longer_histories() {
-    let bound = |name, default| std::env::var(name).map_or(default, |text: String| text.parse().unwrap());
-    assert_safe(bound("TANDEM_MODEL_EVENTS", 2), bound("TANDEM_MODEL_RACES", 1));
+    let bound =
+        |name, default| std::env::var(name).map_or(default, |text: String| text.parse().unwrap());
+    assert_safe(
+        bound("TANDEM_MODEL_EVENTS", 2),
+        bound("TANDEM_MODEL_RACES", 1),
+    );
 }
 
 #[test]
@@ -174,7 +245,18 @@ fn nightly_the_search_finds_each_planted_bug() {
         Bug::SplitAliasUnnoticed,
         Bug::CachedSyncStateTrusted,
     ] {
-        let found = SETUPS.into_iter().find_map(|setup| Search { setup, events: 3, races: 0, bug: Some(bug) }.run());
-        eprintln!("{bug:?}: {}", found.unwrap_or_else(|| panic!("{bug:?} was not found")));
+        let found = SETUPS.into_iter().find_map(|setup| {
+            Search {
+                setup,
+                events: 3,
+                races: 0,
+                bug: Some(bug),
+            }
+            .run()
+        });
+        eprintln!(
+            "{bug:?}: {}",
+            found.unwrap_or_else(|| panic!("{bug:?} was not found"))
+        );
     }
 }

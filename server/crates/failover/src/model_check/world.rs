@@ -29,7 +29,10 @@ pub(super) fn other(site: Site) -> Site {
 }
 
 pub(super) fn identity(site: Site) -> Peer {
-    Peer { uuid: format!("{}-uuid", NAMES[site]), name: NAMES[site].to_owned() }
+    Peer {
+        uuid: format!("{}-uuid", NAMES[site]),
+        name: NAMES[site].to_owned(),
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -69,10 +72,14 @@ pub(super) enum Network {
 #[derive(Clone, Debug)]
 pub(super) enum Message {
     Commit(Box<GroupCommand>),
-    GiveUp { leader_index: IndexUuid, follower_index: String },
+    GiveUp {
+        leader_index: IndexUuid,
+        follower_index: String,
+    },
 }
 
-/// That a former leader acknowledges no write, because its follower was promoted while writes waited for it without a limit.
+/// That a former leader acknowledges no write, because its follower was promoted while writes
+/// waited for it without a limit.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) enum Promise {
     Index {
@@ -91,7 +98,8 @@ pub(super) struct World {
     pub(super) leases: [Option<u64>; 2],
     /// The writes that each index has.
     pub(super) documents: BTreeMap<IndexUuid, BTreeSet<u32>>,
-    /// The index name of each acknowledged write that nobody has deleted or agreed to lose, and the site that answers for it.
+    /// The index name of each acknowledged write that nobody has deleted or agreed to lose, and the
+    /// site that answers for it.
     pub(super) acknowledged: BTreeMap<u32, (String, Site)>,
     pub(super) writes: u32,
     pub(super) promises: BTreeSet<Promise>,
@@ -140,13 +148,28 @@ impl World {
         }
         world.write_everywhere();
         let synchronous = setup.acknowledgement != Acknowledgement::Asynchronous;
-        let mut options = GroupOptions { synchronous, standby: true, forward_writes: true, forward_requests: true, ..Default::default() };
+        let mut options = GroupOptions {
+            synchronous,
+            standby: true,
+            forward_writes: true,
+            forward_requests: true,
+            ..Default::default()
+        };
         options.refuse_writes_if_replaced = setup.guard == Guard::AsksStandby;
         if setup.acknowledgement == Acknowledgement::FallsBack {
-            options.alone_after = options.alone_after.changed_to(Some(FALLBACK_TIMEOUT), NOW_MILLIS);
+            options.alone_after = options
+                .alone_after
+                .changed_to(Some(FALLBACK_TIMEOUT), NOW_MILLIS);
         }
-        let rule = FollowRule { name: Group::rule_name(GROUP), pattern: "*".into(), saved_objects: true, ..FollowRule::default() };
-        world.put_group(1, Group::new(GROUP.into(), rule, options)).unwrap();
+        let rule = FollowRule {
+            name: Group::rule_name(GROUP),
+            pattern: "*".into(),
+            saved_objects: true,
+            ..FollowRule::default()
+        };
+        world
+            .put_group(1, Group::new(GROUP.into(), rule, options))
+            .unwrap();
         world.announce(1);
         if setup.guard == Guard::Witness {
             world.enable_failover();
@@ -167,20 +190,41 @@ impl World {
             attributes: Default::default(),
             feature_level: FEATURE_LEVEL,
         };
-        let joined =
-            NodeJoined { node, cluster_name: name, cluster_uuid_if_new: uuid, full_restart: false, incarnation: None, new_identity: None };
+        let joined = NodeJoined {
+            node,
+            cluster_name: name,
+            cluster_uuid_if_new: uuid,
+            full_restart: false,
+            incarnation: None,
+            new_identity: None,
+        };
         self.commit(site, &Command::NodeJoined(joined)).unwrap();
         self.sites[site].persistent.set(MAY_HOLD_WRITES.key, "*");
-        self.sites[site].persistent.set(DELETE_WITH_LEADER.key, "true");
-        let repository = RepositoryMetadata { kind: "fs".into(), settings: Settings::new() };
-        self.commit(site, &Command::Snapshot(Box::new(SnapshotCommand::PutRepository("backups".into(), repository)))).unwrap();
+        self.sites[site]
+            .persistent
+            .set(DELETE_WITH_LEADER.key, "true");
+        let repository = RepositoryMetadata {
+            kind: "fs".into(),
+            settings: Settings::new(),
+        };
+        self.commit(
+            site,
+            &Command::Snapshot(Box::new(SnapshotCommand::PutRepository(
+                "backups".into(),
+                repository,
+            ))),
+        )
+        .unwrap();
     }
 
     /// Applies a command as a batch of the Raft log does.
     pub(super) fn commit(&mut self, site: Site, command: &Command) -> Result<()> {
         let state = &mut self.sites[site];
         let before = state.clone();
-        command.apply(state, &mut Facts::new(before.version * 3 + site as u64, NOW_MILLIS))?;
+        command.apply(
+            state,
+            &mut Facts::new(before.version * 3 + site as u64, NOW_MILLIS),
+        )?;
         state.note_metadata_changes(&before);
         state.version += 1;
         Ok(())
@@ -190,9 +234,14 @@ impl World {
         self.commit(site, &Command::Group(Box::new(command))).ok()
     }
 
-    /// Commits what a task has decided from the current state. If that were refused, the task would be stuck.
+    /// Commits what a task has decided from the current state. If that were refused, the task would
+    /// be stuck.
     pub(super) fn commit_decision(&mut self, site: Site, command: &Command) -> Option<()> {
-        self.commit(site, command).map_err(|error| self.failure = Some(format!("a task of {} is refused: {error}", NAMES[site]))).ok()
+        self.commit(site, command)
+            .map_err(|error| {
+                self.failure = Some(format!("a task of {} is refused: {error}", NAMES[site]))
+            })
+            .ok()
     }
 
     pub(super) fn reaches(&self, from: Site, to: Site) -> bool {
@@ -219,8 +268,16 @@ impl World {
         }
         match message {
             Message::Commit(command) => self.commit_group(to, *command),
-            Message::GiveUp { leader_index, follower_index } => {
-                let command = synchronous::modelled::give_up(&self.sites[to], &leader_index, identity(other(to)), follower_index);
+            Message::GiveUp {
+                leader_index,
+                follower_index,
+            } => {
+                let command = synchronous::modelled::give_up(
+                    &self.sites[to],
+                    &leader_index,
+                    identity(other(to)),
+                    follower_index,
+                );
                 self.commit_decision(to, &command)?;
                 // The call returns when the voters know.
                 while self.vote(to).is_some() {}
@@ -240,7 +297,12 @@ impl World {
     /// Returns the indices of a site that are neither followers nor retired.
     pub(super) fn own_indices(&self, site: Site) -> Vec<Arc<IndexMetadata>> {
         let state = &self.sites[site];
-        state.indices.values().filter(|index| state.is_leader_index(index) && !state.is_retired(index)).cloned().collect()
+        state
+            .indices
+            .values()
+            .filter(|index| state.is_leader_index(index) && !state.is_retired(index))
+            .cloned()
+            .collect()
     }
 
     pub(super) fn new_uuid(&mut self, site: Site, name: &str) -> IndexUuid {
@@ -255,8 +317,16 @@ impl World {
 
     /// Returns the writes that the other cluster answers for and `site` lacks.
     pub(super) fn missing_writes(&self, site: Site) -> Vec<u32> {
-        let has =
-            |name: &String, write| self.sites[site].indices.get(name).is_some_and(|index| self.documents_in(&index.uuid).contains(write));
-        self.acknowledged.iter().filter(|(write, (name, owner))| *owner != site && !has(name, write)).map(|(write, _)| *write).collect()
+        let has = |name: &String, write| {
+            self.sites[site]
+                .indices
+                .get(name)
+                .is_some_and(|index| self.documents_in(&index.uuid).contains(write))
+        };
+        self.acknowledged
+            .iter()
+            .filter(|(write, (name, owner))| *owner != site && !has(name, write))
+            .map(|(write, _)| *write)
+            .collect()
     }
 }

@@ -1,4 +1,5 @@
-//! Collects the observations from which [`tandem_protection`] decides. Nothing here changes who leads or what is replicated.
+//! Collects the observations from which [`tandem_protection`] decides. Nothing here changes who
+//! leads or what is replicated.
 
 pub mod followers;
 pub mod pair_status;

@@ -1,4 +1,5 @@
-//! What clients ask about promotions: which there were, and which have left two leaders. Also their word that a split is meant.
+//! What clients ask about promotions: which there were, and which have left two leaders. Also their
+//! word that a split is meant.
 
 use crate::observe::readiness;
 use crate::peers::split_brain;
@@ -19,16 +20,26 @@ pub enum Separated<'a> {
     Indices(&'a str),
 }
 
-/// Returns the promotions of this cluster, newest first, as far as the caller may see their indices.
+/// Returns the promotions of this cluster, newest first, as far as the caller may see their
+/// indices.
 pub fn history(services: &CcrServices, context: &Context) -> Vec<Promotion> {
     let state = services.cluster.state();
     let is_shown = roles::shown(services, context);
-    let mut all: Vec<Promotion> = state.promotions.history.iter().rev().map(|promotion| Promotion::clone(promotion)).collect();
+    let mut all: Vec<Promotion> = state
+        .promotions
+        .history
+        .iter()
+        .rev()
+        .map(|promotion| Promotion::clone(promotion))
+        .collect();
     if !access::is_unlimited(&services.access, context) {
         for promotion in &mut all {
             promotion.indices.retain(|index| is_shown(index));
             promotion.missing.retain(|index, _| is_shown(index));
-            promotion.readiness.iter_mut().for_each(|kept| readiness::withhold(kept, &is_shown));
+            promotion
+                .readiness
+                .iter_mut()
+                .for_each(|kept| readiness::withhold(kept, &is_shown));
         }
         all.retain(|promotion| !promotion.indices.is_empty());
     }
@@ -40,39 +51,80 @@ pub fn splits(services: &CcrServices, context: &Context) -> Vec<Split> {
     let state = services.cluster.state();
     let is_shown = roles::shown(services, context);
     let without_lead = split_brain::without_lead(services, &state);
-    let open = state.promotions.splits.values().filter(|split| !split.has_ended(&state) && is_shown(&split.local_name(&state)));
+    let open = state
+        .promotions
+        .splits
+        .values()
+        .filter(|split| !split.has_ended(&state) && is_shown(&split.local_name(&state)));
     // What has changed here need not wait for the next comparison.
-    let standing = |split: &Split| if split.is_writable(&state, &without_lead) { split.standing } else { Standing::Open };
-    open.map(|split| Split { standing: standing(split), ..Split::clone(split) }).collect()
+    let standing = |split: &Split| {
+        if split.is_writable(&state, &without_lead) {
+            split.standing
+        } else {
+            Standing::Open
+        }
+    };
+    open.map(|split| Split {
+        standing: standing(split),
+        ..Split::clone(split)
+    })
+    .collect()
 }
 
 /// Returns those of [`splits`] in which both clusters take writes.
 pub fn with_two_leaders(services: &CcrServices, context: &Context) -> Vec<Split> {
-    splits(services, context).into_iter().filter(|split| split.two_leaders_since().is_some()).collect()
+    splits(services, context)
+        .into_iter()
+        .filter(|split| split.two_leaders_since().is_some())
+        .collect()
 }
 
-/// Ends splits on the word that both clusters are meant to take writes. Works in either cluster, and without the other.
+/// Ends splits on the word that both clusters are meant to take writes. Works in either cluster,
+/// and without the other.
 ///
 /// # Errors
 /// Nothing matches; the caller may not promote what does.
 #[tandem_common::boxed]
-pub async fn separate(services: &CcrServices, context: &Context, separated: Separated<'_>) -> Result<()> {
+pub async fn separate(
+    services: &CcrServices,
+    context: &Context,
+    separated: Separated<'_>,
+) -> Result<()> {
     let state = services.cluster.read_index(context).await?;
     let is_meant = |split: &Split| match separated {
         Separated::Group(name) => split.group() == Some(name),
-        Separated::Indices(patterns) => {
-            split.indices().is_some_and(|(here, _)| patterns.split(',').any(|pattern| names::matches(pattern, &here.name)))
-        }
+        Separated::Indices(patterns) => split.indices().is_some_and(|(here, _)| {
+            patterns
+                .split(',')
+                .any(|pattern| names::matches(pattern, &here.name))
+        }),
     };
-    let meant = state.promotions.splits.iter().filter(|(_, split)| is_meant(split) && !split.has_ended(&state));
-    let (ids, local): (Vec<String>, Vec<String>) = meant.map(|(id, split)| (id.clone(), split.local_name(&state))).unzip();
+    let meant = state
+        .promotions
+        .splits
+        .iter()
+        .filter(|(_, split)| is_meant(split) && !split.has_ended(&state));
+    let (ids, local): (Vec<String>, Vec<String>) = meant
+        .map(|(id, split)| (id.clone(), split.local_name(&state)))
+        .unzip();
     let (Separated::Group(asked) | Separated::Indices(asked)) = separated;
     if ids.is_empty() {
-        let reason = format!("[{asked}] matches nothing that a promotion has left in this cluster and another");
+        let reason = format!(
+            "[{asked}] matches nothing that a promotion has left in this cluster and another"
+        );
         return Err(Error::ResourceNotFound { reason });
     }
     roles::require_each(services, context, PROMOTE, &local)?;
-    services.cluster.submit(context, Command::Promotion(Box::new(PromotionCommand::Separate(ids)))).await?;
-    log::info!(asked, "a promoted cluster and its former leader are separated, on request");
+    services
+        .cluster
+        .submit(
+            context,
+            Command::Promotion(Box::new(PromotionCommand::Separate(ids))),
+        )
+        .await?;
+    log::info!(
+        asked,
+        "a promoted cluster and its former leader are separated, on request"
+    );
     Ok(())
 }

@@ -1,6 +1,8 @@
-//! Knows for how long this node has not reached the other cluster of a group. Advice that gives that cluster up waits for it.
+//! Knows for how long this node has not reached the other cluster of a group. Advice that gives
+//! that cluster up waits for it.
 //!
-//! Nobody may ask for the status until long after an outage has begun, so a task has to watch. A node that starts counts from then on.
+//! Nobody may ask for the status until long after an outage has begun, so a task has to watch. A
+//! node that starts counts from then on.
 
 use crate::peers;
 use parking_lot::Mutex;
@@ -23,10 +25,19 @@ pub(crate) fn start(services: &CcrServices) {
         loop {
             clock::sleep(POLL_INTERVAL).await;
             let state = services.cluster.state();
-            let groups = state.groups.values().filter(|group| group.options.standby || group.options.failover.is_some());
-            let watched: BTreeMap<&String, &Peer> = groups.map(|group| (&group.peer.uuid, &group.peer)).collect();
+            let groups = state
+                .groups
+                .values()
+                .filter(|group| group.options.standby || group.options.failover.is_some());
+            let watched: BTreeMap<&String, &Peer> = groups
+                .map(|group| (&group.peer.uuid, &group.peer))
+                .collect();
 
-            services.memory::<SilentPeers>().0.lock().retain(|uuid, _| watched.contains_key(uuid));
+            services
+                .memory::<SilentPeers>()
+                .0
+                .lock()
+                .retain(|uuid, _| watched.contains_key(uuid));
             tandem_common::join_all(watched.into_values().map(|peer| poll(&services, peer))).await;
         }
     });
@@ -37,7 +48,12 @@ async fn poll(services: &CcrServices, peer: &Peer) {
     if peers::reach(services, peer, POLL_TIMEOUT).await.is_ok() {
         end(services, peer);
     } else {
-        services.memory::<SilentPeers>().0.lock().entry(peer.uuid.clone()).or_insert_with(clock::now);
+        services
+            .memory::<SilentPeers>()
+            .0
+            .lock()
+            .entry(peer.uuid.clone())
+            .or_insert_with(clock::now);
     }
 }
 
@@ -48,6 +64,13 @@ pub(super) fn end(services: &CcrServices, peer: &Peer) {
 
 /// Returns for how long a cluster is known to have been silent.
 pub(crate) fn duration(services: &CcrServices, peer: &Peer) -> Duration {
-    let since = services.memory::<SilentPeers>().0.lock().get(&peer.uuid).copied();
-    since.map_or(Duration::ZERO, |since| clock::now().saturating_duration_since(since))
+    let since = services
+        .memory::<SilentPeers>()
+        .0
+        .lock()
+        .get(&peer.uuid)
+        .copied();
+    since.map_or(Duration::ZERO, |since| {
+        clock::now().saturating_duration_since(since)
+    })
 }

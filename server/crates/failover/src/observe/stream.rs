@@ -6,12 +6,21 @@ use tandem_protection::observations::Stream;
 
 /// Returns what the shards have just said.
 pub(crate) fn from_status(status: &ReplicationStatus) -> Stream {
-    let Some(details) = &status.details else { return Stream::default() };
+    let Some(details) = &status.details else {
+        return Stream::default();
+    };
     let is_copying = status.status == FollowerState::Bootstrapping;
-    let mut stream = Stream { shards: details.shards.len(), is_copying, lag: details.lag, ..Stream::default() };
+    let mut stream = Stream {
+        shards: details.shards.len(),
+        is_copying,
+        lag: details.lag,
+        ..Stream::default()
+    };
     for shard in &details.shards {
         match shard {
-            ShardStatus::Bootstrapping { details, failure, .. } => {
+            ShardStatus::Bootstrapping {
+                details, failure, ..
+            } => {
                 stream.copied_shards += details.bytes_percent / 100.0;
                 stream.copy_failure = stream.copy_failure.or_else(|| failure.clone());
             }
@@ -27,7 +36,11 @@ pub(crate) fn from_status(status: &ReplicationStatus) -> Stream {
 /// Returns what the shards last heard from their leaders.
 pub(crate) fn from_stats(stats: &FollowerStats) -> Stream {
     let operations = stats.leader_checkpoint - stats.follower_checkpoint;
-    let lag = Some(Lag { operations, bytes: stats.bytes_behind, seconds: stats.seconds_behind });
+    let lag = Some(Lag {
+        operations,
+        bytes: stats.bytes_behind,
+        seconds: stats.seconds_behind,
+    });
     Stream {
         shards: stats.shards as usize,
         copied_shards: stats.shards as f64,

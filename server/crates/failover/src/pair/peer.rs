@@ -24,15 +24,38 @@ pub(super) struct ReachedPeer<'a> {
 impl<'a> ReachedPeer<'a> {
     pub(super) async fn connect(services: &'a CcrServices, peer: &'a Peer) -> Result<Self> {
         let remote = peers::reach(services, peer, IDENTIFY_TIMEOUT).await?;
-        Ok(Self { services, peer, alias: remote.alias().to_owned() })
+        Ok(Self {
+            services,
+            peer,
+            alias: remote.alias().to_owned(),
+        })
     }
 
     /// Runs a task there as the user of `context`.
-    pub(super) async fn run<T: DeserializeOwned>(&self, context: &Context, task: PairTask) -> Result<T> {
+    pub(super) async fn run<T: DeserializeOwned>(
+        &self,
+        context: &Context,
+        task: PairTask,
+    ) -> Result<T> {
         let name = &self.peer.name;
-        let timeout = if matches!(task, PairTask::Failover(..)) { context.remaining() } else { TASK_TIMEOUT };
-        let user = if let Subject::User(user) = &context.subject { Some(peers::forwarded_user(self.services, user)) } else { None };
-        let reply = calls::call(self.services, (&self.alias, self.peer), OperatePair(Box::new(PairCall { user, task })), timeout).await?;
-        serde_json::from_value(reply).map_err(|_| Error::internal(format!("the reply of cluster [{name}] cannot be read")))
+        let timeout = if matches!(task, PairTask::Failover(..)) {
+            context.remaining()
+        } else {
+            TASK_TIMEOUT
+        };
+        let user = if let Subject::User(user) = &context.subject {
+            Some(peers::forwarded_user(self.services, user))
+        } else {
+            None
+        };
+        let reply = calls::call(
+            self.services,
+            (&self.alias, self.peer),
+            OperatePair(Box::new(PairCall { user, task })),
+            timeout,
+        )
+        .await?;
+        serde_json::from_value(reply)
+            .map_err(|_| Error::internal(format!("the reply of cluster [{name}] cannot be read")))
     }
 }

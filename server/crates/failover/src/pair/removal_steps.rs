@@ -47,30 +47,51 @@ pub(super) struct RemovalPlan {
 
 /// Returns the other cluster of the pair, also while that is half removed.
 pub(super) fn paired_with(state: &ClusterState) -> Option<&Peer> {
-    state.standby_group().map(|group| &group.peer).or_else(|| state.pair_removal.as_ref().map(|removal| &removal.peer))
+    state
+        .standby_group()
+        .map(|group| &group.peer)
+        .or_else(|| state.pair_removal.as_ref().map(|removal| &removal.peer))
 }
 
-/// Plans this cluster's part. With `keeps_link`, the other cluster has other replication with this one.
+/// Plans this cluster's part. With `keeps_link`, the other cluster has other replication with this
+/// one.
 #[tandem_common::boxed]
-pub(super) async fn plan(services: &CcrServices, context: &Context, keeps_link: bool) -> Result<RemovalPlan> {
+pub(super) async fn plan(
+    services: &CcrServices,
+    context: &Context,
+    keeps_link: bool,
+) -> Result<RemovalPlan> {
     require_full_admin(services, context, PRIVILEGE)?;
     let state = services.cluster.state();
     let mut record = new_record(services, &state).await?;
     record.keeps_link |= keeps_link;
     let (_, unlinking) = unlink::plan(&state, &record);
-    let mut plan = RemovalPlan { record, unlinking, witness: None, follow_up: Vec::new() };
+    let mut plan = RemovalPlan {
+        record,
+        unlinking,
+        witness: None,
+        follow_up: Vec::new(),
+    };
     if let Some(lead) = lead_record(&state, &plan.record) {
         match dismissal::reach(services, &lead.terms.witness).await {
             Ok(_) => plan.witness = Some(lead.terms.witness.name.clone()),
-            Err(error) => plan.follow_up.extend(dismissal_by_hand(&state, lead, &error)),
+            Err(error) => plan
+                .follow_up
+                .extend(dismissal_by_hand(&state, lead, &error)),
         }
     }
     Ok(plan)
 }
 
 async fn new_record(services: &CcrServices, state: &ClusterState) -> Result<PairRemoval> {
-    let Some(group) = state.standby_group() else { return stored_record(state) };
-    if let Some(operation) = state.operations.running().find(|operation| operation.scope.group() == Some(&group.name)) {
+    let Some(group) = state.standby_group() else {
+        return stored_record(state);
+    };
+    if let Some(operation) = state
+        .operations
+        .running()
+        .find(|operation| operation.scope.group() == Some(&group.name))
+    {
         return Err(Error::illegal_argument(format!(
             "a {} is running. Wait for it, or at {}: tandem replication operations {} --cancel",
             operation.kind.as_str(),
@@ -78,7 +99,11 @@ async fn new_record(services: &CcrServices, state: &ClusterState) -> Result<Pair
             quoted(&operation.id)
         )));
     }
-    Ok(unlink::find_links(state, group, &links::survey(services, state).await))
+    Ok(unlink::find_links(
+        state,
+        group,
+        &links::survey(services, state).await,
+    ))
 }
 
 fn stored_record(state: &ClusterState) -> Result<PairRemoval> {
@@ -86,7 +111,11 @@ fn stored_record(state: &ClusterState) -> Result<PairRemoval> {
 }
 
 fn changed() -> Error {
-    Error::named("version_conflict_engine_exception", 409, "the pair has changed meanwhile")
+    Error::named(
+        "version_conflict_engine_exception",
+        409,
+        "the pair has changed meanwhile",
+    )
 }
 
 fn lead_record<'a>(state: &'a ClusterState, removal: &PairRemoval) -> Option<&'a Arc<Record>> {
@@ -96,20 +125,46 @@ fn lead_record<'a>(state: &'a ClusterState, removal: &PairRemoval) -> Option<&'a
 /// A witness without security has no trust to remove.
 fn dismissal_by_hand(state: &ClusterState, lead: &Record, why: &Error) -> Option<Remedy> {
     let witness = &lead.terms.witness.name;
-    let command = |cluster: &Peer| format!("req DELETE {}", quoted(&format!("/_plugins/_security/api/remote_clusters/{}", cluster.uuid)));
-    let advice =
-        format!("{witness} may still trust the two clusters: {why}. Once both have left the pair, shut it down or remove that trust.");
-    state.security.is_some().then(|| follow_up(advice, witness, &lead.terms.witness.uuid, &lead.contenders.each_ref().map(command)))
+    let command = |cluster: &Peer| {
+        format!(
+            "req DELETE {}",
+            quoted(&format!(
+                "/_plugins/_security/api/remote_clusters/{}",
+                cluster.uuid
+            ))
+        )
+    };
+    let advice = format!(
+        "{witness} may still trust the two clusters: {why}. Once both have left the pair, shut it down or remove that trust."
+    );
+    state.security.is_some().then(|| {
+        follow_up(
+            advice,
+            witness,
+            &lead.terms.witness.uuid,
+            &lead.contenders.each_ref().map(command),
+        )
+    })
 }
 
 /// Takes a step, and returns what it leaves for the operator.
 #[tandem_common::boxed]
-pub(super) async fn run(services: &CcrServices, context: &Context, step: RemovalStep) -> Result<Vec<Remedy>> {
+pub(super) async fn run(
+    services: &CcrServices,
+    context: &Context,
+    step: RemovalStep,
+) -> Result<Vec<Remedy>> {
     require_full_admin(services, context, PRIVILEGE)?;
     let state = services.cluster.state();
     match step {
-        RemovalStep::Begin { is_standby, keeps_link } => {
-            let mut record = PairRemoval { keeps_link, ..new_record(services, &state).await? };
+        RemovalStep::Begin {
+            is_standby,
+            keeps_link,
+        } => {
+            let mut record = PairRemoval {
+                keeps_link,
+                ..new_record(services, &state).await?
+            };
             if record.is_standby != is_standby {
                 return Err(changed());
             }
@@ -131,30 +186,69 @@ pub(super) async fn run(services: &CcrServices, context: &Context, step: Removal
 }
 
 /// Stores the record of the removal.
-pub(super) async fn store(services: &CcrServices, context: &Context, record: PairRemoval) -> Result<()> {
-    commit(services, context, RemovePair::Record(Some(Arc::new(record)))).await?;
+pub(super) async fn store(
+    services: &CcrServices,
+    context: &Context,
+    record: PairRemoval,
+) -> Result<()> {
+    commit(
+        services,
+        context,
+        RemovePair::Record(Some(Arc::new(record))),
+    )
+    .await?;
     Ok(())
 }
 
 /// Records that the other cluster has dropped the group too.
 pub(super) async fn store_both_detached(services: &CcrServices, context: &Context) -> Result<()> {
-    store(services, context, PairRemoval { are_both_detached: true, ..stored_record(&services.cluster.state())? }).await
+    store(
+        services,
+        context,
+        PairRemoval {
+            are_both_detached: true,
+            ..stored_record(&services.cluster.state())?
+        },
+    )
+    .await
 }
 
 /// Unlike `publish`, it works in a cluster that is read-only.
-async fn commit(services: &CcrServices, context: &Context, command: RemovePair) -> Result<Arc<ClusterState>> {
-    let state = group::submit(services, &Context::background(context.action), GroupCommand::RemovePair(command)).await?;
+async fn commit(
+    services: &CcrServices,
+    context: &Context,
+    command: RemovePair,
+) -> Result<Arc<ClusterState>> {
+    let state = group::submit(
+        services,
+        &Context::background(context.action),
+        GroupCommand::RemovePair(command),
+    )
+    .await?;
     await_applied(services, &context.within(APPLY_TIMEOUT), &state).await;
     Ok(state)
 }
 
 async fn detach(services: &CcrServices, context: &Context, accepted: RemovalRequest) -> Result<()> {
-    let is_failover_off = |state: &ClusterState| state.standby_group().is_none_or(|group| state.candidacy(&group.name).is_none());
-    services.cluster.wait_until(&context.within(APPLY_TIMEOUT), is_failover_off).await;
+    let is_failover_off = |state: &ClusterState| {
+        state
+            .standby_group()
+            .is_none_or(|group| state.candidacy(&group.name).is_none())
+    };
+    services
+        .cluster
+        .wait_until(&context.within(APPLY_TIMEOUT), is_failover_off)
+        .await;
 
     let before = services.cluster.state();
-    let Some(group) = before.standby_group() else { return Ok(()) };
-    let members = if group.is_followed() { before.members_of(group) } else { Vec::new() };
+    let Some(group) = before.standby_group() else {
+        return Ok(());
+    };
+    let members = if group.is_followed() {
+        before.members_of(group)
+    } else {
+        Vec::new()
+    };
     let uuids = members.iter().map(|index| index.uuid.clone()).collect();
     let op_terms = retired::highest_op_terms(services, context, uuids).await;
 
@@ -168,21 +262,33 @@ async fn detach(services: &CcrServices, context: &Context, accepted: RemovalRequ
     let after = commit(services, context, RemovePair::Detach { op_terms, release }).await?;
     log::info!(peer = group.peer.name, "this cluster has left its pair");
     // The leader's writes wait for this cluster until it is told, so that comes before the leases.
-    if group.is_followed() && matches!(clock::timeout(APPLY_TIMEOUT, tell(services, context, group, Purpose::Withdraw)).await, Some(Ok(_)))
+    if group.is_followed()
+        && matches!(
+            clock::timeout(
+                APPLY_TIMEOUT,
+                tell(services, context, group, Purpose::Withdraw)
+            )
+            .await,
+            Some(Ok(_))
+        )
     {
         let releasing = context.within(APPLY_TIMEOUT);
         let mut releases = Vec::new();
         for index in members {
-            releases.extend(
-                before.replications.get(&index.name).map(|entry| api::finish_stop(services, &releasing, (&before, &after), entry, index)),
-            );
+            releases.extend(before.replications.get(&index.name).map(|entry| {
+                api::finish_stop(services, &releasing, (&before, &after), entry, index)
+            }));
         }
         clock::timeout(RELEASE_TIMEOUT, join_in_batches(RELEASED_AT_ONCE, releases)).await;
     }
     Ok(())
 }
 
-async fn remove_links(services: &CcrServices, context: &Context, state: &ClusterState) -> Result<Vec<Remedy>> {
+async fn remove_links(
+    services: &CcrServices,
+    context: &Context,
+    state: &ClusterState,
+) -> Result<Vec<Remedy>> {
     let removal = stored_record(state)?;
     if state.standby_group().is_some() {
         return Err(changed());

@@ -1,6 +1,7 @@
 //! Serves the tasks of the other cluster of the pair.
 //!
-//! The two clusters share their users, so the caller is trusted to name who has signed in. That user passes this cluster's own checks.
+//! The two clusters share their users, so the caller is trusted to name who has signed in. That
+//! user passes this cluster's own checks.
 
 use super::{leader_change, maintenance, removal_steps};
 use crate::group::standby;
@@ -23,28 +24,57 @@ const PROTECT: Action = Action("cluster:admin/plugins/replication/protect");
 ///
 /// # Errors
 /// The call is meant for another cluster, the caller may not make it, or it fails.
-pub async fn answer_operate(services: &CcrServices, context: &Context, request: wire::OperateRequest) -> Result<wire::OperateResponse> {
-    switchover::answer_operate(services, context, request, |services, context, caller, call| {
-        Box::pin(answer(services, context, caller, call))
-    })
+pub async fn answer_operate(
+    services: &CcrServices,
+    context: &Context,
+    request: wire::OperateRequest,
+) -> Result<wire::OperateResponse> {
+    switchover::answer_operate(
+        services,
+        context,
+        request,
+        |services, context, caller, call| Box::pin(answer(services, context, caller, call)),
+    )
     .await
 }
 
-async fn answer(services: &CcrServices, context: &Context, caller: &Peer, call: PairCall) -> Result<Bytes> {
+async fn answer(
+    services: &CcrServices,
+    context: &Context,
+    caller: &Peer,
+    call: PairCall,
+) -> Result<Bytes> {
     let state = services.cluster.state();
     if removal_steps::paired_with(&state).is_none_or(|peer| peer.uuid != caller.uuid) {
         return Err(Error::ResourceNotFound {
-            reason: format!("cluster [{}] is in no pair with cluster [{}]", state.cluster_name, caller.name),
+            reason: format!(
+                "cluster [{}] is in no pair with cluster [{}]",
+                state.cluster_name, caller.name
+            ),
         });
     }
 
     let is_secured = standby::check_cluster(services, &state, caller)?;
     let subject = match call.user {
         _ if !is_secured => Subject::Everyone,
-        Some(user) => Subject::User(Arc::new(forwarded::admit(&services.access, context, &user)?)),
-        None => return Err(Error::named("security_exception", 403, "an operation on a secured pair needs a user")),
+        Some(user) => Subject::User(Arc::new(forwarded::admit(
+            &services.access,
+            context,
+            &user,
+        )?)),
+        None => {
+            return Err(Error::named(
+                "security_exception",
+                403,
+                "an operation on a secured pair needs a user",
+            ));
+        }
     };
-    let context = &Context { subject, action: PROTECT, ..context.clone() };
+    let context = &Context {
+        subject,
+        action: PROTECT,
+        ..context.clone()
+    };
     access::require_cluster(&services.access, context, &[PROTECT.0])?;
 
     let change = AuditedChange::from_peer(&state, context, PROTECT);
@@ -68,10 +98,18 @@ async fn answer(services: &CcrServices, context: &Context, caller: &Peer, call: 
 #[tandem_common::boxed]
 async fn run(services: &CcrServices, context: &Context, task: PairTask) -> Result<Bytes> {
     match task {
-        PairTask::Failover(request, mode) => to_bytes(&leader_change::failover_here(services, context, request, mode).await?),
-        PairTask::Switchover(request, mode) => to_bytes(&leader_change::switchover_here(services, context, request, mode).await?),
-        PairTask::Maintenance(duration, mode) => to_bytes(&maintenance::change_here(services, context, duration, mode).await?),
-        PairTask::PlanRemoval { keeps_link } => to_bytes(&removal_steps::plan(services, context, keeps_link).await?),
+        PairTask::Failover(request, mode) => {
+            to_bytes(&leader_change::failover_here(services, context, request, mode).await?)
+        }
+        PairTask::Switchover(request, mode) => {
+            to_bytes(&leader_change::switchover_here(services, context, request, mode).await?)
+        }
+        PairTask::Maintenance(duration, mode) => {
+            to_bytes(&maintenance::change_here(services, context, duration, mode).await?)
+        }
+        PairTask::PlanRemoval { keeps_link } => {
+            to_bytes(&removal_steps::plan(services, context, keeps_link).await?)
+        }
         PairTask::Remove(step) => to_bytes(&removal_steps::run(services, context, step).await?),
     }
 }

@@ -1,4 +1,5 @@
-//! The calls of `Region.Operate`. They are sent as JSON, so their names on the wire must not change between releases.
+//! The calls of `Region.Operate`. They are sent as JSON, so their names on the wire must not change
+//! between releases.
 
 use super::pair::PairCall;
 use super::replay;
@@ -74,7 +75,8 @@ calls! {
     Remember(definition: Arc<Definition>) -> (), "Remember";
     /// Puts the caller in the place of a group's lost follower.
     Replace(asked: Replacement) -> (), "Replace";
-    /// Begins a switchover to the caller, unless it has begun. A dry run gets `None`, or a status whose `detail` is a warning.
+    /// Begins a switchover to the caller, unless it has begun. A dry run gets `None`, or a status
+    /// whose `detail` is a warning.
     BeginHandover(asked: Box<Handover>) -> Option<Status>, "HandOver";
     /// The indices of a switchover, whose writes have stopped.
     GetStopped(id: String) -> Vec<Stopped>, "Stopped";
@@ -94,7 +96,8 @@ calls! {
     GetStandbyDigests(role: String) -> Definitions, "StandbyDigests";
     /// The same for the templates without their filters that name nodes.
     GetTemplateDigests(role: String) -> Digests, "TemplateDigests";
-    /// The preflight checks of its settings and connections, for the standby with this `leader_cluster_role`.
+    /// The preflight checks of its settings and connections, for the standby with this
+    /// `leader_cluster_role`.
     GetNeeds(role: String) -> BTreeSet<Preflight>, "Needs";
     /// The outcomes of preflight checks, as far as that role may see them.
     RunPreflights(role: String, preflights: Vec<Preflight>) -> Vec<Option<Failing>>, "RunTrials";
@@ -102,15 +105,18 @@ calls! {
     GetReadiness(group: String) -> Verdict, "Readiness";
     /// Its half of the status of the pair; `None` if it is in no such pair with the caller.
     GetSiteReport(group: String, purpose: ReportPurpose) -> Option<Box<SiteReport>>, "SiteReport";
-    /// Restores a deleted definition, for the standby with this `leader_cluster_role`. One that forwards requests names its user.
+    /// Restores a deleted definition, for the standby with this `leader_cluster_role`. One that
+    /// forwards requests names its user.
     RestoreOnLeader(role: String, command: RestoreDefinition, user: Option<Arc<User>>) -> (), "RestoreDefinition";
     /// Compares lost writes with the documents of the leader, and writes them.
     ReplayLost(batch: Box<replay::Batch>) -> Vec<replay::Outcome>, "ReplayLost";
-    /// Does a task for an operator of the other cluster of the pair. The task decides the type of the reply.
+    /// Does a task for an operator of the other cluster of the pair. The task decides the type of
+    /// the reply.
     OperatePair(call: Box<PairCall>) -> serde_json::Value, "OperatePair";
     /// Repeats a force merge of the caller, which is the leader.
     MergeOnStandby(merge: StandbyMerge) -> Vec<ShardFailure>, "ForceMerge";
-    /// Where the shards of a group have forked from those of the caller, which this cluster has replaced.
+    /// Where the shards of a group have forked from those of the caller, which this cluster has
+    /// replaced.
     GetForks(group: String) -> Forks, "Forks";
 }
 
@@ -150,7 +156,8 @@ pub(crate) struct Wanted {
     pub(crate) witness: Option<Peer>,
 }
 
-/// The `leader_cluster_role` of a call, and the user who asks, as JSON. Both are empty without security.
+/// The `leader_cluster_role` of a call, and the user who asks, as JSON. Both are empty without
+/// security.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Credentials {
     pub(crate) role: String,
@@ -159,7 +166,10 @@ pub(crate) struct Credentials {
 
 impl Credentials {
     pub(crate) fn of(context: &Context, use_roles: Option<&UseRoles>) -> Result<Self> {
-        Ok(Self { role: roles::leader_role(use_roles), user: String::from_utf8_lossy(&roles::user_of(context)?).into_owned() })
+        Ok(Self {
+            role: roles::leader_role(use_roles),
+            user: String::from_utf8_lossy(&roles::user_of(context)?).into_owned(),
+        })
     }
 }
 
@@ -210,7 +220,8 @@ pub(crate) struct Stopped {
 pub(crate) struct Status {
     pub(crate) outcome: Option<Outcome>,
     pub(crate) detail: String,
-    /// For the old leader's half: whether writes have stopped. For the other half: whether it is promoted.
+    /// For the old leader's half: whether writes have stopped. For the other half: whether it is
+    /// promoted.
     pub(crate) is_ready: bool,
     /// Whether it has ended before any index was promoted.
     pub(crate) is_abandoned: bool,
@@ -219,7 +230,8 @@ pub(crate) struct Status {
     pub(crate) is_leader_full: bool,
 }
 
-/// Calls the cluster `peer`, which must be the one that the connection reaches. All calls are idempotent.
+/// Calls the cluster `peer`, which must be the one that the connection reaches. All calls are
+/// idempotent.
 pub(crate) async fn call<R: Request>(
     services: &CcrServices,
     (alias, peer): (&str, &Peer),
@@ -227,15 +239,32 @@ pub(crate) async fn call<R: Request>(
     limit: Duration,
 ) -> Result<R::Reply> {
     let remote = services.remotes.get(&services.cluster.state(), alias)?;
-    let request = wire::OperateRequest { cluster_uuid: peer.uuid.clone(), call: to_bytes::<Call>(&request.into())? };
+    let request = wire::OperateRequest {
+        cluster_uuid: peer.uuid.clone(),
+        call: to_bytes::<Call>(&request.into())?,
+    };
     let response = retry_once(|| remote.operate(request.clone(), limit)).await?;
-    serde_json::from_slice(&response.reply)
-        .map_err(|_| Error::illegal_argument(format!("the reply of cluster [{}] cannot be read", peer.name)))
+    serde_json::from_slice(&response.reply).map_err(|_| {
+        Error::illegal_argument(format!(
+            "the reply of cluster [{}] cannot be read",
+            peer.name
+        ))
+    })
 }
 
 /// Calls the other cluster of an operation.
-pub(crate) async fn call_peer<R: Request>(services: &CcrServices, operation: &Operation, request: R) -> Result<R::Reply> {
-    call(services, (&operation.alias, &operation.peer), request, CALL_LIMIT).await
+pub(crate) async fn call_peer<R: Request>(
+    services: &CcrServices,
+    operation: &Operation,
+    request: R,
+) -> Result<R::Reply> {
+    call(
+        services,
+        (&operation.alias, &operation.peer),
+        request,
+        CALL_LIMIT,
+    )
+    .await
 }
 
 #[cfg(test)]
@@ -244,9 +273,20 @@ mod tests {
 
     #[test]
     fn calls_keep_their_form_on_the_wire() {
-        let replacement = Replacement { group: "shop".into(), credentials: Credentials::default(), is_dry_run: true };
-        let replace = r#"{"Replace":{"group":"shop","credentials":{"role":"","user":""},"is_dry_run":true}}"#;
-        assert_eq!(serde_json::to_string(&Call::from(Replace(replacement))).unwrap(), replace);
-        assert_eq!(serde_json::to_string(&Call::from(GetStatus("7".into()))).unwrap(), r#"{"Status":"7"}"#);
+        let replacement = Replacement {
+            group: "shop".into(),
+            credentials: Credentials::default(),
+            is_dry_run: true,
+        };
+        let replace =
+            r#"{"Replace":{"group":"shop","credentials":{"role":"","user":""},"is_dry_run":true}}"#;
+        assert_eq!(
+            serde_json::to_string(&Call::from(Replace(replacement))).unwrap(),
+            replace
+        );
+        assert_eq!(
+            serde_json::to_string(&Call::from(GetStatus("7".into()))).unwrap(),
+            r#"{"Status":"7"}"#
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! What one cluster of a pair asks of the other for an operator. The names on the wire must not change between releases.
+//! What one cluster of a pair asks of the other for an operator. The names on the wire must not
+//! change between releases.
 
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! The messages with which a cluster has its leader compare and replay lost writes. Their names on the wire must not change.
+//! The messages with which a cluster has its leader compare and replay lost writes. Their names on
+//! the wire must not change.
 
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -65,7 +66,8 @@ pub enum Conflict {
     Unknown,
     /// The index is gone.
     IndexMissing,
-    /// The document has a field that was lost with it, and that the leader has mapped as another type.
+    /// The document has a field that was lost with it, and that the leader has mapped as another
+    /// type.
     FieldType,
 }
 
@@ -95,7 +97,10 @@ pub struct Outcome {
 
 impl From<Verdict> for Outcome {
     fn from(verdict: Verdict) -> Self {
-        Self { verdict, current: None }
+        Self {
+            verdict,
+            current: None,
+        }
     }
 }
 
@@ -135,8 +140,9 @@ pub(crate) struct Batch {
     pub(crate) lost_fields: Vec<Change>,
     /// A lost part of the index, which is restored instead of any writes.
     pub(crate) restore: Option<RestoreDefinition>,
-    /// The user who restores it, if the group forwards requests. The leader then checks that user instead of the connection.
-    /// With writes, a standby names its user only so that the leader can refuse an outdated one.
+    /// The user who restores it, if the group forwards requests. The leader then checks that user
+    /// instead of the connection. With writes, a standby names its user only so that the leader can
+    /// refuse an outdated one.
     pub(crate) user: Option<Arc<User>>,
     /// The `leader_cluster_role` of the caller.
     pub(crate) role: String,

@@ -1,4 +1,5 @@
-//! What clients do with operations: start, read and cancel them, and consent to one of another cluster.
+//! What clients do with operations: start, read and cancel them, and consent to one of another
+//! cluster.
 
 use super::plan::{self, OperationRequest, Submitted};
 use super::{change, submit};
@@ -17,14 +18,21 @@ use tandem_state::{ClusterState, resolve};
 /// How long a consent lasts, in milliseconds.
 const CONSENT_MILLIS: i64 = 24 * 3_600_000;
 
-/// Starts an operation, or returns the one that is running for the same request. Returns one without an id for a dry run, and if nothing
-/// is left to do.
+/// Starts an operation, or returns the one that is running for the same request. Returns one
+/// without an id for a dry run, and if nothing is left to do.
 ///
 /// # Errors
 /// A check in either cluster fails; another operation has the indices.
 #[tandem_common::boxed]
-pub async fn submit_request(services: &CcrServices, context: &Context, request: OperationRequest) -> Result<Submitted> {
-    let stored = |operation| Submitted { operation, warning_types: Vec::new() };
+pub async fn submit_request(
+    services: &CcrServices,
+    context: &Context,
+    request: OperationRequest,
+) -> Result<Submitted> {
+    let stored = |operation| Submitted {
+        operation,
+        warning_types: Vec::new(),
+    };
     let state = services.cluster.read_index(context).await?;
     resolve::refuse_read_only(&state)?;
     if let Some(running) = attached(services, context, &state, &request)? {
@@ -37,28 +45,43 @@ pub async fn submit_request(services: &CcrServices, context: &Context, request: 
             return Ok(planned);
         }
         let id = ids::random_text_id();
-        let operation = Arc::new(Operation { id: id.clone(), ..Arc::unwrap_or_clone(planned.operation) });
+        let operation = Arc::new(Operation {
+            id: id.clone(),
+            ..Arc::unwrap_or_clone(planned.operation)
+        });
         let state = submit(&services.cluster, OperationCommand::Begin(operation)).await?;
         state.operations.get(&id).cloned().map(stored)
     };
 
     match begun.await {
         // The same request may have been sent twice at once.
-        Err(error) => attached(services, context, &services.cluster.state(), &request)?.map(stored).ok_or(error),
+        Err(error) => attached(services, context, &services.cluster.state(), &request)?
+            .map(stored)
+            .ok_or(error),
         begun => begun,
     }
 }
 
 /// Returns the running operation that does what `request` asks for.
-fn attached(services: &CcrServices, context: &Context, state: &ClusterState, request: &OperationRequest) -> Result<Option<Arc<Operation>>> {
+fn attached(
+    services: &CcrServices,
+    context: &Context,
+    state: &ClusterState,
+    request: &OperationRequest,
+) -> Result<Option<Arc<Operation>>> {
     let leads = |kind| matches!(kind, Kind::Switchover | Kind::Failback);
     let is_same = |operation: &&Arc<Operation>| {
         leads(operation.kind) == leads(request.kind)
             && operation.outcome.is_none()
             && request.selection.is(&operation.scope)
-            && request.leader_alias.as_ref().is_none_or(|alias| *alias == operation.alias)
+            && request
+                .leader_alias
+                .as_ref()
+                .is_none_or(|alias| *alias == operation.alias)
     };
-    let Some(running) = state.operations.running().find(is_same) else { return Ok(None) };
+    let Some(running) = state.operations.running().find(is_same) else {
+        return Ok(None);
+    };
     roles::require_each(services, context, roles::START, &running.scope.names())?;
     Ok(Some(Arc::clone(running)))
 }
@@ -67,15 +90,30 @@ fn attached(services: &CcrServices, context: &Context, state: &ClusterState, req
 pub fn list(services: &CcrServices, context: &Context) -> Vec<Arc<Operation>> {
     let state = services.cluster.state();
     let is_shown = roles::shown(services, context);
-    state.operations.all.iter().rev().filter(|operation| operation.scope.names().iter().all(|name| is_shown(name))).cloned().collect()
+    state
+        .operations
+        .all
+        .iter()
+        .rev()
+        .filter(|operation| operation.scope.names().iter().all(|name| is_shown(name)))
+        .cloned()
+        .collect()
 }
 
-/// Returns the names of the groups whose definitions followers have stored here, as far as the caller may ask about them.
+/// Returns the names of the groups whose definitions followers have stored here, as far as the
+/// caller may ask about them.
 pub fn remembered_groups(services: &CcrServices, context: &Context) -> Vec<String> {
     let state = services.cluster.state();
     let is_shown = roles::shown(services, context);
-    let groups = state.operations.definitions.iter().map(|(_, definition)| &definition.group);
-    let mut names: Vec<String> = groups.filter(|group| is_shown(&group.rule.pattern)).map(|group| group.name.clone()).collect();
+    let groups = state
+        .operations
+        .definitions
+        .iter()
+        .map(|(_, definition)| &definition.group);
+    let mut names: Vec<String> = groups
+        .filter(|group| is_shown(&group.rule.pattern))
+        .map(|group| group.name.clone())
+        .collect();
     names.sort_unstable();
     names.dedup();
     names
@@ -86,7 +124,12 @@ pub fn remembered_groups(services: &CcrServices, context: &Context) -> Vec<Strin
 /// # Errors
 /// It is unknown, or the caller lacks the permission of its request on the indices.
 #[tandem_common::boxed]
-pub async fn get(services: &CcrServices, context: &Context, id: &str, waits: bool) -> Result<Arc<Operation>> {
+pub async fn get(
+    services: &CcrServices,
+    context: &Context,
+    id: &str,
+    waits: bool,
+) -> Result<Arc<Operation>> {
     let mut state = services.cluster.state();
     if state.operations.get(id).is_err() {
         // Another node may have just stored it.
@@ -106,12 +149,18 @@ pub async fn get(services: &CcrServices, context: &Context, id: &str, waits: boo
     Ok(seen)
 }
 
-/// Cancels an operation, and waits until it has ended. What its steps have done stays, except that writes resume.
+/// Cancels an operation, and waits until it has ended. What its steps have done stays, except that
+/// writes resume.
 ///
 /// # Errors
 /// As [`get`]; the promotion may be under way, and `force` is not set.
 #[tandem_common::boxed]
-pub async fn cancel(services: &CcrServices, context: &Context, id: &str, force: bool) -> Result<Arc<Operation>> {
+pub async fn cancel(
+    services: &CcrServices,
+    context: &Context,
+    id: &str,
+    force: bool,
+) -> Result<Arc<Operation>> {
     workflow::retry_on_conflict(context, || async {
         let operation = get(services, context, id, false).await?;
         if operation.outcome.is_some() {
@@ -138,26 +187,50 @@ pub async fn cancel(services: &CcrServices, context: &Context, id: &str, force: 
 /// # Errors
 /// The request is invalid; the caller may not make the indices followers.
 #[tandem_common::boxed]
-pub async fn allow(services: &CcrServices, context: &Context, cluster_uuid: String, patterns: Vec<String>) -> Result<()> {
+pub async fn allow(
+    services: &CcrServices,
+    context: &Context,
+    cluster_uuid: String,
+    patterns: Vec<String>,
+) -> Result<()> {
     if cluster_uuid.is_empty() || patterns.is_empty() {
-        return Err(Error::invalid_request("cluster_uuid and indices are required"));
+        return Err(Error::invalid_request(
+            "cluster_uuid and indices are required",
+        ));
     }
-    if let Some(reason) = patterns.iter().find_map(|pattern| names::bulk_pattern_violation(pattern)) {
+    if let Some(reason) = patterns
+        .iter()
+        .find_map(|pattern| names::bulk_pattern_violation(pattern))
+    {
         return Err(Error::invalid_request(reason));
     }
     roles::require_each(services, context, roles::START, &patterns)?;
-    let consent = Consent { patterns, subject: context.subject.clone(), until_millis: clock::wall_millis() + CONSENT_MILLIS };
-    submit(&services.cluster, OperationCommand::Allow(cluster_uuid, consent)).await?;
+    let consent = Consent {
+        patterns,
+        subject: context.subject.clone(),
+        until_millis: clock::wall_millis() + CONSENT_MILLIS,
+    };
+    submit(
+        &services.cluster,
+        OperationCommand::Allow(cluster_uuid, consent),
+    )
+    .await?;
     Ok(())
 }
 
-/// Requires what a cluster's user needs for the steps of `operation`, so that no step fails for a missing permission after writes have
-/// stopped.
-pub(super) fn require_steps(services: &CcrServices, context: &Context, operation: &Operation) -> Result<()> {
+/// Requires what a cluster's user needs for the steps of `operation`, so that no step fails for a
+/// missing permission after writes have stopped.
+pub(super) fn require_steps(
+    services: &CcrServices,
+    context: &Context,
+    operation: &Operation,
+) -> Result<()> {
     let names = operation.scope.names();
     let use_roles = operation.scope.roles();
     roles::to_store(services, context, use_roles.cloned())?;
-    names.iter().try_for_each(|name| roles::require_start(services, context, use_roles, name))?;
+    names
+        .iter()
+        .try_for_each(|name| roles::require_start(services, context, use_roles, name))?;
 
     let (defines, has_failover) = match &operation.scope {
         Scope::Group(definition) => (true, definition.group.options.failover.is_some()),

@@ -1,11 +1,13 @@
 //! Switchover, failback and rejoin, each as one operation that is stored in the cluster state.
 //!
-//! A request is checked against both clusters and turned into steps (`plan`), which run as a workflow (`steps`). The cluster that is to
-//! lead runs `follow` and `switch`; it calls the leader (`serve`), which runs its own half of a switch (`handover`), or makes room
-//! for a rebuilt cluster (`rebuilt`).
+//! A request is checked against both clusters and turned into steps (`plan`), which run as a
+//! workflow (`steps`). The cluster that is to lead runs `follow` and `switch`; it calls the leader
+//! (`serve`), which runs its own half of a switch (`handover`), or makes room for a rebuilt cluster
+//! (`rebuilt`).
 //!
-//! No acknowledged write is lost: the leader's fence holds from before the last write is counted until the leader follows. The leader
-//! lifts it by itself only before it has agreed to the promotion, and afterwards only when it is told that none will happen.
+//! No acknowledged write is lost: the leader's fence holds from before the last write is counted
+//! until the leader follows. The leader lifts it by itself only before it has agreed to the
+//! promotion, and afterwards only when it is told that none will happen.
 
 mod api;
 mod follow;
@@ -49,11 +51,20 @@ pub fn start(services: &CcrServices) {
 }
 
 async fn submit(cluster: &ClusterService, command: OperationCommand) -> Result<Arc<ClusterState>> {
-    cluster.submit(&Context::background(ACTION), Command::Operation(Box::new(command))).await
+    cluster
+        .submit(
+            &Context::background(ACTION),
+            Command::Operation(Box::new(command)),
+        )
+        .await
 }
 
 /// Changes an operation, unless it has advanced since `seen`.
 async fn change(services: &CcrServices, seen: &Operation, progress: Progress) -> Result<()> {
-    submit(&services.cluster, OperationCommand::Change(seen.id.clone(), seen.position, progress)).await?;
+    submit(
+        &services.cluster,
+        OperationCommand::Change(seen.id.clone(), seen.position, progress),
+    )
+    .await?;
     Ok(())
 }

@@ -1,4 +1,5 @@
-//! Turns a request into the steps that are left to do, and checks them against both clusters. Changes nothing.
+//! Turns a request into the steps that are left to do, and checks them against both clusters.
+//! Changes nothing.
 
 use super::{api, full_disk, plan_indices, rebuilt, switch};
 use crate::observe::readiness;
@@ -44,7 +45,8 @@ pub enum Selection {
     Indices {
         /// Names or patterns in this cluster.
         patterns: Vec<String>,
-        /// The leader's names of indices that do not follow yet and have other names here, by their names here.
+        /// The leader's names of indices that do not follow yet and have other names here, by their
+        /// names here.
         leader_indices: BTreeMap<String, String>,
         /// Whether auto-follow rules change direction too.
         with_rules: bool,
@@ -58,8 +60,16 @@ impl Selection {
     pub(super) fn is(&self, scope: &Scope) -> bool {
         match (self, scope) {
             (Selection::Indices { patterns, .. }, Scope::Indices(indices)) => {
-                indices.pairs.iter().all(|pair| patterns.iter().any(|pattern| names::matches(pattern, &pair.here)))
-                    && patterns.iter().all(|pattern| indices.pairs.iter().any(|pair| names::matches(pattern, &pair.here)))
+                indices.pairs.iter().all(|pair| {
+                    patterns
+                        .iter()
+                        .any(|pattern| names::matches(pattern, &pair.here))
+                }) && patterns.iter().all(|pattern| {
+                    indices
+                        .pairs
+                        .iter()
+                        .any(|pair| names::matches(pattern, &pair.here))
+                })
             }
             (Selection::Group(name), _) => scope.group() == Some(name.as_str()),
             _ => false,
@@ -86,13 +96,19 @@ pub(super) struct Found {
 pub struct Submitted {
     /// The operation, or its plan.
     pub operation: Arc<Operation>,
-    /// For a plan: the type of each warning, in their order. The cluster state keeps only the texts.
+    /// For a plan: the type of each warning, in their order. The cluster state keeps only the
+    /// texts.
     pub warning_types: Vec<&'static str>,
 }
 
 /// Plans an operation. It has no id, and no steps if nothing is left to do.
 #[tandem_common::boxed]
-pub(super) async fn plan(services: &CcrServices, context: &Context, state: &ClusterState, request: &OperationRequest) -> Result<Submitted> {
+pub(super) async fn plan(
+    services: &CcrServices,
+    context: &Context,
+    state: &ClusterState,
+    request: &OperationRequest,
+) -> Result<Submitted> {
     let found = match &request.selection {
         Selection::Group(name) => find_group(services, context, state, request, name).await?,
         Selection::Indices { .. } => plan_indices::find(services, context, state, request).await?,
@@ -122,7 +138,10 @@ pub(super) async fn plan(services: &CcrServices, context: &Context, state: &Clus
     };
 
     if operation.steps.is_empty() {
-        return Ok(Submitted { operation: Arc::new(operation), warning_types: Vec::new() });
+        return Ok(Submitted {
+            operation: Arc::new(operation),
+            warning_types: Vec::new(),
+        });
     }
 
     api::require_steps(services, context, &operation)?;
@@ -133,10 +152,15 @@ pub(super) async fn plan(services: &CcrServices, context: &Context, state: &Clus
 
     let mut warnings = found.warnings;
     if found.may_drop {
-        let dropped = format!("Writes of {here} that never reached {there} are dropped, and kept for `tandem dr lost-writes`.");
+        let dropped = format!(
+            "Writes of {here} that never reached {there} are dropped, and kept for `tandem dr lost-writes`."
+        );
         warnings.push(("dropped_writes", dropped));
         if operation.scope.group().is_some() {
-            warnings.push(("retired_indices", format!("Replicated indices that {there} does not have are retired.")));
+            warnings.push((
+                "retired_indices",
+                format!("Replicated indices that {there} does not have are retired."),
+            ));
         }
     }
 
@@ -146,19 +170,39 @@ pub(super) async fn plan(services: &CcrServices, context: &Context, state: &Clus
             return Err(Error::illegal_argument(withheld));
         }
         match switch::ask_to_hand_over(services, context, &operation).await {
-            Err(error) if request.dry_run && error.is(ErrorKind::SwitchoverNotAllowed) => warnings.push(("no_consent", error.to_string())),
+            Err(error) if request.dry_run && error.is(ErrorKind::SwitchoverNotAllowed) => {
+                warnings.push(("no_consent", error.to_string()))
+            }
             checked => warnings.extend(checked?.map(|status| ("leader", status.detail))),
         }
 
         if request.dry_run && !operation.steps.contains(&Step::Follow) {
-            let missing = readiness::missing_after_switchover(services, context, &operation.alias, operation.scope.group()).await;
-            warnings.extend(missing.into_iter().map(|reason| ("missing", format!("Something will be missing in {here}: {reason}."))));
+            let missing = readiness::missing_after_switchover(
+                services,
+                context,
+                &operation.alias,
+                operation.scope.group(),
+            )
+            .await;
+            warnings.extend(missing.into_iter().map(|reason| {
+                (
+                    "missing",
+                    format!("Something will be missing in {here}: {reason}."),
+                )
+            }));
         }
 
-        let group = if let Scope::Group(definition) = &operation.scope { Some(&definition.group) } else { None };
+        let group = if let Scope::Group(definition) = &operation.scope {
+            Some(&definition.group)
+        } else {
+            None
+        };
         // The readiness of a standby that follows already has named them.
-        if let Some(group) = group.filter(|group| request.dry_run && (!group.options.standby || operation.steps.contains(&Step::Follow))) {
-            let warning = readiness::staying_behind(services, context, &operation.alias, &there, group).await;
+        if let Some(group) = group.filter(|group| {
+            request.dry_run && (!group.options.standby || operation.steps.contains(&Step::Follow))
+        }) {
+            let warning =
+                readiness::staying_behind(services, context, &operation.alias, &there, group).await;
             warnings.extend(warning.map(|warning| ("left_out", warning)));
         }
 
@@ -167,7 +211,10 @@ pub(super) async fn plan(services: &CcrServices, context: &Context, state: &Clus
 
     let (warning_types, texts) = warnings.into_iter().unzip();
     operation.warnings = texts;
-    Ok(Submitted { operation: Arc::new(operation), warning_types })
+    Ok(Submitted {
+        operation: Arc::new(operation),
+        warning_types,
+    })
 }
 
 /// Says what writers notice when leadership moves from `there` to `here`. Pure.
@@ -178,13 +225,16 @@ fn warning_of_writers(group: Option<&Group>, here: &str, there: &str) -> String 
         );
     }
     let status = if group.is_some() { 503 } else { 403 };
-    format!("Once writes have stopped, writers get {status} from {there}. Point them at {here} then.")
+    format!(
+        "Once writes have stopped, writers get {status} from {there}. Point them at {here} then."
+    )
 }
 
 /// Returns the steps that are left. Pure.
 fn steps(kind: Kind, found: &Found) -> Result<Vec<Step>> {
     let there = &found.peer.name;
-    let is_synchronous = matches!(&found.scope, Scope::Group(definition) if definition.group.options.synchronous);
+    let is_synchronous =
+        matches!(&found.scope, Scope::Group(definition) if definition.group.options.synchronous);
     let mut steps = match (&found.rejoin, kind) {
         (None, Kind::Rejoin) => {
             return Err(Error::illegal_argument(format!(
@@ -210,10 +260,16 @@ fn steps(kind: Kind, found: &Found) -> Result<Vec<Step>> {
 }
 
 /// Asks which cluster a connection reaches.
-pub(super) async fn identify(services: &CcrServices, state: &ClusterState, alias: &str) -> Result<Peer> {
+pub(super) async fn identify(
+    services: &CcrServices,
+    state: &ClusterState,
+    alias: &str,
+) -> Result<Peer> {
     let peer = peers::identify(services, &services.remotes.get(state, alias)?, CALL_LIMIT).await?;
     if peer.uuid == state.cluster_uuid {
-        return Err(Error::illegal_argument(format!("[{alias}] leads to this cluster")));
+        return Err(Error::illegal_argument(format!(
+            "[{alias}] leads to this cluster"
+        )));
     }
     Ok(peer)
 }
@@ -233,42 +289,73 @@ async fn find_group(
     let alias = match (&request.leader_alias, own) {
         (Some(alias), _) => alias.clone(),
         (None, Some(own)) if own.is_followed() => own.rule.leader_alias.clone(),
-        (None, Some(own)) => peers::connection_to(services, &own.peer, CALL_LIMIT).await?.alias().to_owned(),
+        (None, Some(own)) => peers::connection_to(services, &own.peer, CALL_LIMIT)
+            .await?
+            .alias()
+            .to_owned(),
         (None, None) => {
-            let reason = format!("{} does not exist here; name the cluster that leads it in [leader_alias]", named_group(name));
+            let reason = format!(
+                "{} does not exist here; name the cluster that leads it in [leader_alias]",
+                named_group(name)
+            );
             return Err(Error::ResourceNotFound { reason });
         }
     };
 
     let peer = identify(services, state, &alias).await?;
-    let view = calls::call(services, (&alias, &peer), Describe(name.to_owned()), CALL_LIMIT).await?;
+    let view = calls::call(
+        services,
+        (&alias, &peer),
+        Describe(name.to_owned()),
+        CALL_LIMIT,
+    )
+    .await?;
     let mut rejoin = rejoin_steps(&state.cluster_uuid, own, name, (&alias, &peer), &view)?;
 
-    // An earlier rejoin may have failed after this cluster began to follow, and before the failover was on again.
+    // An earlier rejoin may have failed after this cluster began to follow, and before the failover
+    // was on again.
     let is_unfinished = request.kind == Kind::Rejoin
         && state.candidacy(name).is_none()
-        && view.definition.as_ref().is_some_and(|definition| definition.witness.is_some());
-    if let Some(steps) = rejoin.as_mut().filter(|steps| steps.is_empty() && is_unfinished) {
+        && view
+            .definition
+            .as_ref()
+            .is_some_and(|definition| definition.witness.is_some());
+    if let Some(steps) = rejoin
+        .as_mut()
+        .filter(|steps| steps.is_empty() && is_unfinished)
+    {
         steps.push(Step::Follow);
     }
 
     let unknown = || Error::ResourceNotFound {
-        reason: format!("cluster [{}] does not know {}; put the group on the cluster that is to follow", peer.name, named_group(name)),
+        reason: format!(
+            "cluster [{}] does not know {}; put the group on the cluster that is to follow",
+            peer.name,
+            named_group(name)
+        ),
     };
-    let mut definition = match own.filter(|own| (own.is_followed() && !is_unfinished) || rejoin.is_none()) {
-        Some(own) => Definition::of(state, own),
-        None => view.definition.ok_or_else(unknown)?,
-    };
+    let mut definition =
+        match own.filter(|own| (own.is_followed() && !is_unfinished) || rejoin.is_none()) {
+            Some(own) => Definition::of(state, own),
+            None => view.definition.ok_or_else(unknown)?,
+        };
 
     let rule = Arc::make_mut(&mut definition.group.rule);
     rule.roles = request.roles.clone().or(rule.roles.take());
     if request.kind != Kind::Rejoin && rule.follower_pattern.is_some() {
-        return Err(Error::illegal_argument(format!("{} renames its indices, so its direction cannot be reversed", named_group(name))));
+        return Err(Error::illegal_argument(format!(
+            "{} renames its indices, so its direction cannot be reversed",
+            named_group(name)
+        )));
     }
 
     let options = &definition.group.options;
     if let Some(steps) = rejoin.as_mut().filter(|steps| !steps.is_empty()) {
-        if (options.binds_leader() || options.standby) && view.bound_to.is_some_and(|bound| bound.uuid != state.cluster_uuid) {
+        if (options.binds_leader() || options.standby)
+            && view
+                .bound_to
+                .is_some_and(|bound| bound.uuid != state.cluster_uuid)
+        {
             steps.insert(0, Step::ReplacePeer);
         }
         if let Some(witness) = &definition.witness {
@@ -281,13 +368,29 @@ async fn find_group(
         }
     }
 
-    let is_covered = |index: &Arc<_>| definition.group.covers(index) && state.is_leader_index(index);
-    let may_drop = rejoin.as_ref().is_some_and(|steps| !steps.is_empty()) && state.indices.values().any(is_covered);
-    Ok(Found { scope: Scope::Group(Arc::new(definition)), alias, peer, rejoin, may_drop, report: Report::default(), warnings: Vec::new() })
+    let is_covered =
+        |index: &Arc<_>| definition.group.covers(index) && state.is_leader_index(index);
+    let may_drop = rejoin.as_ref().is_some_and(|steps| !steps.is_empty())
+        && state.indices.values().any(is_covered);
+    Ok(Found {
+        scope: Scope::Group(Arc::new(definition)),
+        alias,
+        peer,
+        rejoin,
+        may_drop,
+        report: Report::default(),
+        warnings: Vec::new(),
+    })
 }
 
 /// Decides which of two clusters leads a group, and returns [`Found::rejoin`]. Pure.
-fn rejoin_steps(me: &str, own: Option<&Group>, name: &str, (alias, peer): (&str, &Peer), view: &GroupView) -> Result<Option<Vec<Step>>> {
+fn rejoin_steps(
+    me: &str,
+    own: Option<&Group>,
+    name: &str,
+    (alias, peer): (&str, &Peer),
+    view: &GroupView,
+) -> Result<Option<Vec<Step>>> {
     let there = &peer.name;
     let problem = match (own, &view.leader) {
         (Some(own), _) if own.is_followed() && own.peer.uuid != peer.uuid => format!(
@@ -321,7 +424,10 @@ mod tests {
 
     #[test]
     fn a_cluster_follows_only_one_that_was_promoted_after_it() {
-        let peer = |uuid: &str| Peer { uuid: uuid.into(), name: uuid.into() };
+        let peer = |uuid: &str| Peer {
+            uuid: uuid.into(),
+            name: uuid.into(),
+        };
         let group = |side, of: &str, promotions| {
             let mut group = Group::default().on_side(side);
             group.peer = peer(of);
@@ -329,15 +435,32 @@ mod tests {
             group
         };
         let decide = |own: Option<Group>, leader: Option<&str>, promotions| {
-            let view = GroupView { leader: leader.map(peer), bound_to: None, promotions, definition: None };
+            let view = GroupView {
+                leader: leader.map(peer),
+                bound_to: None,
+                promotions,
+                definition: None,
+            };
             rejoin_steps("me", own.as_ref(), "shop", ("w", &peer("west")), &view).ok()
         };
         assert_eq!(decide(None, None, 0), Some(Some(vec![Step::Follow])));
-        assert_eq!(decide(Some(group(Side::Leader, "west", 1)), None, 2), Some(Some(vec![Step::Follow])));
-        assert_eq!(decide(Some(group(Side::Follower, "west", 1)), None, 1), Some(Some(Vec::new())));
-        assert_eq!(decide(Some(group(Side::Leader, "west", 1)), Some("me"), 1), Some(None));
+        assert_eq!(
+            decide(Some(group(Side::Leader, "west", 1)), None, 2),
+            Some(Some(vec![Step::Follow]))
+        );
+        assert_eq!(
+            decide(Some(group(Side::Follower, "west", 1)), None, 1),
+            Some(Some(Vec::new()))
+        );
+        assert_eq!(
+            decide(Some(group(Side::Leader, "west", 1)), Some("me"), 1),
+            Some(None)
+        );
         assert_eq!(decide(Some(group(Side::Leader, "west", 1)), None, 1), None);
-        assert_eq!(decide(Some(group(Side::Follower, "lost", 0)), None, 0), None);
+        assert_eq!(
+            decide(Some(group(Side::Follower, "lost", 0)), None, 0),
+            None
+        );
         assert_eq!(decide(None, Some("lost"), 0), None);
     }
 }

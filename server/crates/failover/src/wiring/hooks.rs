@@ -8,24 +8,40 @@ use tandem_following::promote::Promoted;
 use tandem_following::sections::{DelayStatus, SynchronousStatus};
 use tandem_following::status::ReplicationStatus;
 use tandem_following::{
-    CcrServices, FailoverHooks, InSyncSet, PromotionSafety, StatusSections, SyncStateCache, SyncStateReports, SynchronousRules,
+    CcrServices, FailoverHooks, InSyncSet, PromotionSafety, StatusSections, SyncStateCache,
+    SyncStateReports, SynchronousRules,
 };
 use tandem_protection::{data_loss, replica};
 use tandem_state::{ClusterState, FollowRule, ReplicationEntry};
 
 /// Makes followers synchronous or delayed.
-pub static HOOKS: FailoverHooks =
-    FailoverHooks { in_sync_set: &Hooks, sync_state_cache: &Hooks, synchronous_rules: &Hooks, promotion: &Hooks, status: &Hooks };
+pub static HOOKS: FailoverHooks = FailoverHooks {
+    in_sync_set: &Hooks,
+    sync_state_cache: &Hooks,
+    synchronous_rules: &Hooks,
+    promotion: &Hooks,
+    status: &Hooks,
+};
 
 struct Hooks;
 
 #[tandem_common::boxed]
 impl InSyncSet for Hooks {
-    fn check_join(&self, services: &CcrServices, index: &str, entry: &ReplicationEntry) -> Result<()> {
+    fn check_join(
+        &self,
+        services: &CcrServices,
+        index: &str,
+        entry: &ReplicationEntry,
+    ) -> Result<()> {
         synchronous::refuse_to_join_when_full(&services.cluster, index, entry)
     }
 
-    async fn check_stop(&self, services: &CcrServices, context: &Context, index: &str) -> Result<()> {
+    async fn check_stop(
+        &self,
+        services: &CcrServices,
+        context: &Context,
+        index: &str,
+    ) -> Result<()> {
         synchronous::check_stop(services, context, index).await
     }
 
@@ -36,7 +52,13 @@ impl InSyncSet for Hooks {
 
 #[tandem_common::boxed]
 impl SyncStateCache for Hooks {
-    async fn record_reports(&self, services: &CcrServices, index: &str, epoch: u64, reports: SyncStateReports) {
+    async fn record_reports(
+        &self,
+        services: &CcrServices,
+        index: &str,
+        epoch: u64,
+        reports: SyncStateReports,
+    ) {
         synchronous::cache_sync_state(&services.cluster, index, epoch, reports).await;
     }
 
@@ -47,7 +69,12 @@ impl SyncStateCache for Hooks {
 
 #[tandem_common::boxed]
 impl SynchronousRules for Hooks {
-    async fn put(&self, services: &CcrServices, context: &Context, rule: &FollowRule) -> Result<()> {
+    async fn put(
+        &self,
+        services: &CcrServices,
+        context: &Context,
+        rule: &FollowRule,
+    ) -> Result<()> {
         synchronous::put_rule(services, context, rule).await
     }
 
@@ -63,15 +90,27 @@ impl PromotionSafety for Hooks {
     }
 
     async fn record_silent_leader(&self, services: &CcrServices, alias: &str) {
-        late_writes::note(services, alias.to_owned(), late_writes::outside_groups(alias)).await;
+        late_writes::note(
+            services,
+            alias.to_owned(),
+            late_writes::outside_groups(alias),
+        )
+        .await;
     }
 
-    fn report_sync_state(&self, services: &CcrServices, before: &ClusterState, promoted: &mut Promoted) {
+    fn report_sync_state(
+        &self,
+        services: &CcrServices,
+        before: &ClusterState,
+        promoted: &mut Promoted,
+    ) {
         promoted.synchronous = synchronous::noted_state(before, &promoted.index);
 
         // `before` may be the stored state of a cluster that was still starting.
         let incarnation = services.cluster.state().incarnations.current().id;
-        if let Some(warning) = data_loss::promotion_warning(before, &promoted.index, incarnation, None) {
+        if let Some(warning) =
+            data_loss::promotion_warning(before, &promoted.index, incarnation, None)
+        {
             promoted.doubt_last_contact(warning);
         }
     }
@@ -79,15 +118,30 @@ impl PromotionSafety for Hooks {
 
 #[tandem_common::boxed]
 impl StatusSections for Hooks {
-    async fn synchronous(&self, services: &CcrServices, context: &Context, index: &str) -> Option<SynchronousStatus> {
+    async fn synchronous(
+        &self,
+        services: &CcrServices,
+        context: &Context,
+        index: &str,
+    ) -> Option<SynchronousStatus> {
         synchronous::status_of(services, context, index).await
     }
 
-    async fn delay(&self, services: &CcrServices, context: &Context, index: &str) -> Option<DelayStatus> {
+    async fn delay(
+        &self,
+        services: &CcrServices,
+        context: &Context,
+        index: &str,
+    ) -> Option<DelayStatus> {
         delay::index_status(services, context, index).await
     }
 
-    fn protection(&self, state: &ClusterState, index: &str, status: &ReplicationStatus) -> IndexProtection {
+    fn protection(
+        &self,
+        state: &ClusterState,
+        index: &str,
+        status: &ReplicationStatus,
+    ) -> IndexProtection {
         let stream = stream::from_status(status);
         replica::assess(state, index, Some(&stream), readiness::LAG_MAX).summary()
     }

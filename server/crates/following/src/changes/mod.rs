@@ -1,7 +1,8 @@
 //! `_changes`: the operations of an index as a feed that a client can resume.
 //!
-//! A token holds a position in each shard (`token`). The primary checks it against its lineage before it reads (`shard`), so the feed
-//! goes on exactly where it was, or fails. A consumer is a retention lease on each shard.
+//! A token holds a position in each shard (`token`). The primary checks it against its lineage
+//! before it reads (`shard`), so the feed goes on exactly where it was, or fails. A consumer is a
+//! retention lease on each shard.
 
 pub mod shard;
 mod token;
@@ -106,7 +107,8 @@ pub struct Changes {
 tandem_action::requests! {
     HANDLERS by ask_replication, |services: &CcrServices, context|
 
-    /// The position at which a feed would begin on a primary. With a lease, it is retained; a lease that exists stays where it is.
+    /// The position at which a feed would begin on a primary. With a lease, it is retained; a lease
+    /// that exists stays where it is.
     BeginFeed(uuid: IndexUuid, number: u32, start: Start, lease: Option<String>) -> FeedPosition, "Changes/Begin" => "Changes/Begun" {
         shard::begin(&*services.primary_here(&uuid, number).await?, start, lease.as_deref()).await
     }
@@ -145,25 +147,55 @@ tandem_action::requests! {
 }
 
 /// Sends a request to the primary of a shard, and again while that is being replaced.
-async fn ask_primary<R>(services: &CcrServices, context: &Context, index: &IndexMetadata, number: u32, request: R) -> Result<R::Response>
+async fn ask_primary<R>(
+    services: &CcrServices,
+    context: &Context,
+    index: &IndexMetadata,
+    number: u32,
+    request: R,
+) -> Result<R::Response>
 where
     R: Request<Services = CcrServices> + Clone + Sync,
 {
     let attempt = || async {
         let state = services.cluster.state();
-        let now = state.index_by_uuid(&index.uuid).ok_or_else(|| Error::IndexNotFound { index: index.name.clone() })?;
+        let now = state
+            .index_by_uuid(&index.uuid)
+            .ok_or_else(|| Error::IndexNotFound {
+                index: index.name.clone(),
+            })?;
         // Its primary would be awaited until the deadline.
         if !state.needs_open_stores(now, number) {
-            return Err(Error::IndexClosed { index: index.name.clone(), uuid: index.uuid.clone() });
+            return Err(Error::IndexClosed {
+                index: index.name.clone(),
+                uuid: index.uuid.clone(),
+            });
         }
-        let inactive = || Error::UnavailableShards { reason: format!("[{}][{number}] primary shard is not active", index.name) };
-        let node = state.primary_node(&index.uuid, number).ok_or_else(inactive)?;
-        ask(services, context, node, request.clone(), context.remaining()).await
+        let inactive = || Error::UnavailableShards {
+            reason: format!("[{}][{number}] primary shard is not active", index.name),
+        };
+        let node = state
+            .primary_node(&index.uuid, number)
+            .ok_or_else(inactive)?;
+        ask(
+            services,
+            context,
+            node,
+            request.clone(),
+            context.remaining(),
+        )
+        .await
     };
-    retry(Backoff::new(PAUSES.0, PAUSES.1, Duration::ZERO), attempt, |error| error.is_retryable() && context.remaining() > PAUSES.1).await
+    retry(
+        Backoff::new(PAUSES.0, PAUSES.1, Duration::ZERO),
+        attempt,
+        |error| error.is_retryable() && context.remaining() > PAUSES.1,
+    )
+    .await
 }
 
-/// Sends a request to every primary of an index, and returns the responses in the order of the shards.
+/// Sends a request to every primary of an index, and returns the responses in the order of the
+/// shards.
 pub async fn ask_primaries<R>(
     services: &CcrServices,
     context: &Context,
@@ -175,7 +207,13 @@ where
 {
     let mut asked = Vec::new();
     for number in 0..index.number_of_shards() {
-        asked.push(ask_primary(services, context, index, number, request(index.uuid.clone(), number)));
+        asked.push(ask_primary(
+            services,
+            context,
+            index,
+            number,
+            request(index.uuid.clone(), number),
+        ));
     }
     join_all(asked).await.into_iter().collect()
 }
@@ -184,27 +222,64 @@ where
 ///
 /// # Errors
 /// The caller may not see all of its documents and fields, or nobody may.
-pub fn readable(services: &CcrServices, context: &Context, name: &str, action: &str) -> Result<Arc<IndexMetadata>> {
+pub fn readable(
+    services: &CcrServices,
+    context: &Context,
+    name: &str,
+    action: &str,
+) -> Result<Arc<IndexMetadata>> {
     let index = readable_unfiltered(services, context, name, action)?;
     let (includes, excludes) = index.mapping.source_patterns();
-    if includes.is_empty() && excludes.is_empty() { Ok(index) } else { Err(lacks_source(&index)) }
+    if includes.is_empty() && excludes.is_empty() {
+        Ok(index)
+    } else {
+        Err(lacks_source(&index))
+    }
 }
 
-/// As [`readable`], for a reader that applies the mapping's filter of `_source` itself. Changes have the source as it was written.
-pub fn readable_unfiltered(services: &CcrServices, context: &Context, name: &str, action: &str) -> Result<Arc<IndexMetadata>> {
+/// As [`readable`], for a reader that applies the mapping's filter of `_source` itself. Changes
+/// have the source as it was written.
+pub fn readable_unfiltered(
+    services: &CcrServices,
+    context: &Context,
+    name: &str,
+    action: &str,
+) -> Result<Arc<IndexMetadata>> {
     let state = services.cluster.state();
-    let found = resolve::indices(&state, &IndexNames { names: vec![name.to_owned()], ..IndexNames::default() }, Purpose::Open)?;
+    let found = resolve::indices(
+        &state,
+        &IndexNames {
+            names: vec![name.to_owned()],
+            ..IndexNames::default()
+        },
+        Purpose::Open,
+    )?;
     let [index] = found.as_slice() else {
-        return Err(Error::illegal_argument(format!("changes are read from one index, and [{name}] stands for [{}]", found.len())));
+        return Err(Error::illegal_argument(format!(
+            "changes are read from one index, and [{name}] stands for [{}]",
+            found.len()
+        )));
     };
-    Caller::of(&services.access, context).map_or(Ok(()), |caller| caller.require_whole(&[action], &index.name))?;
+    Caller::of(&services.access, context).map_or(Ok(()), |caller| {
+        caller.require_whole(&[action], &index.name)
+    })?;
     tandem_security::audit::index_read(&state, context, action, &index.name);
     if index.state == IndexState::Close {
-        return Err(Error::IndexClosed { index: index.name.clone(), uuid: index.uuid.clone() });
+        return Err(Error::IndexClosed {
+            index: index.name.clone(),
+            uuid: index.uuid.clone(),
+        });
     }
     resolve::refuse_blocked(&index.name, state.read_blocks(index))?;
-    if index.aliases.get(name).is_some_and(|alias| alias.filter.is_some() || alias.search_routing.is_some()) {
-        return Err(Error::illegal_argument(format!("alias [{name}] shows a part of [{}], and changes cannot be filtered", index.name)));
+    if index
+        .aliases
+        .get(name)
+        .is_some_and(|alias| alias.filter.is_some() || alias.search_routing.is_some())
+    {
+        return Err(Error::illegal_argument(format!(
+            "alias [{name}] shows a part of [{}], and changes cannot be filtered",
+            index.name
+        )));
     }
     if !index.mapping.source_enabled() {
         return Err(lacks_source(index));
@@ -213,19 +288,31 @@ pub fn readable_unfiltered(services: &CcrServices, context: &Context, name: &str
 }
 
 fn lacks_source(index: &IndexMetadata) -> Error {
-    Error::illegal_argument(format!("[{}] does not keep the whole [_source], so it has no changes to read", index.name))
+    Error::illegal_argument(format!(
+        "[{}] does not keep the whole [_source], so it has no changes to read",
+        index.name
+    ))
 }
 
 fn lease_of(consumer: &str) -> Result<String> {
-    let is_plain = consumer.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
+    let is_plain = consumer
+        .bytes()
+        .all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
     if consumer.is_empty() || consumer.len() > NAME_BYTES_MAX || !is_plain {
-        return Err(Error::illegal_argument(format!("the name of a consumer has 1 to {NAME_BYTES_MAX} letters, digits, [-], [_] and [.]")));
+        return Err(Error::illegal_argument(format!(
+            "the name of a consumer has 1 to {NAME_BYTES_MAX} letters, digits, [-], [_] and [.]"
+        )));
     }
     Ok(format!("{LEASE_PREFIX}{consumer}"))
 }
 
 fn no_consumer(index: &IndexMetadata, consumer: &str) -> Error {
-    Error::ResourceNotFound { reason: format!("[{}] has no consumer [{consumer}]: it was never put, or is deleted or expired", index.name) }
+    Error::ResourceNotFound {
+        reason: format!(
+            "[{}] has no consumer [{consumer}]: it was never put, or is deleted or expired",
+            index.name
+        ),
+    }
 }
 
 /// Puts a consumer, and returns its token. One that exists stays where it is.
@@ -233,15 +320,30 @@ fn no_consumer(index: &IndexMetadata, consumer: &str) -> Error {
 /// # Errors
 /// A bad name; the index has too many consumers; a primary is not active.
 #[tandem_common::boxed]
-pub async fn put_consumer(services: &CcrServices, context: &Context, index: &str, consumer: &str, start: Start) -> Result<String> {
+pub async fn put_consumer(
+    services: &CcrServices,
+    context: &Context,
+    index: &str,
+    consumer: &str,
+    start: Start,
+) -> Result<String> {
     let index = readable(services, context, index, MANAGE)?;
     let lease = lease_of(consumer)?;
-    let leased = ask_primaries(services, context, &index, |uuid, number| GetLeased(uuid, number, lease.clone())).await?;
+    let leased = ask_primaries(services, context, &index, |uuid, number| {
+        GetLeased(uuid, number, lease.clone())
+    })
+    .await?;
     if leased.iter().any(Option::is_none) {
         // What is left of a consumer that expired on some shards would mix two beginnings.
-        ask_primaries(services, context, &index, |uuid, number| EndFeed(uuid, number, lease.clone())).await?;
+        ask_primaries(services, context, &index, |uuid, number| {
+            EndFeed(uuid, number, lease.clone())
+        })
+        .await?;
     }
-    let positions = ask_primaries(services, context, &index, |uuid, number| BeginFeed(uuid, number, start, Some(lease.clone()))).await?;
+    let positions = ask_primaries(services, context, &index, |uuid, number| {
+        BeginFeed(uuid, number, start, Some(lease.clone()))
+    })
+    .await?;
     Token { turn: 0, positions }.encode()
 }
 
@@ -250,11 +352,23 @@ pub async fn put_consumer(services: &CcrServices, context: &Context, index: &str
 /// # Errors
 /// No such index or consumer; a primary is not active.
 #[tandem_common::boxed]
-pub async fn delete_consumer(services: &CcrServices, context: &Context, index: &str, consumer: &str) -> Result<()> {
+pub async fn delete_consumer(
+    services: &CcrServices,
+    context: &Context,
+    index: &str,
+    consumer: &str,
+) -> Result<()> {
     let index = readable(services, context, index, MANAGE)?;
     let lease = lease_of(consumer)?;
-    let had = ask_primaries(services, context, &index, |uuid, number| EndFeed(uuid, number, lease.clone())).await?;
-    if had.contains(&true) { Ok(()) } else { Err(no_consumer(&index, consumer)) }
+    let had = ask_primaries(services, context, &index, |uuid, number| {
+        EndFeed(uuid, number, lease.clone())
+    })
+    .await?;
+    if had.contains(&true) {
+        Ok(())
+    } else {
+        Err(no_consumer(&index, consumer))
+    }
 }
 
 /// Returns the changes after a token.
@@ -262,21 +376,37 @@ pub async fn delete_consumer(services: &CcrServices, context: &Context, index: &
 /// # Errors
 /// 410 if the index does not continue the token, or no longer has the operations after it.
 #[tandem_common::boxed]
-pub async fn read(services: &CcrServices, context: &Context, request: ReadRequest) -> Result<Changes> {
+pub async fn read(
+    services: &CcrServices,
+    context: &Context,
+    request: ReadRequest,
+) -> Result<Changes> {
     let index = readable(services, context, &request.index, READ)?;
     let lease = request.consumer.as_deref().map(lease_of).transpose()?;
     let token = first_token(services, context, &index, &request).await?;
     let shards = token.positions.len();
-    let limits = Limits { count: request.size.div_ceil(shards), bytes: BYTES_MAX / shards };
+    let limits = Limits {
+        count: request.size.div_ceil(shards),
+        bytes: BYTES_MAX / shards,
+    };
     let from = |number: u32| token.positions[number as usize];
     let read = |uuid, number| ReadFeed(uuid, number, from(number), limits, lease.clone());
     let mut pages = ask_primaries(services, context, &index, read).await?;
-    if !request.wait.is_zero() && pages.iter().all(|page| page.changes.is_empty() && page.pending == 0) {
-        let longer = Context { deadline: context.deadline + request.wait, ..context.clone() };
+    if !request.wait.is_zero()
+        && pages
+            .iter()
+            .all(|page| page.changes.is_empty() && page.pending == 0)
+    {
+        let longer = Context {
+            deadline: context.deadline + request.wait,
+            ..context.clone()
+        };
         let mut waits = Vec::new();
         for number in 0..index.number_of_shards() {
             let wait = AwaitChange(index.uuid.clone(), number, from(number).next, request.wait);
-            waits.push(Box::pin(ask_primary(services, &longer, &index, number, wait)));
+            waits.push(Box::pin(ask_primary(
+                services, &longer, &index, number, wait,
+            )));
         }
         // However the wait ends, the next read tells what there is to tell.
         clock::timeout(request.wait, select_all(waits)).await;
@@ -287,30 +417,56 @@ pub async fn read(services: &CcrServices, context: &Context, request: ReadReques
     merge(token, pages, request.size)
 }
 
-async fn first_token(services: &CcrServices, context: &Context, index: &IndexMetadata, request: &ReadRequest) -> Result<Token> {
+async fn first_token(
+    services: &CcrServices,
+    context: &Context,
+    index: &IndexMetadata,
+    request: &ReadRequest,
+) -> Result<Token> {
     let mut leased = None;
     if let Some(consumer) = &request.consumer {
         let lease = lease_of(consumer)?;
-        // Whoever may put a consumer may bring one back with its token, as in a cluster that was just promoted.
-        if request.since.is_none() || !access::allows_index(&services.access, context, &[MANAGE], &index.name) {
-            let found = ask_primaries(services, context, index, |uuid, number| GetLeased(uuid, number, lease.clone())).await?;
-            leased = Some(found.into_iter().collect::<Option<Vec<_>>>().ok_or_else(|| no_consumer(index, consumer))?);
+        // Whoever may put a consumer may bring one back with its token, as in a cluster that was
+        // just promoted.
+        if request.since.is_none()
+            || !access::allows_index(&services.access, context, &[MANAGE], &index.name)
+        {
+            let found = ask_primaries(services, context, index, |uuid, number| {
+                GetLeased(uuid, number, lease.clone())
+            })
+            .await?;
+            leased = Some(
+                found
+                    .into_iter()
+                    .collect::<Option<Vec<_>>>()
+                    .ok_or_else(|| no_consumer(index, consumer))?,
+            );
         }
     }
     let Some(since) = &request.since else {
-        return Ok(Token { turn: 0, positions: leased.ok_or_else(|| Error::invalid_request("since or consumer is required"))? });
+        return Ok(Token {
+            turn: 0,
+            positions: leased
+                .ok_or_else(|| Error::invalid_request("since or consumer is required"))?,
+        });
     };
     match Start::named(since) {
         None => Token::decode(since, index),
-        Some(_) if request.consumer.is_some() => Err(Error::invalid_request("a consumer goes on with a token; put it to begin anew")),
+        Some(_) if request.consumer.is_some() => Err(Error::invalid_request(
+            "a consumer goes on with a token; put it to begin anew",
+        )),
         Some(start) => {
-            let positions = ask_primaries(services, context, index, |uuid, number| BeginFeed(uuid, number, start, None)).await?;
+            let positions = ask_primaries(services, context, index, |uuid, number| {
+                BeginFeed(uuid, number, start, None)
+            })
+            .await?;
             Ok(Token { turn: 0, positions })
         }
     }
 }
 
-/// Takes up to `size` changes from the pages of all shards. The shard that goes first changes, so that none starves. Pure.
+/// Takes up to `size` changes from the pages of all shards. The shard that goes first changes, so
+/// that none starves. Pure.
 fn merge(mut token: Token, pages: Vec<Page>, size: usize) -> Result<Changes> {
     let mut pages: Vec<(u32, Page)> = (0..).zip(pages).collect();
     let first = token.turn % pages.len();
@@ -332,5 +488,9 @@ fn merge(mut token: Token, pages: Vec<Page>, size: usize) -> Result<Changes> {
         }
     }
     token.turn = first + usize::from(pending > 0);
-    Ok(Changes { changes, next: token.encode()?, pending })
+    Ok(Changes {
+        changes,
+        next: token.encode()?,
+        pending,
+    })
 }

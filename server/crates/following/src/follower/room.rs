@@ -1,4 +1,5 @@
-//! Keeps an automatic resync from filling the disk. The old copy stays until the new one is whole, so both must fit below the flood stage.
+//! Keeps an automatic resync from filling the disk. The old copy stays until the new one is whole,
+//! so both must fit below the flood stage.
 
 use crate::CcrServices;
 use std::time::Duration;
@@ -15,7 +16,8 @@ use tandem_state::allocation::watermarks::Watermarks;
 
 /// How often a resync that has stopped checks the disk.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
-/// How long it relies on the leader's estimate of its size. A new one costs the leader a scan of the shard.
+/// How long it relies on the leader's estimate of its size. A new one costs the leader a scan of
+/// the shard.
 const WAIT_LIMIT: Duration = Duration::from_secs(600);
 
 /// The disk space for the resync of one shard.
@@ -29,34 +31,58 @@ impl Room<'_> {
     /// Fails with [`Error::DiskFull`] unless the rest of the resync fits.
     pub(super) async fn check(&self) -> Result<()> {
         let counters = self.progress.get();
-        self.require(counters.bytes_total.saturating_sub(counters.bytes_recovered)).await
+        self.require(
+            counters
+                .bytes_total
+                .saturating_sub(counters.bytes_recovered),
+        )
+        .await
     }
 
     /// Waits, for a limited time, until the whole resync fits.
     #[tandem_common::boxed]
     pub(super) async fn wait(&self) {
         let needed = self.progress.get().bytes_total;
-        _ = poll_until(POLL_INTERVAL, WAIT_LIMIT, || self.require(needed), |outcome: &Result<()>| outcome.is_ok()).await;
+        _ = poll_until(
+            POLL_INTERVAL,
+            WAIT_LIMIT,
+            || self.require(needed),
+            |outcome: &Result<()>| outcome.is_ok(),
+        )
+        .await;
     }
 
     async fn require(&self, needed: u64) -> Result<()> {
         let folder = self.services.indices.shard_folder(self.key);
         let space = blocking::run(move || Ok(fs::disk_space(&folder)?)).await?;
         let settings = self.services.cluster_settings();
-        let disk = self.services.cluster.state().disk_usage_with(&self.services.cluster.local_node().id, space.total, space.available);
-        let would_flood =
-            DISK_THRESHOLD.get(&settings) && Watermarks::new(&settings).has_reached(DiskLevel::Flood, &disk.after_adding(needed));
+        let disk = self.services.cluster.state().disk_usage_with(
+            &self.services.cluster.local_node().id,
+            space.total,
+            space.available,
+        );
+        let would_flood = DISK_THRESHOLD.get(&settings)
+            && Watermarks::new(&settings).has_reached(DiskLevel::Flood, &disk.after_adding(needed));
         if needed < space.available && !would_flood {
             return Ok(());
         }
 
         let node = self.services.cluster.local_node().name.clone();
-        let amount = if needed == 0 { "a resync".to_owned() } else { format!("about {} more", format_bytes(needed)) };
-        Err(Error::DiskFull { reason: format!("node [{node}] has no room for {amount} below [{DISK_FLOOD}]; the old copy is kept") })
+        let amount = if needed == 0 {
+            "a resync".to_owned()
+        } else {
+            format!("about {} more", format_bytes(needed))
+        };
+        Err(Error::DiskFull {
+            reason: format!(
+                "node [{node}] has no room for {amount} below [{DISK_FLOOD}]; the old copy is kept"
+            ),
+        })
     }
 }
 
-/// A source that checks the room before each chunk of documents: the size is an estimate, and other shards use the disk too.
+/// A source that checks the room before each chunk of documents: the size is an estimate, and other
+/// shards use the disk too.
 pub(super) struct CheckedSource<'a> {
     pub(super) source: &'a RemoteDelta<'a>,
     pub(super) room: &'a Room<'a>,

@@ -44,7 +44,8 @@ pub(crate) struct ShardTask {
     pub(super) number: u32,
     /// The epoch of the replication. A pause, a resume or a stop raises it, which ends the task.
     epoch: u64,
-    /// The adaptive batch size. It outlives an attempt, so that a retry on a slow link asks for less.
+    /// The adaptive batch size. It outlives an attempt, so that a retry on a slow link asks for
+    /// less.
     batch_bytes: AtomicU32,
     /// When the last attempt began.
     attempt_began: Instant,
@@ -97,7 +98,11 @@ impl ShardTask {
         self.refuse_to_join_when_full(&entry)?;
         #[cfg(debug_assertions)]
         tandem_common::planted!(ConfirmedAfterPromotion, {
-            let confirming = planted_bug::go_on_confirming(self.services.clone(), Arc::clone(&entry), Arc::clone(&shard));
+            let confirming = planted_bug::go_on_confirming(
+                self.services.clone(),
+                Arc::clone(&entry),
+                Arc::clone(&shard),
+            );
             self.services.tasks.spawn("promoted", confirming);
         });
 
@@ -122,10 +127,17 @@ impl ShardTask {
     #[tandem_common::boxed]
     async fn wait_for_active_shard(&self, key: &ShardKey) -> Result<Arc<IndexShard>> {
         let indices = &self.services.indices;
-        let inactive = || Error::ShardNotReady { reason: format!("[{}][{}] is not active on this node", self.index, self.number) };
+        let inactive = || Error::ShardNotReady {
+            reason: format!(
+                "[{}][{}] is not active on this node",
+                self.index, self.number
+            ),
+        };
 
         let context = Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT);
-        let waited = indices.wait_for_primary_term(&context, key, PrimaryTerm(0)).await;
+        let waited = indices
+            .wait_for_primary_term(&context, key, PrimaryTerm(0))
+            .await;
         waited.map_err(|_| inactive())?;
 
         let (shard, ..) = indices.active(key).ok_or_else(inactive)?;
@@ -137,7 +149,9 @@ impl ShardTask {
     async fn cache_sync_state(&self, feed: &Feed<'_>) {
         let reports = feed.sync_state.subscribe();
         let cache = self.services.failover.sync_state_cache;
-        cache.record_reports(&self.services, &self.index, self.epoch, reports).await;
+        cache
+            .record_reports(&self.services, &self.index, self.epoch, reports)
+            .await;
     }
 
     /// Records that the index has caught up, each time that one of the clusters has started anew.
@@ -155,7 +169,9 @@ impl ShardTask {
     pub(super) fn metadata(&self, entry: &ReplicationEntry) -> Result<Arc<IndexMetadata>> {
         let state = self.services.cluster.state();
         let index = state.index_by_uuid(&entry.follower_uuid).cloned();
-        index.ok_or_else(|| Error::IndexNotFound { index: self.index.clone() })
+        index.ok_or_else(|| Error::IndexNotFound {
+            index: self.index.clone(),
+        })
     }
 
     /// Whether this task does what is done once for the whole index, such as syncing its settings
@@ -170,7 +186,9 @@ impl ShardTask {
             return false;
         }
         let state = self.services.cluster.state();
-        state.cached_sync(&self.index).is_some_and(|sync| sync.is_awaited)
+        state
+            .cached_sync(&self.index)
+            .is_some_and(|sync| sync.is_awaited)
     }
 
     /// Fails if this index has no room, and the leader's writes are yet to wait for it. They would

@@ -30,10 +30,20 @@ pub struct FailoverHooks {
 #[tandem_common::boxed]
 pub trait InSyncSet: Sync {
     /// Refuses to let the leader's writes begin to wait for a follower that has no room.
-    fn check_join(&self, services: &CcrServices, index: &str, entry: &ReplicationEntry) -> Result<()>;
+    fn check_join(
+        &self,
+        services: &CcrServices,
+        index: &str,
+        entry: &ReplicationEntry,
+    ) -> Result<()>;
 
     /// Refuses to stop a replication that writes on the leader wait for.
-    async fn check_stop(&self, services: &CcrServices, context: &Context, index: &str) -> Result<()>;
+    async fn check_stop(
+        &self,
+        services: &CcrServices,
+        context: &Context,
+        index: &str,
+    ) -> Result<()>;
 
     /// Asks the leader to stop waiting for a copy that will be replaced.
     async fn leave(&self, services: &CcrServices, context: &Context, index: &str) -> Result<()>;
@@ -47,7 +57,13 @@ pub type SyncStateReports = watch::Receiver<Option<Option<NotedPart>>>;
 #[tandem_common::boxed]
 pub trait SyncStateCache: Sync {
     /// Stores each report, for as long as the future is polled.
-    async fn record_reports(&self, services: &CcrServices, index: &str, epoch: u64, reports: SyncStateReports);
+    async fn record_reports(
+        &self,
+        services: &CcrServices,
+        index: &str,
+        epoch: u64,
+        reports: SyncStateReports,
+    );
 
     /// Forgets the sync state of a follower whose leader index is gone.
     async fn clear(&self, services: &CcrServices, index: &str, epoch: u64);
@@ -57,7 +73,8 @@ pub trait SyncStateCache: Sync {
 #[tandem_common::boxed]
 pub trait SynchronousRules: Sync {
     /// Asks the leader to wait for the followers of a synchronous rule.
-    async fn put(&self, services: &CcrServices, context: &Context, rule: &FollowRule) -> Result<()>;
+    async fn put(&self, services: &CcrServices, context: &Context, rule: &FollowRule)
+    -> Result<()>;
 
     /// Tells the leader that such a rule is deleted.
     async fn delete(&self, services: &CcrServices, context: &Context, rule: &FollowRule);
@@ -69,22 +86,44 @@ pub trait PromotionSafety: Sync {
     /// Refuses to promote a copy that the leader may have stopped waiting for.
     fn check(&self, state: &ClusterState, index: &str) -> Result<()>;
 
-    /// Records for a promotion outside groups that the leader behind `alias` has not said what it has.
+    /// Records for a promotion outside groups that the leader behind `alias` has not said what it
+    /// has.
     async fn record_silent_leader(&self, services: &CcrServices, alias: &str);
 
-    /// Adds to the report of a promotion the sync state cached in `before`, and any warning about it.
-    fn report_sync_state(&self, services: &CcrServices, before: &ClusterState, promoted: &mut Promoted);
+    /// Adds to the report of a promotion the sync state cached in `before`, and any warning about
+    /// it.
+    fn report_sync_state(
+        &self,
+        services: &CcrServices,
+        before: &ClusterState,
+        promoted: &mut Promoted,
+    );
 }
 
 /// The parts of a follower's status that following alone cannot tell.
 #[tandem_common::boxed]
 pub trait StatusSections: Sync {
     /// Returns `tandem.synchronous`.
-    async fn synchronous(&self, services: &CcrServices, context: &Context, index: &str) -> Option<SynchronousStatus>;
+    async fn synchronous(
+        &self,
+        services: &CcrServices,
+        context: &Context,
+        index: &str,
+    ) -> Option<SynchronousStatus>;
 
     /// Returns `tandem.delay`.
-    async fn delay(&self, services: &CcrServices, context: &Context, index: &str) -> Option<DelayStatus>;
+    async fn delay(
+        &self,
+        services: &CcrServices,
+        context: &Context,
+        index: &str,
+    ) -> Option<DelayStatus>;
 
     /// Returns the assessment of a follower whose shards have reported `status`.
-    fn protection(&self, state: &ClusterState, index: &str, status: &ReplicationStatus) -> IndexProtection;
+    fn protection(
+        &self,
+        state: &ClusterState,
+        index: &str,
+        status: &ReplicationStatus,
+    ) -> IndexProtection;
 }

@@ -1,4 +1,5 @@
-//! A kind of leader, and the way back to it. The node lists its sources, and all else asks one of them rather than what a leader is.
+//! A kind of leader, and the way back to it. The node lists its sources, and all else asks one of
+//! them rather than what a leader is.
 
 use super::CcrServices;
 use crate::reports::{Depth, Lag, Promoted, StatusDetails, SyncingDetails, VerifiedShard};
@@ -11,7 +12,8 @@ use tandem_proto::history::{WatchIndicesRequest, WatchIndicesResponse};
 use tandem_state::command::{ResumeReplication, StartReplication};
 use tandem_state::{ClusterState, FollowRule, IndexMetadata, ReplicationEntry, UseRoles};
 
-/// An `indices:admin/plugins/replication/index/start` request. The REST layer has checked the shape of the body.
+/// An `indices:admin/plugins/replication/index/start` request. The REST layer has checked the shape
+/// of the body.
 #[derive(Clone, Debug, Default)]
 pub struct StartRequest {
     /// The follower index.
@@ -46,7 +48,9 @@ impl StartRequest {
             (Some(_), None) => "leader_index",
             (None, None) => "leader_alias, leader_index",
         };
-        Err(Error::invalid_request(format!("Mandatory params [{missing}] are missing for the request")))
+        Err(Error::invalid_request(format!(
+            "Mandatory params [{missing}] are missing for the request"
+        )))
     }
 }
 
@@ -62,12 +66,14 @@ pub trait Source: Sync {
     /// Whether this source has started a replication.
     fn serves_follower(&self, entry: &ReplicationEntry) -> bool;
 
-    /// Whether the leader takes part in groups: it is told of them, and serves their consistent points and their metadata.
+    /// Whether the leader takes part in groups: it is told of them, and serves their consistent
+    /// points and their metadata.
     fn takes_part_in_groups(&self) -> bool {
         false
     }
 
-    /// Whether each node keeps a connection to the leader's cluster. If not, only the shards that follow know whether it answers.
+    /// Whether each node keeps a connection to the leader's cluster. If not, only the shards that
+    /// follow know whether it answers.
     fn keeps_connection(&self) -> bool {
         false
     }
@@ -77,13 +83,15 @@ pub trait Source: Sync {
         error.is_unreachable_or_timeout()
     }
 
-    /// Whether an existing index can share history with the leader's, and so follow it after a delta resync. If not, the source sets
-    /// [`StartReplication::own_history`], which tells the crates that know no sources.
+    /// Whether an existing index can share history with the leader's, and so follow it after a
+    /// delta resync. If not, the source sets [`StartReplication::own_history`], which tells the
+    /// crates that know no sources.
     fn shares_history(&self) -> bool {
         false
     }
 
-    /// Lists the leader's indices within `limit`. A request that names a `known` listing may wait for a change.
+    /// Lists the leader's indices within `limit`. A request that names a `known` listing may wait
+    /// for a change.
     async fn list(
         &self,
         services: &CcrServices,
@@ -93,9 +101,15 @@ pub trait Source: Sync {
     ) -> Result<WatchIndicesResponse>;
 
     /// Refuses a new rule that this source cannot carry out, or not for this caller.
-    fn check_rule(&self, services: &CcrServices, context: &Context, rule: &FollowRule) -> Result<()>;
+    fn check_rule(
+        &self,
+        services: &CcrServices,
+        context: &Context,
+        rule: &FollowRule,
+    ) -> Result<()>;
 
-    /// Stores the definitions that a rule names, after the listing `there`. It is called again after the next listing from `due` on.
+    /// Stores the definitions that a rule names, after the listing `there`. It is called again
+    /// after the next listing from `due` on.
     async fn take_definitions(
         &self,
         services: &CcrServices,
@@ -104,13 +118,25 @@ pub trait Source: Sync {
         due: &mut Instant,
     ) -> Result<()>;
 
-    /// Starts to follow an index. Returns `false` if the request waits for the first copy, and that takes too long.
-    async fn start(&self, services: &CcrServices, context: &Context, request: &StartRequest) -> Result<bool>;
+    /// Starts to follow an index. Returns `false` if the request waits for the first copy, and that
+    /// takes too long.
+    async fn start(
+        &self,
+        services: &CcrServices,
+        context: &Context,
+        request: &StartRequest,
+    ) -> Result<bool>;
 
     /// Builds the command that creates a follower anew.
-    async fn bootstrap_command(&self, services: &CcrServices, context: &Context, request: &StartRequest) -> Result<StartReplication>;
+    async fn bootstrap_command(
+        &self,
+        services: &CcrServices,
+        context: &Context,
+        request: &StartRequest,
+    ) -> Result<StartReplication>;
 
-    /// Plans the resume of a follower that is paused in `state`; `None` if it needs a new bootstrap.
+    /// Plans the resume of a follower that is paused in `state`; `None` if it needs a new
+    /// bootstrap.
     async fn plan_resume(
         &self,
         services: &CcrServices,
@@ -120,25 +146,58 @@ pub trait Source: Sync {
         force: bool,
     ) -> Result<Option<ResumeReplication>>;
 
-    /// Returns the work that follows a shard whose primary is on this node, during one epoch of its replication.
-    fn follow(&self, services: &CcrServices, index: &str, shard: u32, epoch: u64) -> Box<dyn ShardWork>;
+    /// Returns the work that follows a shard whose primary is on this node, during one epoch of its
+    /// replication.
+    fn follow(
+        &self,
+        services: &CcrServices,
+        index: &str,
+        shard: u32,
+        epoch: u64,
+    ) -> Box<dyn ShardWork>;
 
     /// Drops what this node keeps in memory about indices that no longer follow.
     fn prune(&self, _services: &CcrServices, _state: &ClusterState) {}
 
-    /// Adds the shards of a running follower to its status, and returns whether it counts as bootstrapping whatever else they show.
-    async fn add_shards(&self, services: &CcrServices, context: &Context, follower: &IndexMetadata, details: &mut StatusDetails) -> bool;
+    /// Adds the shards of a running follower to its status, and returns whether it counts as
+    /// bootstrapping whatever else they show.
+    async fn add_shards(
+        &self,
+        services: &CcrServices,
+        context: &Context,
+        follower: &IndexMetadata,
+        details: &mut StatusDetails,
+    ) -> bool;
 
-    /// How far a local shard has come in its leader's sequence numbers, if it numbers its operations itself.
-    fn leader_numbers(&self, _services: &CcrServices, _key: &ShardKey) -> Option<(SyncingDetails, Lag)> {
+    /// How far a local shard has come in its leader's sequence numbers, if it numbers its
+    /// operations itself.
+    fn leader_numbers(
+        &self,
+        _services: &CcrServices,
+        _key: &ShardKey,
+    ) -> Option<(SyncingDetails, Lag)> {
         None
     }
 
-    /// Lets a follower catch up for at most `limit`, and returns the report of its promotion so far.
-    async fn drain(&self, services: &CcrServices, context: &Context, index: &str, limit: Duration) -> Promoted;
+    /// Lets a follower catch up for at most `limit`, and returns the report of its promotion so
+    /// far.
+    async fn drain(
+        &self,
+        services: &CcrServices,
+        context: &Context,
+        index: &str,
+        limit: Duration,
+    ) -> Promoted;
 
-    /// Updates the checkpoints in that report once the index is open. `before` is a cluster state in which it still followed.
-    async fn complete_promotion(&self, services: &CcrServices, context: &Context, before: &ClusterState, promoted: &mut Promoted);
+    /// Updates the checkpoints in that report once the index is open. `before` is a cluster state
+    /// in which it still followed.
+    async fn complete_promotion(
+        &self,
+        services: &CcrServices,
+        context: &Context,
+        before: &ClusterState,
+        promoted: &mut Promoted,
+    );
 
     /// Has `node`, which holds the primary of a follower shard, compare it with the leader's.
     async fn verify_shard(
@@ -151,16 +210,20 @@ pub trait Source: Sync {
         depth: Depth,
     ) -> Result<VerifiedShard>;
 
-    /// Returns what keeps a former leader current after a promotion, unless that is to follow by itself.
+    /// Returns what keeps a former leader current after a promotion, unless that is to follow by
+    /// itself.
     fn sink(&self) -> Result<&'static dyn Sink> {
-        Err(Error::illegal_argument("[push_back] needs a connection in [rest] mode; a Tandem cluster follows back with [_rejoin]"))
+        Err(Error::illegal_argument(
+            "[push_back] needs a connection in [rest] mode; a Tandem cluster follows back with [_rejoin]",
+        ))
     }
 }
 
 /// Pushes the writes of a promoted index back to its former leader.
 #[tandem_common::boxed]
 pub trait Sink: Sync {
-    /// Puts the push of an index that follows in `before`. It retains every write from the promotion on, and waits for [`Self::begin`].
+    /// Puts the push of an index that follows in `before`. It retains every write from the
+    /// promotion on, and waits for [`Self::begin`].
     async fn prepare(
         &self,
         services: &CcrServices,
@@ -170,7 +233,8 @@ pub trait Sink: Sync {
         keeps_versions: bool,
     ) -> Result<()>;
 
-    /// Lets the push of a promoted index begin. If that fails, the promotion stands and the response gets a warning.
+    /// Lets the push of a promoted index begin. If that fails, the promotion stands and the
+    /// response gets a warning.
     async fn begin(&self, services: &CcrServices, context: &Context, index: &str);
 
     /// Ends the push of an index, if it has one.

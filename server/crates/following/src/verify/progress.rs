@@ -40,7 +40,10 @@ impl VerifyProgress {
     }
 
     pub(super) fn advance(&self, index: &str, shard: u32, reached: ShardProgress) {
-        self.0.lock().running.insert((index.to_owned(), shard), reached);
+        self.0
+            .lock()
+            .running
+            .insert((index.to_owned(), shard), reached);
     }
 
     /// Notes the end of a shard; `None` if it was not compared.
@@ -58,7 +61,11 @@ impl VerifyProgress {
 
 impl Progress for VerifyProgress {
     fn status(&self, _cancelled: Option<&str>) -> Value {
-        let Counts { shards, documents, running } = &*self.0.lock();
+        let Counts {
+            shards,
+            documents,
+            running,
+        } = &*self.0.lock();
         // A shard that the follower has read may still wait for the leader, or for a bisection.
         let in_part: f64 = running.values().map(|shard| shard.fraction.min(0.99)).sum();
         let done = (shards.equal + shards.different + shards.failed) as f64 + in_part;
@@ -80,14 +87,43 @@ mod tests {
     fn a_shard_counts_in_part_until_it_has_a_result() {
         let progress = VerifyProgress::default();
         progress.expect(2);
-        progress.advance("a", 0, ShardProgress { documents: 50, fraction: 0.5 });
-        progress.advance("a", 1, ShardProgress { documents: 100, fraction: 1.0 });
-        assert_eq!((&progress.status(None)["percent"], &progress.status(None)["documents"]), (&json!(74.5), &json!(150)));
+        progress.advance(
+            "a",
+            0,
+            ShardProgress {
+                documents: 50,
+                fraction: 0.5,
+            },
+        );
+        progress.advance(
+            "a",
+            1,
+            ShardProgress {
+                documents: 100,
+                fraction: 1.0,
+            },
+        );
+        assert_eq!(
+            (
+                &progress.status(None)["percent"],
+                &progress.status(None)["documents"]
+            ),
+            (&json!(74.5), &json!(150))
+        );
 
-        let verified = VerifiedShard { shard: 1, checkpoint: 99, leader_documents: 100, follower_documents: 100, difference: None };
+        let verified = VerifiedShard {
+            shard: 1,
+            checkpoint: 99,
+            leader_documents: 100,
+            follower_documents: 100,
+            difference: None,
+        };
         progress.finish("a", 1, Some(&verified));
         progress.finish("a", 0, None);
         let shards = json!({"total": 2, "equal": 1, "different": 0, "failed": 1});
-        assert_eq!(progress.status(None), json!({"percent": 100.0, "documents": 100, "shards": shards}));
+        assert_eq!(
+            progress.status(None),
+            json!({"percent": 100.0, "documents": 100, "shards": shards})
+        );
     }
 }

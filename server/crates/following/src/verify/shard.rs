@@ -1,8 +1,9 @@
 //! Compares one follower shard with its leader, document by document, while both take traffic.
 //!
-//! Replication is paused at the leader's current checkpoint, so that both sides get a searcher over the same operations. Then replication
-//! resumes, and the digests of the two searchers are compared. If they differ, the range of sequence numbers is bisected until it is small
-//! enough to report.
+//! Replication is paused at the leader's current checkpoint, so that both sides get a searcher over
+//! the same operations. Then replication resumes, and the digests of the two searchers are
+//! compared. If they differ, the range of sequence numbers is bisected until it is small enough to
+//! report.
 
 use super::{Difference, ShardProgress, VerifiedShard};
 use crate::CcrServices;
@@ -33,7 +34,11 @@ const NAMED_RANGE: i64 = 16;
 ///
 /// # Errors
 /// The primary is not on this node, or the leader does not respond.
-pub(super) async fn verify_shard(services: &CcrServices, index: &str, number: u32) -> Result<VerifiedShard> {
+pub(super) async fn verify_shard(
+    services: &CcrServices,
+    index: &str,
+    number: u32,
+) -> Result<VerifiedShard> {
     let state = services.cluster.state();
     let entry = entry_of(&state, index)?;
     let key = (entry.follower_uuid.clone(), number);
@@ -42,17 +47,34 @@ pub(super) async fn verify_shard(services: &CcrServices, index: &str, number: u3
     let remote = services.remotes.get(&state, &entry.leader_alias)?;
     let leader = shard_ref(entry, number);
     let primary_term = shard.primary_term();
-    let held = Held::new(&progress).ok_or_else(|| Error::Rejected { reason: format!("[{index}][{number}] is being compared already") })?;
-    *progress.compared.lock() = ShardProgress::default();
-    let pinned = PinnedSearcher::new(&services.tasks, Arc::clone(&remote), leader.clone()).await.map_err(|error| match error {
-        // The follower often has the same name, and exists.
-        Error::IndexNotFound { index: missing } => {
-            let detail = format!("it is the leader of [{index}] in the cluster [{}]", entry.leader_alias);
-            Error::IndexNotFoundBecause { index: missing, detail }
-        }
-        other => other,
+    let held = Held::new(&progress).ok_or_else(|| Error::Rejected {
+        reason: format!("[{index}][{number}] is being compared already"),
     })?;
-    compare_at((&services.indices, &remote), (&shard, number, primary_term), &pinned.response, leader, held).await
+    *progress.compared.lock() = ShardProgress::default();
+    let pinned = PinnedSearcher::new(&services.tasks, Arc::clone(&remote), leader.clone())
+        .await
+        .map_err(|error| match error {
+            // The follower often has the same name, and exists.
+            Error::IndexNotFound { index: missing } => {
+                let detail = format!(
+                    "it is the leader of [{index}] in the cluster [{}]",
+                    entry.leader_alias
+                );
+                Error::IndexNotFoundBecause {
+                    index: missing,
+                    detail,
+                }
+            }
+            other => other,
+        })?;
+    compare_at(
+        (&services.indices, &remote),
+        (&shard, number, primary_term),
+        &pinned.response,
+        leader,
+        held,
+    )
+    .await
 }
 
 /// Compares a shard with a searcher pinned on the leader.
@@ -65,16 +87,35 @@ async fn compare_at(
 ) -> Result<VerifiedShard> {
     let checkpoint = SeqNo(pinned.checkpoint);
     if pinned.history_id != shard.history().history.to_string() {
-        let detail = format!("the leader is in history [{}], the follower in [{}]", pinned.history_id, shard.history().history);
-        return Err(Error::HistoryMismatch { seq_no: checkpoint.0, detail });
+        let detail = format!(
+            "the leader is in history [{}], the follower in [{}]",
+            pinned.history_id,
+            shard.history().history
+        );
+        return Err(Error::HistoryMismatch {
+            seq_no: checkpoint.0,
+            detail,
+        });
     }
     held.go_on_to(checkpoint);
-    let searcher = searcher_at((shard, primary_term), checkpoint, clock::now() + LEVEL_LIMIT).await?;
+    let searcher = searcher_at(
+        (shard, primary_term),
+        checkpoint,
+        clock::now() + LEVEL_LIMIT,
+    )
+    .await?;
     // Both searchers are pinned, so replication can resume during the comparison.
     let progress = held.0;
     drop(held);
 
-    let sides = Sides { indices, remote, leader, pinned, follower: searcher, progress };
+    let sides = Sides {
+        indices,
+        remote,
+        leader,
+        pinned,
+        follower: searcher,
+        progress,
+    };
     compare(number, checkpoint, |from, to| sides.digests(from, to)).await
 }
 
@@ -97,8 +138,8 @@ impl Drop for Held<'_> {
     }
 }
 
-/// Waits for a searcher that sees exactly the operations up to `checkpoint`. The copy must stay the primary of `primary_term`, because the
-/// hold does not stop another primary.
+/// Waits for a searcher that sees exactly the operations up to `checkpoint`. The copy must stay the
+/// primary of `primary_term`, because the hold does not stop another primary.
 async fn searcher_at(
     (shard, primary_term): (&IndexShard, Option<PrimaryTerm>),
     checkpoint: SeqNo,
@@ -110,19 +151,39 @@ async fn searcher_at(
         }
         let searcher = shard.searcher();
         if primary_term.is_none() || shard.primary_term() != primary_term {
-            return Err(Error::ShardNotReady { reason: format!("the primary of {} has changed during the comparison", shard.shard_id()) });
+            return Err(Error::ShardNotReady {
+                reason: format!(
+                    "the primary of {} has changed during the comparison",
+                    shard.shard_id()
+                ),
+            });
         }
         Ok(searcher)
     };
-    let is_done = |seen: &Result<ShardSearcher>| !seen.as_ref().is_ok_and(|searcher| searcher.checkpoint < checkpoint);
-    let searcher = poll_until(LOOK_INTERVAL, deadline.saturating_duration_since(clock::now()), observe, is_done).await?;
+    let is_done = |seen: &Result<ShardSearcher>| {
+        !seen
+            .as_ref()
+            .is_ok_and(|searcher| searcher.checkpoint < checkpoint)
+    };
+    let searcher = poll_until(
+        LOOK_INTERVAL,
+        deadline.saturating_duration_since(clock::now()),
+        observe,
+        is_done,
+    )
+    .await?;
     let at = searcher.checkpoint;
     if at > checkpoint {
         let detail = format!("the follower is at [{at}], the leader at [{checkpoint}]");
-        return Err(Error::HistoryMismatch { seq_no: checkpoint.0, detail });
+        return Err(Error::HistoryMismatch {
+            seq_no: checkpoint.0,
+            detail,
+        });
     }
     if at < checkpoint {
-        return Err(Error::Timeout { reason: format!("the follower did not reach [{checkpoint}] in time; it is at [{at}]") });
+        return Err(Error::Timeout {
+            reason: format!("the follower did not reach [{checkpoint}] in time; it is at [{at}]"),
+        });
     }
     Ok(searcher)
 }
@@ -136,9 +197,13 @@ struct Sides<'a> {
     progress: &'a FollowProgress,
 }
 
-/// Compares the documents up to `checkpoint`. `digests` returns the (follower, leader) digests of a range. Bisection checks the lower half
-/// first, so it finds the first difference.
-async fn compare<F>(shard: u32, checkpoint: SeqNo, digests: impl Fn(i64, i64) -> F) -> Result<VerifiedShard>
+/// Compares the documents up to `checkpoint`. `digests` returns the (follower, leader) digests of a
+/// range. Bisection checks the lower half first, so it finds the first difference.
+async fn compare<F>(
+    shard: u32,
+    checkpoint: SeqNo,
+    digests: impl Fn(i64, i64) -> F,
+) -> Result<VerifiedShard>
 where
     F: Future<Output = Result<(Digest, Digest)>>,
 {
@@ -159,13 +224,21 @@ where
         let middle = from + (to - from) / 2;
         let lower = digests(from, middle).await?;
         if lower.0 == lower.1 {
-            (from, found) = (middle + 1, (found.0.without(lower.0), found.1.without(lower.1)));
+            (from, found) = (
+                middle + 1,
+                (found.0.without(lower.0), found.1.without(lower.1)),
+            );
         } else {
             (to, found) = (middle, lower);
         }
     }
     let (here, there) = found;
-    verified.difference = Some(Difference { from, to, leader_documents: there.documents, follower_documents: here.documents });
+    verified.difference = Some(Difference {
+        from,
+        to,
+        leader_documents: there.documents,
+        follower_documents: here.documents,
+    });
     Ok(verified)
 }
 
@@ -173,16 +246,30 @@ impl Sides<'_> {
     /// Returns the (follower, leader) digests of a range.
     async fn digests(&self, from: i64, to: i64) -> Result<(Digest, Digest)> {
         let pin_id = self.pinned.pin_id;
-        let request =
-            wire::DigestRangeRequest { shard: Some(self.leader.clone()), pin_id, from_seq_no: from, to_seq_no: to, by_murmur: true };
+        let request = wire::DigestRangeRequest {
+            shard: Some(self.leader.clone()),
+            pin_id,
+            from_seq_no: from,
+            to_seq_no: to,
+            by_murmur: true,
+        };
         let is_whole_shard = from == 0 && to >= self.pinned.checkpoint;
         let report = |scan: &DigestScan| {
             if is_whole_shard {
-                *self.progress.compared.lock() = ShardProgress { documents: scan.digest().documents, fraction: scan.fraction_done() };
+                *self.progress.compared.lock() = ShardProgress {
+                    documents: scan.digest().documents,
+                    fraction: scan.fraction_done(),
+                };
             }
         };
-        let here = digests::of_range(self.indices, self.follower.clone(), SeqNo(from)..=SeqNo(to), &report);
-        let (here, there) = tokio::try_join!(here, self.remote.digest_range(request, DIGEST_LIMIT))?;
+        let here = digests::of_range(
+            self.indices,
+            self.follower.clone(),
+            SeqNo(from)..=SeqNo(to),
+            &report,
+        );
+        let (here, there) =
+            tokio::try_join!(here, self.remote.digest_range(request, DIGEST_LIMIT))?;
         Ok((here, digests::from_wire(&there)?))
     }
 }
@@ -191,9 +278,12 @@ impl Sides<'_> {
 mod tests {
     use super::*;
 
-    /// Returns the digest of a range, for a shard whose documents have the sequence numbers `seq_nos`.
+    /// Returns the digest of a range, for a shard whose documents have the sequence numbers
+    /// `seq_nos`.
     fn digest(seq_nos: &[i64], from: i64, to: i64) -> Digest {
-        let inside = seq_nos.iter().filter(|seq_no| (from..=to).contains(*seq_no));
+        let inside = seq_nos
+            .iter()
+            .filter(|seq_no| (from..=to).contains(*seq_no));
         inside.fold(Digest::default(), |digest, seq_no| Digest {
             documents: digest.documents + 1,
             sum: digest.sum + (u128::from(seq_no.unsigned_abs()) + 1) * 7_919,
@@ -201,7 +291,8 @@ mod tests {
     }
 
     async fn compared(here: &[i64], there: &[i64], checkpoint: i64) -> VerifiedShard {
-        let digests = |from, to| std::future::ready(Ok((digest(here, from, to), digest(there, from, to))));
+        let digests =
+            |from, to| std::future::ready(Ok((digest(here, from, to), digest(there, from, to))));
         compare(3, SeqNo(checkpoint), digests).await.unwrap()
     }
 
@@ -209,7 +300,14 @@ mod tests {
     async fn equal_sides_have_no_difference() {
         let same: Vec<i64> = (0..1_000).step_by(3).collect();
         let verified = compared(&same, &same, 1_000).await;
-        assert_eq!((verified.difference, verified.leader_documents, verified.shard), (None, 334, 3));
+        assert_eq!(
+            (
+                verified.difference,
+                verified.leader_documents,
+                verified.shard
+            ),
+            (None, 334, 3)
+        );
         assert_eq!(compared(&[], &[], -1).await.difference, None);
     }
 
@@ -217,9 +315,16 @@ mod tests {
     async fn the_first_of_several_differences_is_named_in_a_small_range() {
         let there: Vec<i64> = (0..10_000).collect();
         for missing in [0, 1, 4_711, 9_998] {
-            let here: Vec<i64> = there.iter().copied().filter(|seq_no| *seq_no != missing && *seq_no != 9_999).collect();
+            let here: Vec<i64> = there
+                .iter()
+                .copied()
+                .filter(|seq_no| *seq_no != missing && *seq_no != 9_999)
+                .collect();
             let difference = compared(&here, &there, 9_999).await.difference.unwrap();
-            assert!(difference.from <= missing && missing <= difference.to, "{missing} {difference:?}");
+            assert!(
+                difference.from <= missing && missing <= difference.to,
+                "{missing} {difference:?}"
+            );
             assert!(difference.to - difference.from < NAMED_RANGE);
             assert!(difference.leader_documents > difference.follower_documents);
         }
@@ -228,10 +333,19 @@ mod tests {
     #[tokio::test]
     async fn a_pin_that_is_lost_during_the_bisection_gives_no_verdict() {
         let digests = |from: i64, to: i64| {
-            let gone = || Error::ShardNotReady { reason: "the searcher is no longer kept".into() };
-            std::future::ready((to - from > 100).then(|| (digest(&[], from, to), digest(&[7], from, to))).ok_or_else(gone))
+            let gone = || Error::ShardNotReady {
+                reason: "the searcher is no longer kept".into(),
+            };
+            std::future::ready(
+                (to - from > 100)
+                    .then(|| (digest(&[], from, to), digest(&[7], from, to)))
+                    .ok_or_else(gone),
+            )
         };
-        assert!(matches!(compare(0, SeqNo(1_000), digests).await, Err(Error::ShardNotReady { .. })));
+        assert!(matches!(
+            compare(0, SeqNo(1_000), digests).await,
+            Err(Error::ShardNotReady { .. })
+        ));
     }
 
     #[test]

@@ -1,4 +1,5 @@
-//! Reads the first value of one document after the other, and decodes whole blocks where most documents are read.
+//! Reads the first value of one document after the other, and decodes whole blocks where most
+//! documents are read.
 
 use super::numbers::{BlockBits, NumberColumn};
 use super::packed::BLOCK;
@@ -22,7 +23,13 @@ pub struct FirstValues {
 impl FirstValues {
     /// Begins to read a column.
     pub fn new(column: Arc<NumberColumn>) -> Self {
-        FirstValues { column, block: 0, reads: 0, present: None, values: None }
+        FirstValues {
+            column,
+            block: 0,
+            reads: 0,
+            present: None,
+            values: None,
+        }
     }
 
     /// The column that is read.
@@ -40,7 +47,9 @@ impl FirstValues {
         }
         self.reads = self.reads.saturating_add(1);
         match (&self.present, &self.values) {
-            (Some(present), Some(values)) => (present[at / 64] >> (at % 64) & 1 == 1).then_some(values[at]),
+            (Some(present), Some(values)) => {
+                (present[at / 64] >> (at % 64) & 1 == 1).then_some(values[at])
+            }
             _ => self.column.first(doc),
         }
     }
@@ -48,7 +57,12 @@ impl FirstValues {
     #[cold]
     fn enter(&mut self, block: usize) {
         let is_dense = self.reads >= DENSE_READS;
-        self.present = is_dense.then(|| self.column.read_documents(block, self.values.get_or_insert_with(|| Box::new([0; BLOCK]))));
+        self.present = is_dense.then(|| {
+            self.column.read_documents(
+                block,
+                self.values.get_or_insert_with(|| Box::new([0; BLOCK])),
+            )
+        });
         (self.block, self.reads) = (block, 0);
     }
 }

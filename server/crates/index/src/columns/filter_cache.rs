@@ -33,13 +33,17 @@ pub enum CacheLookup {
 /// The filters of a segment.
 pub struct FilterCache {
     matches: Arc<Cache>,
-    /// The uses of recent filters that are not cached, by the hash of their key. Most never come again, and must not fill the cache.
+    /// The uses of recent filters that are not cached, by the hash of their key. Most never come
+    /// again, and must not fill the cache.
     uses: Mutex<LruCache<u64, u32>>,
 }
 
 impl FilterCache {
     pub(super) fn new(matches: Arc<Cache>) -> Self {
-        FilterCache { matches, uses: Mutex::new(LruCache::sparse(COUNTED)) }
+        FilterCache {
+            matches,
+            uses: Mutex::new(LruCache::sparse(COUNTED)),
+        }
     }
 
     /// Looks up the filter with this key.
@@ -51,7 +55,11 @@ impl FilterCache {
         let mut uses = self.uses.lock();
         let count = uses.get_or_insert_mut(hash, || 0);
         *count = count.saturating_add(1);
-        if *count >= LOOKUPS { CacheLookup::Often } else { CacheLookup::Seldom }
+        if *count >= LOOKUPS {
+            CacheLookup::Often
+        } else {
+            CacheLookup::Seldom
+        }
     }
 
     /// Returns the cached matches of a filter. A miss does not count as a use.
@@ -65,7 +73,8 @@ impl FilterCache {
         self.uses.lock().pop(&hash);
         let count = blocks.iter().flatten().map(|word| word.count_ones()).sum();
         let matches = Arc::new(CachedMatches { blocks, count });
-        self.matches.keep(key, &matches, size_of_val(matches.blocks.as_slice()));
+        self.matches
+            .keep(key, &matches, size_of_val(matches.blocks.as_slice()));
         matches
     }
 }
@@ -84,6 +93,8 @@ mod tests {
         assert!(matches!(kept.ask(&0_usize), CacheLookup::Often));
         let matches = kept.keep(0_usize, vec![[3; 8]]);
         assert_eq!(matches.count, 16);
-        assert!(matches!(kept.ask(&0_usize), CacheLookup::Cached(found) if Arc::ptr_eq(&found, &matches)));
+        assert!(
+            matches!(kept.ask(&0_usize), CacheLookup::Cached(found) if Arc::ptr_eq(&found, &matches))
+        );
     }
 }

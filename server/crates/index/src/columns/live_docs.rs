@@ -15,7 +15,11 @@ impl LiveDocs {
         let max_doc = alive.bitset().max_value();
         let mut copy = BitSet::with_max_value_and_full(max_doc);
         copy.intersect_update(alive.bitset());
-        LiveDocs { words: (0..max_doc.div_ceil(64)).map(|word| u64::from_le_bytes(copy.tinyset(word).into_bytes())).collect() }
+        LiveDocs {
+            words: (0..max_doc.div_ceil(64))
+                .map(|word| u64::from_le_bytes(copy.tinyset(word).into_bytes()))
+                .collect(),
+        }
     }
 
     pub(crate) fn bytes(&self) -> usize {
@@ -25,7 +29,10 @@ impl LiveDocs {
     /// Unsets the bits of a block's deleted documents.
     #[inline]
     pub fn keep(&self, block: usize, bits: &mut BlockBits) {
-        for (bits, word) in bits.iter_mut().zip(self.words.get(block * BLOCK / 64..).unwrap_or_default()) {
+        for (bits, word) in bits
+            .iter_mut()
+            .zip(self.words.get(block * BLOCK / 64..).unwrap_or_default())
+        {
             *bits &= word;
         }
     }

@@ -1,11 +1,14 @@
 //! Decodes a bit-packed doc values column in blocks of 512 values.
 //!
-//! tantivy reads values one at a time. Its blockwise linear format stores, for each block, a line and the bit width of the offsets above
-//! that line. This gives the bounds of a block without decoding it, and lets a block be unpacked in bulk.
+//! tantivy reads values one at a time. Its blockwise linear format stores, for each block, a line
+//! and the bit width of the offsets above that line. This gives the bounds of a block without
+//! decoding it, and lets a block be unpacked in bulk.
 //!
-//! A value is `least + divisor * steps`. Steps usually fit in 32 bits, and are compared and summed without conversion.
+//! A value is `least + divisor * steps`. Steps usually fit in 32 bits, and are compared and summed
+//! without conversion.
 //!
-//! The bytes of a block are verified when it is first read. A damaged one reads as the column's minimum, and the store voids the result.
+//! The bytes of a block are verified when it is first read. A damaged one reads as the column's
+//! minimum, and the store voids the result.
 
 use crate::verified::LazyBytes;
 use crate::vint::take_number;
@@ -51,7 +54,8 @@ struct Head {
 }
 
 impl Head {
-    /// Computes `low` and `high` for a block of `count` values. `range` is the column's maximum in steps.
+    /// Computes `low` and `high` for a block of `count` values. `range` is the column's maximum in
+    /// steps.
     fn find_ends(&mut self, count: usize, range: u64) {
         (self.low, self.high) = (0, range);
         let first = self.line(0) as i64;
@@ -61,7 +65,9 @@ impl Head {
         let is_near = |end: i64| end.unsigned_abs() < RANGE_MAX;
         if range < RANGE_MAX && self.bits <= 56 && is_near(low) && is_near(high) {
             self.low = u64::try_from(low).unwrap_or(0).min(range);
-            self.high = u64::try_from(high + mask(self.bits) as i64).unwrap_or(0).min(range);
+            self.high = u64::try_from(high + mask(self.bits) as i64)
+                .unwrap_or(0)
+                .min(range);
         }
     }
 
@@ -74,7 +80,11 @@ impl Head {
     /// Returns the steps at index `at` of the block, whose packed data begin with `data`.
     #[inline]
     fn value(&self, data: &[u8], at: usize) -> u64 {
-        self.line(at).wrapping_add(bits_at(data, at.wrapping_mul(usize::from(self.bits)), self.bits))
+        self.line(at).wrapping_add(bits_at(
+            data,
+            at.wrapping_mul(usize::from(self.bits)),
+            self.bits,
+        ))
     }
 
     /// Evaluates the line at index `at` of the block. Negative results wrap.
@@ -102,17 +112,25 @@ pub(super) struct Packed {
 }
 
 fn mask(bits: u8) -> u64 {
-    if bits == 0 { 0 } else { u64::MAX >> (64 - u32::from(bits.min(64))) }
+    if bits == 0 {
+        0
+    } else {
+        u64::MAX >> (64 - u32::from(bits.min(64)))
+    }
 }
 
-/// Reads `bits` bits at bit offset `at`. tantivy never uses widths of 57 to 63, so a value spans at most eight bytes.
+/// Reads `bits` bits at bit offset `at`. tantivy never uses widths of 57 to 63, so a value spans at
+/// most eight bytes.
 #[inline]
 pub(crate) fn bits_at(data: &[u8], at: usize, bits: u8) -> u64 {
     let bytes = data.get(at / 8..).unwrap_or_default();
     let word = match bytes.first_chunk::<8>() {
         Some(word) => u64::from_le_bytes(*word),
         // Fewer than eight bytes remain at the end of the data.
-        None => bytes.iter().rev().fold(0, |word, byte| word << 8 | u64::from(*byte)),
+        None => bytes
+            .iter()
+            .rev()
+            .fold(0, |word, byte| word << 8 | u64::from(*byte)),
     };
     word >> (at % 8) & mask(bits)
 }
@@ -146,7 +164,10 @@ impl Packed {
             PLAIN => {
                 let bits = 64 - range.leading_zeros() as u8;
                 let bits = if bits > 56 { 64 } else { bits };
-                (Heads::Plain(bits), (rows as usize * usize::from(bits)).div_ceil(8))
+                (
+                    Heads::Plain(bits),
+                    (rows as usize * usize::from(bits)).div_ceil(8),
+                )
             }
             LINES => {
                 let (lines, packed_bytes) = Self::read_heads(heads, range, rows)?;
@@ -154,13 +175,28 @@ impl Packed {
             }
             _ => return None,
         };
-        (data.len() >= used).then_some(Packed { data, heads, least, divisor, range, rows })
+        (data.len() >= used).then_some(Packed {
+            data,
+            heads,
+            least,
+            divisor,
+            range,
+            rows,
+        })
     }
 
-    /// Takes `rows` codes of `bits` bits each, none of which is above `most`. Returns `None` for malformed data.
+    /// Takes `rows` codes of `bits` bits each, none of which is above `most`. Returns `None` for
+    /// malformed data.
     pub(super) fn of_codes(data: LazyBytes, bits: u8, most: u32, rows: u32) -> Option<Packed> {
         let is_valid = bits <= 32 && data.len() >= (rows as usize * usize::from(bits)).div_ceil(8);
-        is_valid.then_some(Packed { data, heads: Heads::Plain(bits), least: 0, divisor: 1, range: most.into(), rows })
+        is_valid.then_some(Packed {
+            data,
+            heads: Heads::Plain(bits),
+            least: 0,
+            divisor: 1,
+            range: most.into(),
+            rows,
+        })
     }
 
     /// Parses the block headers, and returns them with the size of the blocks.
@@ -173,7 +209,14 @@ impl Packed {
             let (bits, after) = rest.split_first()?;
             rest = after;
             let count = BLOCK.min(rows as usize - first);
-            let mut head = Head { slope, intercept, start, bits: *bits, low: 0, high: 0 };
+            let mut head = Head {
+                slope,
+                intercept,
+                start,
+                bits: *bits,
+                low: 0,
+                high: 0,
+            };
             head.find_ends(count, range);
             heads.push(head);
             start += (count * usize::from(*bits)).div_ceil(8);
@@ -217,17 +260,25 @@ impl Packed {
     #[inline]
     fn head(&self, block: usize) -> Head {
         match &self.heads {
-            Heads::Plain(bits) => Head { start: block * BLOCK / 8 * usize::from(*bits), bits: *bits, ..Head::default() },
+            Heads::Plain(bits) => Head {
+                start: block * BLOCK / 8 * usize::from(*bits),
+                bits: *bits,
+                ..Head::default()
+            },
             Heads::Lines(heads) => heads.get(block).copied().unwrap_or_default(),
         }
     }
 
-    /// Returns the header of a block, and the data from the block's start on. Only the block's own bytes are verified.
+    /// Returns the header of a block, and the data from the block's start on. Only the block's own
+    /// bytes are verified.
     #[inline]
     fn block(&self, block: usize) -> (Head, &[u8]) {
         let head = self.head(block);
         match self.data.verify(head.bytes()) {
-            Ok(()) => (head, self.data.unverified().get(head.start..).unwrap_or_default()),
+            Ok(()) => (
+                head,
+                self.data.unverified().get(head.start..).unwrap_or_default(),
+            ),
             Err(_) => (Head::default(), &[]),
         }
     }
@@ -251,9 +302,9 @@ impl Packed {
     /// Returns inclusive bounds on the values of a block.
     pub(super) fn bounds(&self, block: usize) -> (u64, u64) {
         match &self.heads {
-            Heads::Lines(heads) => {
-                heads.get(block).map_or((self.least, self.least), |head| (self.number(head.low), self.number(head.high)))
-            }
+            Heads::Lines(heads) => heads.get(block).map_or((self.least, self.least), |head| {
+                (self.number(head.low), self.number(head.high))
+            }),
             Heads::Plain(_) => (self.least, self.most()),
         }
     }
@@ -276,7 +327,10 @@ impl Packed {
     #[inline]
     pub(super) fn prefetch(&self, row: u32) {
         let head = self.head(row as usize / BLOCK);
-        prefetch_index(self.data.unverified().as_slice(), head.start + (row as usize % BLOCK) * usize::from(head.bits) / 8);
+        prefetch_index(
+            self.data.unverified().as_slice(),
+            head.start + (row as usize % BLOCK) * usize::from(head.bits) / 8,
+        );
     }
 
     /// Decodes the steps of a block and returns their count. Requires `has_steps`.
@@ -287,7 +341,11 @@ impl Packed {
         if bits == 0 {
             steps.fill(0);
         } else if bits <= 32 {
-            for (group, into) in steps.chunks_exact_mut(GROUP).enumerate().take(count.div_ceil(GROUP)) {
+            for (group, into) in steps
+                .chunks_exact_mut(GROUP)
+                .enumerate()
+                .take(count.div_ceil(GROUP))
+            {
                 let length = GROUP / 8 * bits;
                 let packed = data.get(group * length..).unwrap_or_default();
                 if packed.len() >= length {
@@ -313,7 +371,9 @@ impl Packed {
                 *into = into.wrapping_add(intercept).wrapping_add(rise);
             }
         } else if intercept != 0 {
-            steps.iter_mut().for_each(|step| *step = step.wrapping_add(intercept));
+            steps
+                .iter_mut()
+                .for_each(|step| *step = step.wrapping_add(intercept));
         }
         count
     }
@@ -332,7 +392,9 @@ impl Packed {
                 let least = self.least;
                 // Vector instructions multiply only 32-bit factors.
                 match u32::try_from(self.divisor) {
-                    Ok(divisor) => pairs.for_each(|(to, step)| *to = least.wrapping_add(u64::from(*step) * u64::from(divisor))),
+                    Ok(divisor) => pairs.for_each(|(to, step)| {
+                        *to = least.wrapping_add(u64::from(*step) * u64::from(divisor))
+                    }),
                     Err(_) => pairs.for_each(|(to, step)| *to = self.number(u64::from(*step))),
                 }
             } else {
@@ -360,7 +422,8 @@ impl Packed {
     fn read_one_by_one(&self, first_row: usize, into: &mut [u64]) {
         let (head, data) = self.block(first_row / BLOCK);
         let places = (first_row % BLOCK..BLOCK).zip(into);
-        // Most blocks have no slope, and are followed by enough data to read each value from a whole word.
+        // Most blocks have no slope, and are followed by enough data to read each value from a
+        // whole word.
         if head.slope == 0
             && let Some(padded) = data.get(..head.bytes().len() + size_of::<u64>())
         {
@@ -369,8 +432,12 @@ impl Packed {
             let least = self.number(head.intercept);
             let divisor = self.divisor;
             for (at, to) in places {
-                let word = padded[at.wrapping_mul(bits) / 8..].first_chunk().map_or(0, |bytes| u64::from_le_bytes(*bytes));
-                *to = least.wrapping_add((word >> (at.wrapping_mul(bits) % 8) & mask).wrapping_mul(divisor));
+                let word = padded[at.wrapping_mul(bits) / 8..]
+                    .first_chunk()
+                    .map_or(0, |bytes| u64::from_le_bytes(*bytes));
+                *to = least.wrapping_add(
+                    (word >> (at.wrapping_mul(bits) % 8) & mask).wrapping_mul(divisor),
+                );
             }
         } else {
             places.for_each(|(at, to)| *to = self.number(head.value(data, at)));

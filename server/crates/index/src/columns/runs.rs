@@ -1,7 +1,8 @@
 //! Runs of documents with increasing sequence numbers.
 //!
-//! A flushed segment is in sequence number order, and a merge concatenates segments, so a segment consists of a few runs. To find the
-//! oldest of several tied documents, only the first tie in each run has to be checked.
+//! A flushed segment is in sequence number order, and a merge concatenates segments, so a segment
+//! consists of a few runs. To find the oldest of several tied documents, only the first tie in each
+//! run has to be checked.
 
 use super::numbers::NumberColumn;
 use super::packed::BLOCK;
@@ -35,7 +36,11 @@ pub(super) fn find(column: &NumberColumn) -> Option<Box<[Run]>> {
             if let Some(before) = runs.last_mut() {
                 before.end = row;
             }
-            runs.push(Run { start: row, end: rows, seq_no: tantivy::u64_to_i64(number) });
+            runs.push(Run {
+                start: row,
+                end: rows,
+                seq_no: tantivy::u64_to_i64(number),
+            });
         }
         runs.len() <= RUNS_MAX
     };
@@ -59,7 +64,8 @@ pub(super) fn find(column: &NumberColumn) -> Option<Box<[Run]>> {
             last = Some(*number);
         }
     }
-    // So far the runs are of rows. A nested document has none, and belongs to the run of the root document after it.
+    // So far the runs are of rows. A nested document has none, and belongs to the run of the root
+    // document after it.
     for run in &mut runs {
         (run.start, run.end) = (column.after_rows(run.start), column.after_rows(run.end));
     }

@@ -4,33 +4,50 @@ use super::numbers::NumberColumn;
 use super::packed::{BLOCK, Packed};
 use super::runs::{Run, find};
 use proptest::prelude::*;
-use tantivy::columnar::column_values::{CodecType, load_u64_based_column_values, serialize_u64_based_column_values};
+use tantivy::columnar::column_values::{
+    CodecType, load_u64_based_column_values, serialize_u64_based_column_values,
+};
 use tantivy::columnar::{ColumnarReader, ColumnarWriter};
 use tantivy::directory::OwnedBytes;
 
-/// Generates columns of every shape: random values of all bit widths, rising or falling values with or without jumps, and multiples of a
-/// common divisor.
+/// Generates columns of every shape: random values of all bit widths, rising or falling values with
+/// or without jumps, and multiples of a common divisor.
 fn numbers() -> impl Strategy<Value = Vec<u64>> {
     let widths = prop_oneof![0..=56_u32, Just(64)];
     let length = prop_oneof![1..40_usize, 500..1_700_usize];
-    (widths, length, -3..=3_i64, 1..1_000_u64, any::<u64>(), 0..3_u8).prop_map(|(bits, length, slope, factor, seed, kind)| {
-        let mut state = seed | 1;
-        let mut random = || {
-            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-            (state >> 7) ^ (state << 50)
-        };
-        let mask = if bits == 0 { 0 } else { u64::MAX >> (64 - bits) };
-        let least = if kind == 2 { random() >> 2 } else { 1 << 40 };
-        let number = |at: usize| match kind {
-            0 => random() & mask,
-            1 => least + factor * (random() & mask & 0xffff),
-            _ => {
-                (least.wrapping_add_signed(slope * at as i64 * factor as i64)).wrapping_add(random() & mask & 0xff)
-                    + (at as u64 / 700 * (least >> 9))
-            }
-        };
-        (0..length).map(number).collect()
-    })
+    (
+        widths,
+        length,
+        -3..=3_i64,
+        1..1_000_u64,
+        any::<u64>(),
+        0..3_u8,
+    )
+        .prop_map(|(bits, length, slope, factor, seed, kind)| {
+            let mut state = seed | 1;
+            let mut random = || {
+                state = state
+                    .wrapping_mul(6_364_136_223_846_793_005)
+                    .wrapping_add(1_442_695_040_888_963_407);
+                (state >> 7) ^ (state << 50)
+            };
+            let mask = if bits == 0 {
+                0
+            } else {
+                u64::MAX >> (64 - bits)
+            };
+            let least = if kind == 2 { random() >> 2 } else { 1 << 40 };
+            let number = |at: usize| match kind {
+                0 => random() & mask,
+                1 => least + factor * (random() & mask & 0xffff),
+                _ => {
+                    (least.wrapping_add_signed(slope * at as i64 * factor as i64))
+                        .wrapping_add(random() & mask & 0xff)
+                        + (at as u64 / 700 * (least >> 9))
+                }
+            };
+            (0..length).map(number).collect()
+        })
 }
 
 proptest! {
@@ -124,17 +141,39 @@ proptest! {
 #[test]
 fn nested_documents_belong_to_the_run_of_their_root() {
     let mut writer = ColumnarWriter::default();
-    [(2, 7_i64), (3, 8), (6, 1), (8, 2)].into_iter().for_each(|(doc, number)| writer.record_numerical(doc, "_seq_no", number));
+    [(2, 7_i64), (3, 8), (6, 1), (8, 2)]
+        .into_iter()
+        .for_each(|(doc, number)| writer.record_numerical(doc, "_seq_no", number));
     let mut file = Vec::new();
     writer.serialize(9, None, &mut file).unwrap();
-    let handle = ColumnarReader::open(file).unwrap().read_columns("_seq_no").unwrap().pop().unwrap();
+    let handle = ColumnarReader::open(file)
+        .unwrap()
+        .read_columns("_seq_no")
+        .unwrap()
+        .pop()
+        .unwrap();
     let runs = find(&NumberColumn::open(&handle, 9).unwrap()).unwrap();
-    assert_eq!(*runs, [Run { start: 0, end: 4, seq_no: 7 }, Run { start: 4, end: 9, seq_no: 1 }]);
+    assert_eq!(
+        *runs,
+        [
+            Run {
+                start: 0,
+                end: 4,
+                seq_no: 7
+            },
+            Run {
+                start: 4,
+                end: 9,
+                seq_no: 1
+            }
+        ]
+    );
 }
 
 #[test]
 fn runs_begin_where_sequence_numbers_decrease() {
-    let runs: [(std::ops::Range<i64>, usize); 4] = [(5_000..6_500, 1), (0..700, 1), (100..400, 3), (90..91, 1)];
+    let runs: [(std::ops::Range<i64>, usize); 4] =
+        [(5_000..6_500, 1), (0..700, 1), (100..400, 3), (90..91, 1)];
     let mut writer = ColumnarWriter::default();
     let mut doc = 0;
     let mut expected = Vec::new();
@@ -144,11 +183,20 @@ fn runs_begin_where_sequence_numbers_decrease() {
             writer.record_numerical(doc, "_seq_no", number);
             doc += 1;
         }
-        expected.push(Run { start, end: doc, seq_no: numbers.start });
+        expected.push(Run {
+            start,
+            end: doc,
+            seq_no: numbers.start,
+        });
     }
     let mut file = Vec::new();
     writer.serialize(doc, None, &mut file).unwrap();
-    let handle = ColumnarReader::open(file).unwrap().read_columns("_seq_no").unwrap().pop().unwrap();
+    let handle = ColumnarReader::open(file)
+        .unwrap()
+        .read_columns("_seq_no")
+        .unwrap()
+        .pop()
+        .unwrap();
     let column = NumberColumn::open(&handle, doc).unwrap();
     assert_eq!(find(&column).as_deref(), Some(expected.as_slice()));
 }

@@ -1,4 +1,5 @@
-//! The dictionary of a column of strings. Its blocks are read and verified one by one, where tantivy's column takes all of them at once.
+//! The dictionary of a column of strings. Its blocks are read and verified one by one, where
+//! tantivy's column takes all of them at once.
 
 use super::layout;
 use crate::verified::LazyBytes;
@@ -6,7 +7,8 @@ use std::io;
 use std::sync::Arc;
 use tantivy::columnar::{ColumnType, Dictionary, DynamicColumnHandle};
 
-/// The distinct strings of a field in one segment, in order. [`super::NumberColumn`] has their ordinals for each document. Cheap to clone.
+/// The distinct strings of a field in one segment, in order. [`super::NumberColumn`] has their
+/// ordinals for each document. Cheap to clone.
 #[derive(Clone)]
 pub struct TextColumn(Arc<Dictionary>);
 
@@ -17,7 +19,9 @@ impl TextColumn {
             return Ok(None);
         }
         let (dictionary, _) = layout::split(&LazyBytes::open(handle.file_slice())?)?;
-        Ok(Some(TextColumn(Arc::new(Dictionary::open(handle.file_slice().slice_to(dictionary.len()))?))))
+        Ok(Some(TextColumn(Arc::new(Dictionary::open(
+            handle.file_slice().slice_to(dictionary.len()),
+        )?))))
     }
 
     /// Returns the strings with their ordinals.
@@ -41,7 +45,8 @@ impl TextColumn {
         if !self.ord_to_bytes(ordinal, &mut bytes)? {
             return Ok(false);
         }
-        *text = String::from_utf8(bytes).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
+        *text = String::from_utf8(bytes)
+            .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
         Ok(true)
     }
 }

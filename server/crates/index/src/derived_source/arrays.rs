@@ -22,22 +22,35 @@ pub(super) struct VectorArray<'s> {
 
 impl<'s> VectorArray<'s> {
     fn read(leaf: u32, options: &VectorOptions, node: &Node<'s>) -> Option<Self> {
-        let NodeValue::Array(items) = &node.value else { return None };
+        let NodeValue::Array(items) = &node.value else {
+            return None;
+        };
         if items.len() != options.elements() {
             return None;
         }
         let mut numbers = Vec::with_capacity(items.len());
         for item in items {
-            let NodeValue::Number(number) = item.value else { return None };
+            let NodeValue::Number(number) = item.value else {
+                return None;
+            };
             numbers.push(number);
         }
         let range = items.first()?.start..items.last()?.end;
-        Some(VectorArray { leaf, data_type: options.data_type, range, numbers, ends: items.iter().map(|item| item.end).collect() })
+        Some(VectorArray {
+            leaf,
+            data_type: options.data_type,
+            range,
+            numbers,
+            ends: items.iter().map(|item| item.end).collect(),
+        })
     }
 
     /// Returns the elements, unless one is too large for a float.
     pub(super) fn parse(&self) -> Option<Vec<f32>> {
-        self.numbers.iter().map(|number| number.parse::<f32>().ok().filter(|float| float.is_finite())).collect()
+        self.numbers
+            .iter()
+            .map(|number| number.parse::<f32>().ok().filter(|float| float.is_finite()))
+            .collect()
     }
 }
 
@@ -47,10 +60,14 @@ pub(super) fn find<'s>(mapping: &Mapping, source: &'s [u8]) -> Vec<VectorArray<'
     if !mapping.has_vectors() {
         return found;
     }
-    let Ok(root) = parse_tree(source) else { return found };
+    let Ok(root) = parse_tree(source) else {
+        return found;
+    };
     for (number, leaf) in (0..).zip(mapping.leaves()) {
         if let Some(options) = &leaf.options().vector {
-            visit(&root, &leaf.path, 0, &mut |node| found.extend(VectorArray::read(number, options, node)));
+            visit(&root, &leaf.path, 0, &mut |node| {
+                found.extend(VectorArray::read(number, options, node))
+            });
         }
     }
     found.sort_by_key(|array| array.range.start);
@@ -61,10 +78,14 @@ pub(super) fn find<'s>(mapping: &Mapping, source: &'s [u8]) -> Vec<VectorArray<'
 fn visit<'s>(node: &Node<'s>, path: &str, depth: usize, visitor: &mut dyn FnMut(&Node<'s>)) {
     match &node.value {
         _ if depth > DEPTH_MAX => {}
-        NodeValue::Array(items) => items.iter().for_each(|item| visit(item, path, depth + 1, visitor)),
+        NodeValue::Array(items) => items
+            .iter()
+            .for_each(|item| visit(item, path, depth + 1, visitor)),
         NodeValue::Object(fields) => {
             for (key, value) in fields {
-                let Some(rest) = path.strip_prefix(&**key) else { continue };
+                let Some(rest) = path.strip_prefix(&**key) else {
+                    continue;
+                };
                 if rest.is_empty() {
                     visitor(value);
                 } else if let Some(below) = rest.strip_prefix('.') {

@@ -1,8 +1,9 @@
 //! The format of a source whose vectors are cut out.
 //!
-//! After [`MAGIC`] come pieces, each behind its length: text, then a reference and a layout for each vector, each pair followed by text.
-//! The *reference* tells the reader where the floats are. The *layout* tells how to print them: the CRC-32 of the text, the style, the
-//! separator, and the index and text of each element that these do not reproduce.
+//! After [`MAGIC`] come pieces, each behind its length: text, then a reference and a layout for
+//! each vector, each pair followed by text. The *reference* tells the reader where the floats are.
+//! The *layout* tells how to print them: the CRC-32 of the text, the style, the separator, and the
+//! index and text of each element that these do not reproduce.
 
 use super::arrays::VectorArray;
 use super::notation::Style;
@@ -25,7 +26,9 @@ pub fn is_packed(source: &[u8]) -> bool {
 }
 
 pub(super) fn damaged() -> Error {
-    Error::Corrupt { reason: "a vector of a source cannot be restored".to_owned() }
+    Error::Corrupt {
+        reason: "a vector of a source cannot be restored".to_owned(),
+    }
 }
 
 fn put_piece(bytes: &mut Vec<u8>, piece: &[u8]) {
@@ -48,13 +51,22 @@ pub(super) struct Packer<'s> {
 
 impl<'s> Packer<'s> {
     pub(super) fn new(source: &'s [u8]) -> Self {
-        Packer { source, done: 0, packed: MAGIC.to_vec() }
+        Packer {
+            source,
+            done: 0,
+            packed: MAGIC.to_vec(),
+        }
     }
 
-    /// Cuts an array out if that saves space, and if the reader's code restores its exact text from `floats`.
+    /// Cuts an array out if that saves space, and if the reader's code restores its exact text from
+    /// `floats`.
     pub(super) fn cut(&mut self, array: &VectorArray<'_>, floats: &[f32], reference: &[u8]) {
-        let Some(before) = self.source.get(self.done..array.range.start) else { return };
-        let Some(layout) = describe(self.source, array, floats) else { return };
+        let Some(before) = self.source.get(self.done..array.range.start) else {
+            return;
+        };
+        let Some(layout) = describe(self.source, array, floats) else {
+            return;
+        };
         let mut restored = Vec::new();
         if MAGIC.len() + reference.len() + layout.len() < array.range.len()
             && print(&layout, floats, &mut restored).is_some()
@@ -67,7 +79,8 @@ impl<'s> Packer<'s> {
         }
     }
 
-    /// Returns `None` if the source stays as it is. One that only looks packed is wrapped, so that it too is restored as it was.
+    /// Returns `None` if the source stays as it is. One that only looks packed is wrapped, so that
+    /// it too is restored as it was.
     pub(super) fn finish(mut self) -> Option<Vec<u8>> {
         if self.done == 0 && !is_packed(self.source) {
             return None;
@@ -80,8 +93,12 @@ impl<'s> Packer<'s> {
 /// Returns the layout of an array. The text of an element includes the separator before it.
 fn describe(source: &[u8], array: &VectorArray<'_>, floats: &[f32]) -> Option<Vec<u8>> {
     let style = Style::guess(floats, &array.numbers);
-    let separator = source.get(*array.ends.first()?..*array.ends.get(1)?)?.strip_suffix(array.numbers.get(1)?.as_bytes())?;
-    let mut layout = crc32fast::hash(source.get(array.range.clone())?).to_le_bytes().to_vec();
+    let separator = source
+        .get(*array.ends.first()?..*array.ends.get(1)?)?
+        .strip_suffix(array.numbers.get(1)?.as_bytes())?;
+    let mut layout = crc32fast::hash(source.get(array.range.clone())?)
+        .to_le_bytes()
+        .to_vec();
     layout.push(style.code());
     put_piece(&mut layout, separator);
     let mut exceptions_left = floats.len() / EXCEPTIONS_SHARE;
@@ -102,13 +119,23 @@ fn describe(source: &[u8], array: &VectorArray<'_>, floats: &[f32]) -> Option<Ve
     Some(layout)
 }
 
-/// Appends the text of a vector. Returns `None` unless it has the checksum of the text that was cut out.
+/// Appends the text of a vector. Returns `None` unless it has the checksum of the text that was cut
+/// out.
 pub(super) fn print(layout: &[u8], floats: &[f32], text: &mut Vec<u8>) -> Option<()> {
     let ([checksum @ .., code], mut rest) = layout.split_first_chunk::<5>()?;
     let style = Style::from_code(*code)?;
-    let separator = take_piece(&mut rest).filter(|separator| separator.len() <= SEPARATOR_BYTES_MAX)?;
+    let separator =
+        take_piece(&mut rest).filter(|separator| separator.len() <= SEPARATOR_BYTES_MAX)?;
     let start = text.len();
-    text.reserve(floats.len() * (separator.len() + if style.is_widened { WIDE_BYTES } else { NARROW_BYTES }));
+    text.reserve(
+        floats.len()
+            * (separator.len()
+                + if style.is_widened {
+                    WIDE_BYTES
+                } else {
+                    NARROW_BYTES
+                }),
+    );
     let mut exception = take_number(&mut rest);
     for (index, float) in (0..).zip(floats) {
         if exception == Some(index) {

@@ -1,7 +1,7 @@
 //! Walks through all terms of a dictionary in order, for a merge.
 //!
-//! tantivy's stream decodes each node in full, and keeps it on a stack. Nearly all nodes of a random id are links to the node just before
-//! them, which take one or two bytes, and need neither.
+//! tantivy's stream decodes each node in full, and keeps it on a stack. Nearly all nodes of a
+//! random id are links to the node just before them, which take one or two bytes, and need neither.
 
 use super::dictionary::LazyDictionary;
 use crate::segment_writer::transducer::{CODED_INPUTS, NEAR_LINK};
@@ -33,16 +33,30 @@ impl<'d> TermCursor<'d> {
     /// Verifies the whole dictionary.
     pub(crate) fn new(dictionary: &'d LazyDictionary) -> io::Result<Self> {
         let bytes = dictionary.whole.read(0..dictionary.whole.len())?;
-        Ok(Self { dictionary, bytes, root: Some(dictionary.root), branches: Vec::new(), term: Vec::new(), terms: 0 })
+        Ok(Self {
+            dictionary,
+            bytes,
+            root: Some(dictionary.root),
+            branches: Vec::new(),
+            term: Vec::new(),
+            terms: 0,
+        })
     }
 
     /// Moves to the next term, and returns whether there is one.
     pub(crate) fn advance(&mut self) -> bool {
         while let Some(address) = self.root.take().or_else(|| self.follow_branch()) {
-            let node = self.dictionary.transducer.node(self.follow_near_links(address));
+            let node = self
+                .dictionary
+                .transducer
+                .node(self.follow_near_links(address));
             let is_final = node.is_final();
             if !node.is_empty() {
-                self.branches.push(Branch { node, next_transition: 0, depth: self.term.len() });
+                self.branches.push(Branch {
+                    node,
+                    next_transition: 0,
+                    depth: self.term.len(),
+                });
             }
             if is_final {
                 self.terms += 1;
@@ -65,8 +79,9 @@ impl<'d> TermCursor<'d> {
         Some(transition.addr)
     }
 
-    /// Returns the first node from `address` on that is no link to the node just before it. The header of the dictionary begins with a
-    /// small number, so the address of the final node without transitions, which is 0, does not look like one.
+    /// Returns the first node from `address` on that is no link to the node just before it. The
+    /// header of the dictionary begins with a small number, so the address of the final node
+    /// without transitions, which is 0, does not look like one.
     fn follow_near_links(&mut self, mut address: CompiledAddr) -> CompiledAddr {
         while let Some(code) = self.bytes[address].checked_sub(NEAR_LINK) {
             if code == 0 {

@@ -34,16 +34,25 @@ impl Automaton for Without {
 }
 
 fn term() -> impl Strategy<Value = Vec<u8>> {
-    prop_oneof![proptest::collection::vec(0..4_u8, 0..7), proptest::collection::vec(any::<u8>(), 0..4)]
+    prop_oneof![
+        proptest::collection::vec(0..4_u8, 0..7),
+        proptest::collection::vec(any::<u8>(), 0..4)
+    ]
 }
 
 fn build(terms: &BTreeSet<Vec<u8>>) -> Vec<u8> {
     let mut builder = TermDictionaryBuilder::create(Vec::new()).unwrap();
     let mut info = TermInfo::default();
     for (number, term) in terms.iter().enumerate() {
-        let postings_range = info.postings_range.end..info.postings_range.end + 1 + number * number % 5_003;
-        let positions_range = info.positions_range.end..info.positions_range.end + number % 3 * term.len();
-        info = TermInfo { doc_freq: 1 + (number * 7_919 % 70_001) as u32, postings_range, positions_range };
+        let postings_range =
+            info.postings_range.end..info.postings_range.end + 1 + number * number % 5_003;
+        let positions_range =
+            info.positions_range.end..info.positions_range.end + number % 3 * term.len();
+        info = TermInfo {
+            doc_freq: 1 + (number * 7_919 % 70_001) as u32,
+            postings_range,
+            positions_range,
+        };
         builder.insert(term, &info).unwrap();
     }
     builder.finish().unwrap()

@@ -1,4 +1,5 @@
-//! Tries a mapping before it is proposed. Once it is in the cluster state, every copy and follower must open with it.
+//! Tries a mapping before it is proposed. Once it is in the cluster state, every copy and follower
+//! must open with it.
 
 use super::ShardSchema;
 use std::sync::Arc;
@@ -10,16 +11,30 @@ impl ShardSchema {
     /// Checks that a shard could index the fields that `mapping` adds to `known`.
     ///
     /// # Errors
-    /// Two fields have one name, the path of a nested object is too long for a term, or no schema can be derived.
+    /// Two fields have one name, the path of a nested object is too long for a term, or no schema
+    /// can be derived.
     pub fn check(mapping: &Mapping, known: &Mapping) -> Result<()> {
         let schema = blocking::here(|| Ok(ShardSchema::derive(Arc::new(mapping.clone()), None)))
-            .map_err(|_| Error::mapper_parsing("the index cannot hold the fields of this mapping"))?;
+            .map_err(|_| {
+                Error::mapper_parsing("the index cannot hold the fields of this mapping")
+            })?;
         let mut added = (0..).zip(mapping.leaves()).skip(known.leaves().len());
-        if let Some((_, leaf)) = added.find(|(number, leaf)| leaf.is_in_index() && schema.leaf_field(*number).is_none()) {
-            return Err(Error::mapper_parsing(format!("Field [{}] is defined more than once", leaf.path)));
+        if let Some((_, leaf)) =
+            added.find(|(number, leaf)| leaf.is_in_index() && schema.leaf_field(*number).is_none())
+        {
+            return Err(Error::mapper_parsing(format!(
+                "Field [{}] is defined more than once",
+                leaf.path
+            )));
         }
-        if mapping.nested_paths().iter().any(|path| path.len() > MAX_TOKEN_LEN && !known.is_nested(path)) {
-            return Err(Error::illegal_argument(format!("the path of a nested object is longer than [{MAX_TOKEN_LEN}] bytes")));
+        if mapping
+            .nested_paths()
+            .iter()
+            .any(|path| path.len() > MAX_TOKEN_LEN && !known.is_nested(path))
+        {
+            return Err(Error::illegal_argument(format!(
+                "the path of a nested object is longer than [{MAX_TOKEN_LEN}] bytes"
+            )));
         }
         Ok(())
     }
@@ -40,8 +55,15 @@ mod tests {
             json!({"a": {"type": "completion", "fields": {"": {"type": "keyword", "fields": {"suggestions": keyword}}}}}),
             json!({"a".repeat(40_000): {"properties": {"b".repeat(40_000): {"type": "nested"}}}}),
         ] {
-            let mapping = Mapping::parse(&json!({"properties": properties}), &MappingRules::default()).unwrap();
-            assert_eq!(ShardSchema::check(&mapping, &Mapping::default()).unwrap_err().status(), 400);
+            let mapping =
+                Mapping::parse(&json!({"properties": properties}), &MappingRules::default())
+                    .unwrap();
+            assert_eq!(
+                ShardSchema::check(&mapping, &Mapping::default())
+                    .unwrap_err()
+                    .status(),
+                400
+            );
             assert_eq!(ShardSchema::check(&mapping, &mapping), Ok(()));
         }
     }

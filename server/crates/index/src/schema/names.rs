@@ -1,8 +1,9 @@
 //! The names of tantivy's fields.
 //!
-//! A leaf's field is named by its path, unless tantivy or the index has another use for that: a column's name ends at a NUL and at 64 kB,
-//! and `_primary_term` and `_root` may be metadata fields. Such a field is *escaped*: it is named by a dot, with which no path begins, and
-//! a hash. A field never changes its name, so the schema of the index says whether it is escaped.
+//! A leaf's field is named by its path, unless tantivy or the index has another use for that: a
+//! column's name ends at a NUL and at 64 kB, and `_primary_term` and `_root` may be metadata
+//! fields. Such a field is *escaped*: it is named by a dot, with which no path begins, and a hash.
+//! A field never changes its name, so the schema of the index says whether it is escaped.
 
 use std::borrow::Cow;
 use tandem_common::hash::murmur3_128;
@@ -30,7 +31,8 @@ pub(super) fn suggestions_name(path: &str) -> String {
     format!("{path}..suggestions")
 }
 
-/// Returns the name under which `schema` has the field of a leaf, given its path or the name of its second field.
+/// Returns the name under which `schema` has the field of a leaf, given its path or the name of its
+/// second field.
 pub fn name_in<'n>(schema: &Schema, name: &'n str) -> Cow<'n, str> {
     name_among(name, |escaped| schema.get_field(escaped).is_ok())
 }
@@ -38,13 +40,22 @@ pub fn name_in<'n>(schema: &Schema, name: &'n str) -> Cow<'n, str> {
 /// As [`name_in`], among the fields for which `exists` holds.
 pub(crate) fn name_among(name: &str, exists: impl FnOnce(&str) -> bool) -> Cow<'_, str> {
     let escaped = (is_unfit(name) || name == PRIMARY_TERM || name == ROOT).then(|| escaped(name));
-    escaped.filter(|escaped| exists(escaped)).map_or(Cow::Borrowed(name), Cow::Owned)
+    escaped
+        .filter(|escaped| exists(escaped))
+        .map_or(Cow::Borrowed(name), Cow::Owned)
 }
 
-/// Whether tantivy has no column of this name. The path decides, so that both fields of a leaf are treated alike.
+/// Whether tantivy has no column of this name. The path decides, so that both fields of a leaf are
+/// treated alike.
 pub(super) fn is_unfit(name: &str) -> bool {
-    let path = || ["..upper", "..entries", "..suggestions"].into_iter().find_map(|suffix| name.strip_suffix(suffix)).unwrap_or(name);
-    name.contains('\0') || (name.len() > PLAIN_PATH_BYTES_MAX && path().len() > PLAIN_PATH_BYTES_MAX)
+    let path = || {
+        ["..upper", "..entries", "..suggestions"]
+            .into_iter()
+            .find_map(|suffix| name.strip_suffix(suffix))
+            .unwrap_or(name)
+    };
+    name.contains('\0')
+        || (name.len() > PLAIN_PATH_BYTES_MAX && path().len() > PLAIN_PATH_BYTES_MAX)
 }
 
 pub(super) fn escaped(name: &str) -> String {

@@ -1,6 +1,8 @@
-//! The doc values that describe the last operation on each document: its sequence number, op term and version.
+//! The doc values that describe the last operation on each document: its sequence number, op term
+//! and version.
 //!
-//! Writes and copies rest on them, and no store voids those results. So each function here checks for damage itself.
+//! Writes and copies rest on them, and no store voids those results. So each function here checks
+//! for damage itself.
 
 use super::{ShardSearcher, failed};
 use crate::columns::{BLOCK, NumberColumn, set_bits};
@@ -24,26 +26,44 @@ pub struct Found {
 }
 
 fn incomplete() -> Error {
-    Error::Corrupt { reason: "a document has no sequence number".into() }
+    Error::Corrupt {
+        reason: "a document has no sequence number".into(),
+    }
 }
 
 impl ShardSearcher {
     /// Returns the column of one of the three fields in the segment with this ordinal.
     fn operation_column(&self, ord: u32, field: Field) -> Result<Arc<NumberColumn>> {
-        self.views[ord as usize].numbers_named(self.searcher.segment_reader(ord), self.name(field))?.ok_or_else(incomplete)
+        self.views[ord as usize]
+            .numbers_named(self.searcher.segment_reader(ord), self.name(field))?
+            .ok_or_else(incomplete)
     }
 
-    /// Returns the last operation on a document that is not a nested one. Blocks if the pages are not in memory.
+    /// Returns the last operation on a document that is not a nested one. Blocks if the pages are
+    /// not in memory.
     ///
     /// # Errors
     /// The index cannot be read.
     pub fn found_at(&self, address: DocAddress) -> Result<Found> {
         let column = |field: Field| self.operation_column(address.segment_ord, field);
-        let columns = [column(self.schema.seq_no())?, column(self.schema.op_term())?, column(self.schema.version())?];
-        let values = columns.each_ref().map(|column| column.first(address.doc_id));
+        let columns = [
+            column(self.schema.seq_no())?,
+            column(self.schema.op_term())?,
+            column(self.schema.version())?,
+        ];
+        let values = columns
+            .each_ref()
+            .map(|column| column.first(address.doc_id));
         columns[0].check_store().map_err(failed)?;
-        let [Some(seq_no), Some(op_term), Some(version)] = values else { return Err(incomplete()) };
-        Ok(Found { address, seq_no: SeqNo(u64_to_i64(seq_no)), op_term: PrimaryTerm(op_term), version: u64_to_i64(version) })
+        let [Some(seq_no), Some(op_term), Some(version)] = values else {
+            return Err(incomplete());
+        };
+        Ok(Found {
+            address,
+            seq_no: SeqNo(u64_to_i64(seq_no)),
+            op_term: PrimaryTerm(op_term),
+            version: u64_to_i64(version),
+        })
     }
 
     /// Returns the number of live documents, without the nested ones.
@@ -57,7 +77,10 @@ impl ShardSearcher {
             let versions = self.operation_column(ord, self.schema.version())?;
             count += match versions.documents() == segment.max_doc() {
                 true => u64::from(segment.num_docs()),
-                false => segment.doc_ids_alive().filter(|doc| versions.count(*doc) > 0).count() as u64,
+                false => segment
+                    .doc_ids_alive()
+                    .filter(|doc| versions.count(*doc) > 0)
+                    .count() as u64,
             };
         }
         Ok(count)
@@ -68,18 +91,30 @@ impl ShardSearcher {
     /// # Errors
     /// The index cannot be read.
     pub fn highest_version(&self) -> Result<i64> {
-        (0..self.views.len() as u32)
-            .try_fold(0, |highest: i64, ord| Ok(highest.max(u64_to_i64(self.operation_column(ord, self.schema.version())?.most()))))
+        (0..self.views.len() as u32).try_fold(0, |highest: i64, ord| {
+            Ok(highest.max(u64_to_i64(
+                self.operation_column(ord, self.schema.version())?.most(),
+            )))
+        })
     }
 
     /// Returns the first document of each block of documents in all segments.
     pub fn blocks(&self) -> impl Iterator<Item = DocAddress> + use<> {
-        let sizes: Vec<DocId> = self.searcher.segment_readers().iter().map(|segment| segment.max_doc()).collect();
-        (0..).zip(sizes).flat_map(|(ord, max_doc)| (0..max_doc).step_by(BLOCK).map(move |doc| DocAddress::new(ord, doc)))
+        let sizes: Vec<DocId> = self
+            .searcher
+            .segment_readers()
+            .iter()
+            .map(|segment| segment.max_doc())
+            .collect();
+        (0..).zip(sizes).flat_map(|(ord, max_doc)| {
+            (0..max_doc)
+                .step_by(BLOCK)
+                .map(move |doc| DocAddress::new(ord, doc))
+        })
     }
 
-    /// Visits the live documents, without the nested ones, in one of [`Self::blocks`] whose sequence numbers are in `range`.
-    /// Blocks if the pages are not in memory.
+    /// Visits the live documents, without the nested ones, in one of [`Self::blocks`] whose
+    /// sequence numbers are in `range`. Blocks if the pages are not in memory.
     ///
     /// # Errors
     /// The index cannot be read; an error of `visit`.
@@ -91,14 +126,18 @@ impl ShardSearcher {
     ) -> Result<()> {
         let column = self.operation_column(first.segment_ord, self.schema.seq_no())?;
         let block = first.doc_id as usize / BLOCK;
-        let overlaps = |(least, most): (u64, u64)| u64_to_i64(least) <= range.end().0 && u64_to_i64(most) >= range.start().0;
+        let overlaps = |(least, most): (u64, u64)| {
+            u64_to_i64(least) <= range.end().0 && u64_to_i64(most) >= range.start().0
+        };
         let mut seq_nos = [0; BLOCK];
         let mut numbered = None;
         if column.document_bounds(block).0.is_some_and(overlaps) {
             numbered = Some(column.read_documents(block, &mut seq_nos));
         }
         column.check_store().map_err(failed)?;
-        let Some(numbered) = numbered else { return Ok(()) };
+        let Some(numbered) = numbered else {
+            return Ok(());
+        };
 
         // Nested documents have no version of their own.
         let segment = self.searcher.segment_reader(first.segment_ord);
@@ -123,7 +162,12 @@ impl ShardSearcher {
     ///
     /// # Errors
     /// The index cannot be read; an error of `visit`.
-    pub fn visit_live(&self, range: RangeInclusive<SeqNo>, mut visit: impl FnMut(SeqNo, DocAddress) -> Result<()>) -> Result<()> {
-        self.blocks().try_for_each(|first| self.visit_live_in(first, &range, &mut visit))
+    pub fn visit_live(
+        &self,
+        range: RangeInclusive<SeqNo>,
+        mut visit: impl FnMut(SeqNo, DocAddress) -> Result<()>,
+    ) -> Result<()> {
+        self.blocks()
+            .try_for_each(|first| self.visit_live_in(first, &range, &mut visit))
     }
 }

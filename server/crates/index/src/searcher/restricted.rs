@@ -1,12 +1,14 @@
 //! A searcher for a user with document- or field-level security.
 //!
-//! It is the one place where these rules apply, so that no query, aggregation or script has to know them:
+//! It is the one place where these rules apply, so that no query, aggregation or script has to know
+//! them:
 //! - A hidden document is deleted. So is one that is set aside, because no rule can see its fields.
 //! - A hidden field is not in the mapping. Its terms and its column cannot be found by name.
 //! - A masked field has no terms, and its column holds the masked strings.
 //! - A source is filtered as it is loaded.
 //!
-//! Deleted documents still count in term dictionaries, so code that reads those must use the `statistics` module.
+//! Deleted documents still count in term dictionaries, so code that reads those must use the
+//! `statistics` module.
 
 use super::reopen::reopen;
 use super::statistics::VisibleCounts;
@@ -26,11 +28,13 @@ use tandem_redaction::{FieldRules, Mask};
 use tantivy::schema::{Field, FieldEntry, Schema, SchemaBuilder, TextOptions};
 use tantivy::{DocAddress, DocId, SegmentReader};
 
-/// The approximate memory of an open segment (excluding its live documents), and of one schema field.
+/// The approximate memory of an open segment (excluding its live documents), and of one schema
+/// field.
 const BYTES_PER_SEGMENT: usize = 64 << 10;
 const BYTES_PER_FIELD: usize = 1 << 10;
 
-/// The cache key of a view: its field rules. The view also depends on the mapping, and gives way to that of another version.
+/// The cache key of a view: its field rules. The view also depends on the mapping, and gives way to
+/// that of another version.
 #[derive(PartialEq, Eq, Hash)]
 struct NarrowedView(String);
 
@@ -52,17 +56,25 @@ pub struct Shown {
 }
 
 impl ShardSearcher {
-    /// Returns the searcher that shows only what `shown` computes. It is cached under `key`, at most for as long as this searcher lives.
-    /// `second` is the time, for rules that depend on it. The searcher of another second is replaced.
+    /// Returns the searcher that shows only what `shown` computes. It is cached under `key`, at
+    /// most for as long as this searcher lives. `second` is the time, for rules that depend on it.
+    /// The searcher of another second is replaced.
     ///
     /// # Errors
     /// `shown` fails, or the index cannot be read.
-    pub fn restrict(&self, key: impl Key, second: Option<i64>, shown: &dyn Fn() -> Result<Shown>) -> Result<ShardSearcher> {
+    pub fn restrict(
+        &self,
+        key: impl Key,
+        second: Option<i64>,
+        shown: &dyn Fn() -> Result<Shown>,
+    ) -> Result<ShardSearcher> {
         if self.restricted.is_some() {
             return Err(Error::internal("a searcher cannot be restricted twice"));
         }
         if !self.views.iter().all(|view| view.files.is_complete()) {
-            return Err(Error::ShardNotReady { reason: "the files of a segment could not be held open".to_owned() });
+            return Err(Error::ShardNotReady {
+                reason: "the files of a segment could not be held open".to_owned(),
+            });
         }
         let bytes = |searcher: &ShardSearcher| {
             // Each document has a bit in the file of deletions.
@@ -70,7 +82,9 @@ impl ShardSearcher {
                 + searcher.views.len() * BYTES_PER_SEGMENT
                 + searcher.schema.tantivy().num_fields() * BYTES_PER_FIELD
         };
-        let restricted = self.own_cache.get_version(key, second, bytes, || self.build_restricted(shown()?))?;
+        let restricted = self
+            .own_cache
+            .get_version(key, second, bytes, || self.build_restricted(shown()?))?;
         // The name of the index differs for searches from other clusters.
         Ok(ShardSearcher {
             shard: self.shard.clone(),
@@ -83,36 +97,70 @@ impl ShardSearcher {
 
     fn build_restricted(&self, mut shown: Shown) -> Result<ShardSearcher> {
         if shown.hides_documents {
-            for DocAddress { segment_ord, doc_id } in self.set_aside()? {
+            for DocAddress {
+                segment_ord,
+                doc_id,
+            } in self.set_aside()?
+            {
                 shown.live[segment_ord as usize][doc_id as usize / 64] &= !(1 << (doc_id % 64));
             }
         }
         let mut restricted = self.clone();
         let mut opened_schema = self.schema.tantivy().clone();
         if let Some((rules, key)) = &shown.fields {
-            let NarrowedSchema { schema, hidden, masked } = self.narrowed_schema(rules);
-            opened_schema = without(schema.tantivy(), &masked.iter().map(|(field, _)| *field).chain([schema.ignored()]).collect());
+            let NarrowedSchema {
+                schema,
+                hidden,
+                masked,
+            } = self.narrowed_schema(rules);
+            opened_schema = without(
+                schema.tantivy(),
+                &masked
+                    .iter()
+                    .map(|(field, _)| *field)
+                    .chain([schema.ignored()])
+                    .collect(),
+            );
             let column_rules = || {
-                let hidden = hidden.iter().map(|field| (self.name(*field).into(), ColumnRule::Hidden));
-                let masked =
-                    masked.iter().map(|(field, mask)| (self.name(*field).into(), ColumnRule::Masked(MaskedColumn::new(mask.clone()))));
+                let hidden = hidden
+                    .iter()
+                    .map(|field| (self.name(*field).into(), ColumnRule::Hidden));
+                let masked = masked.iter().map(|(field, mask)| {
+                    (
+                        self.name(*field).into(),
+                        ColumnRule::Masked(MaskedColumn::new(mask.clone())),
+                    )
+                });
                 hidden.chain(masked).collect::<HashMap<Box<str>, _>>()
             };
             let narrowed = |view: &Arc<SegmentView>| {
                 let make = || Ok::<_, Error>(view.under(column_rules()));
-                view.derived.get_version(NarrowedView(key.clone()), self.schema.mapping().version, |_| BYTES_PER_SEGMENT, make)
+                view.derived.get_version(
+                    NarrowedView(key.clone()),
+                    self.schema.mapping().version,
+                    |_| BYTES_PER_SEGMENT,
+                    make,
+                )
             };
             restricted.views = self.views.iter().map(narrowed).collect::<Result<_>>()?;
             restricted.schema = Arc::new(schema);
         }
-        let searcher = reopen(&self.searcher, &self.views, &shown.live, &opened_schema).map_err(failed)?;
-        let counts = shown
-            .hides_documents
-            .then(|| Arc::new(VisibleCounts::new(searcher.clone(), Arc::clone(&restricted.views), &self.caches.others)));
+        let searcher =
+            reopen(&self.searcher, &self.views, &shown.live, &opened_schema).map_err(failed)?;
+        let counts = shown.hides_documents.then(|| {
+            Arc::new(VisibleCounts::new(
+                searcher.clone(),
+                Arc::clone(&restricted.views),
+                &self.caches.others,
+            ))
+        });
         Ok(ShardSearcher {
             opened: self.views.iter().map(|_| Opened::default()).collect(),
             number: SEARCHERS.fetch_add(1, Ordering::Relaxed),
-            restricted: Some(Arc::new(Restricted { fields: shown.fields.map(|(rules, _)| rules), counts })),
+            restricted: Some(Arc::new(Restricted {
+                fields: shown.fields.map(|(rules, _)| rules),
+                counts,
+            })),
             own_cache: self.caches.others.cache(),
             across_segments: self.caches.others.cache(),
             searcher,
@@ -128,13 +176,25 @@ impl ShardSearcher {
         let mut masked = Vec::new();
         for (number, leaf) in (0..).zip(whole.mapping().leaves()) {
             if !kept.contains(&*leaf.path) {
-                hidden.extend(whole.leaf_field(number).into_iter().chain(whole.second_field(number)));
+                hidden.extend(
+                    whole
+                        .leaf_field(number)
+                        .into_iter()
+                        .chain(whole.second_field(number)),
+                );
             } else if let Some((field, mask)) = whole.leaf_field(number).zip(rules.mask_of(leaf)) {
                 masked.push((field, Arc::clone(mask)));
             }
         }
-        let schema = ShardSchema::derive(Arc::clone(&mapping), Some(&without(whole.tantivy(), &hidden)));
-        NarrowedSchema { schema, hidden, masked }
+        let schema = ShardSchema::derive(
+            Arc::clone(&mapping),
+            Some(&without(whole.tantivy(), &hidden)),
+        );
+        NarrowedSchema {
+            schema,
+            hidden,
+            masked,
+        }
     }
 
     fn field_rules(&self) -> Option<&FieldRules> {
@@ -161,7 +221,8 @@ impl ShardSearcher {
         self.hides_documents() && segment.is_deleted(doc)
     }
 
-    /// Loads the stored fields of a document, without what is hidden. Blocks if the pages are not in memory.
+    /// Loads the stored fields of a document, without what is hidden. Blocks if the pages are not
+    /// in memory.
     ///
     /// # Errors
     /// The index cannot be read, or the document is hidden.
@@ -169,11 +230,16 @@ impl ShardSearcher {
         self.stored_with_vectors(address, &|_| true)
     }
 
-    /// As [`Self::stored`], but the source may have empty arrays for the vector fields that are not wanted, which saves printing them.
+    /// As [`Self::stored`], but the source may have empty arrays for the vector fields that are not
+    /// wanted, which saves printing them.
     ///
     /// # Errors
     /// As [`Self::stored`].
-    pub fn stored_with_vectors(&self, address: DocAddress, is_wanted: &dyn Fn(Field) -> bool) -> Result<StoredDocument> {
+    pub fn stored_with_vectors(
+        &self,
+        address: DocAddress,
+        is_wanted: &dyn Fn(Field) -> bool,
+    ) -> Result<StoredDocument> {
         budget::spend(64);
         let segment = self.searcher.segment_reader(address.segment_ord);
         if self.hides(segment, address.doc_id) {
@@ -182,25 +248,40 @@ impl ShardSearcher {
         let document = match self.views[address.segment_ord as usize].doc_store()? {
             Some(store) => store.get(address.doc_id).map_err(failed)?,
             None => {
-                let bytes = segment.get_store_reader(STORED_BLOCKS_CACHED)?.get_document_bytes(address.doc_id).map_err(failed)?;
-                StoredDocument::decode(&bytes).ok_or_else(|| failed("a stored document is malformed"))?
+                let bytes = segment
+                    .get_store_reader(STORED_BLOCKS_CACHED)?
+                    .get_document_bytes(address.doc_id)
+                    .map_err(failed)?;
+                StoredDocument::decode(&bytes)
+                    .ok_or_else(|| failed("a stored document is malformed"))?
             }
         };
         self.complete_stored(document, address, is_wanted)
     }
 
-    /// As [`Self::stored`], for a caller that reads a whole shard in the order of its documents. It leaves the node's cache to searches.
+    /// As [`Self::stored`], for a caller that reads a whole shard in the order of its documents. It
+    /// leaves the node's cache to searches.
     ///
     /// # Errors
     /// As [`Self::stored`].
-    pub fn stored_in_order(&self, address: DocAddress, scan: &mut StoredScan) -> Result<StoredDocument> {
-        let is_hidden = self.hides(self.searcher.segment_reader(address.segment_ord), address.doc_id);
+    pub fn stored_in_order(
+        &self,
+        address: DocAddress,
+        scan: &mut StoredScan,
+    ) -> Result<StoredDocument> {
+        let is_hidden = self.hides(
+            self.searcher.segment_reader(address.segment_ord),
+            address.doc_id,
+        );
         if is_hidden {
             return self.stored(address);
         }
-        let Some(store) = self.views[address.segment_ord as usize].doc_store()? else { return self.stored(address) };
+        let Some(store) = self.views[address.segment_ord as usize].doc_store()? else {
+            return self.stored(address);
+        };
         let document = store.get_in_order(address, scan).map_err(failed)?;
-        let source_bytes = |document: &StoredDocument| document.bytes(self.schema.source()).map_or(0, <[u8]>::len);
+        let source_bytes =
+            |document: &StoredDocument| document.bytes(self.schema.source()).map_or(0, <[u8]>::len);
         let stored_bytes = source_bytes(&document);
         let document = self.complete_stored(document, address, &|_| true)?;
         // Vectors come from a file of their own, and are less than half as long as their text.
@@ -217,7 +298,9 @@ impl ShardSearcher {
     ) -> Result<StoredDocument> {
         if document.bytes(self.schema.source()).is_some_and(is_packed) {
             let view = &self.views[address.segment_ord as usize];
-            document.rewrite(self.schema.source(), &|source| Ok(unpack_stored(source, view, address.doc_id, is_wanted)?.into()))?;
+            document.rewrite(self.schema.source(), &|source| {
+                Ok(unpack_stored(source, view, address.doc_id, is_wanted)?.into())
+            })?;
         }
         if let Some(rules) = self.field_rules() {
             document.retain_texts(self.schema.ignored(), &|path| rules.shows(path));
@@ -234,12 +317,16 @@ struct NarrowedSchema {
     masked: Vec<(Field, Arc<Mask>)>,
 }
 
-/// Returns the schema with these fields neither indexed nor known by their names. No path of a mapping begins with a dot.
+/// Returns the schema with these fields neither indexed nor known by their names. No path of a
+/// mapping begins with a dot.
 fn without(schema: &Schema, fields: &HashSet<Field>) -> Schema {
     let mut builder = SchemaBuilder::default();
     for (field, entry) in schema.fields() {
         builder.add_field(match fields.contains(&field) {
-            true => FieldEntry::new_text(format!(".hidden.{}", field.field_id()), TextOptions::default()),
+            true => FieldEntry::new_text(
+                format!(".hidden.{}", field.field_id()),
+                TextOptions::default(),
+            ),
             false => entry.clone(),
         });
     }

@@ -7,7 +7,8 @@ use tantivy::schema::IndexRecordOption;
 use tantivy::{DocAddress, DocSet as _, TERMINATED, Term};
 
 impl ShardSearcher {
-    /// Returns the live documents that are set aside, in order. Blocks if the pages are not in memory.
+    /// Returns the live documents that are set aside, in order. Blocks if the pages are not in
+    /// memory.
     ///
     /// # Errors
     /// The index cannot be read.
@@ -22,7 +23,10 @@ impl ShardSearcher {
     pub fn set_aside_by_other_than(&self, release: &str) -> Result<Vec<DocAddress>> {
         let mut found = self.set_aside()?;
         if !found.is_empty() {
-            let tried = self.live_with(&Term::from_field_text(self.schema.field_names(), &set_aside_by(release)))?;
+            let tried = self.live_with(&Term::from_field_text(
+                self.schema.field_names(),
+                &set_aside_by(release),
+            ))?;
             found.retain(|address| tried.binary_search(address).is_err());
         }
         Ok(found)
@@ -32,7 +36,9 @@ impl ShardSearcher {
         let mut found = Vec::new();
         for (ordinal, segment) in (0..).zip(self.searcher.segment_readers()) {
             let index = segment.inverted_index(term.field()).map_err(failed)?;
-            let Some(mut postings) = index.read_postings(term, IndexRecordOption::Basic)? else { continue };
+            let Some(mut postings) = index.read_postings(term, IndexRecordOption::Basic)? else {
+                continue;
+            };
             while postings.doc() != TERMINATED {
                 if !segment.is_deleted(postings.doc()) {
                     found.push(DocAddress::new(ordinal, postings.doc()));

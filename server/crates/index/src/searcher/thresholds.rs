@@ -1,10 +1,13 @@
-//! The sizes at which a search changes from one method to another. They affect its speed, and never its hits.
+//! The sizes at which a search changes from one method to another. They affect its speed, and never
+//! its hits.
 
-/// The thresholds of one searcher. A test gives its small segments low ones, so that it reaches every method.
+/// The thresholds of one searcher. A test gives its small segments low ones, so that it reaches
+/// every method.
 #[derive(Clone, Copy, Debug)]
 pub struct Thresholds {
-    /// If a sorted search has not ended this many blocks after it had enough top docs, the block bounds are too loose to help. The
-    /// remaining blocks are visited in doc id order, which is the order of the postings.
+    /// If a sorted search has not ended this many blocks after it had enough top docs, the block
+    /// bounds are too loose to help. The remaining blocks are visited in doc id order, which is the
+    /// order of the postings.
     pub best_first_blocks: usize,
     /// Below this number of documents, a second thread for scoring costs more than it saves.
     pub parallel_documents_min: u32,
@@ -18,15 +21,19 @@ pub struct Thresholds {
     pub slices_max: Option<usize>,
     /// The blocks that a slice takes in a row.
     pub stripe_blocks: usize,
-    /// If its fields may have this many combinations, `multi_terms` hashes each as a whole instead of looking it up field by field.
+    /// If its fields may have this many combinations, `multi_terms` hashes each as a whole instead
+    /// of looking it up field by field.
     pub hashed_combinations_min: u64,
-    /// From this many keys on, buckets that are ordered by a metric are pruned before they get results, and the other metrics wait.
+    /// From this many keys on, buckets that are ordered by a metric are pruned before they get
+    /// results, and the other metrics wait.
     pub ranked_keys_min: u64,
     /// From this many keys on, `terms` of numbers or addresses divides them into partitions.
     pub partitioned_keys_min: u64,
-    /// With more look-ups of terms for a background set than this, the doc values are counted instead.
+    /// With more look-ups of terms for a background set than this, the doc values are counted
+    /// instead.
     pub background_lookups_max: usize,
-    /// Looking up a number in the term dictionary costs about as much as scanning this many doc values.
+    /// Looking up a number in the term dictionary costs about as much as scanning this many doc
+    /// values.
     pub documents_per_lookup: usize,
 }
 

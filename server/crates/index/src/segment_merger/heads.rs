@@ -1,6 +1,7 @@
 //! Orders the sources of a merge by their current terms.
 //!
-//! A heap would be slower than this list: there are few sources, and one with ascending ids stays the least for long.
+//! A heap would be slower than this list: there are few sources, and one with ascending ids stays
+//! the least for long.
 
 /// A source that has further terms.
 struct Head {
@@ -9,7 +10,8 @@ struct Head {
     source: usize,
 }
 
-/// In descending order of term and source. All methods take a function that gives the current term of a source.
+/// In descending order of term and source. All methods take a function that gives the current term
+/// of a source.
 #[derive(Default)]
 pub(super) struct Heads(Vec<Head>);
 
@@ -25,19 +27,29 @@ impl Heads {
         }
         let prefix = u64::from_be_bytes(first);
 
-        let is_greater =
-            |head: &Head| head.prefix > prefix || (head.prefix == prefix && (term_of(head.source), head.source) > (term, source));
+        let is_greater = |head: &Head| {
+            head.prefix > prefix
+                || (head.prefix == prefix && (term_of(head.source), head.source) > (term, source))
+        };
         let place = self.0.iter().rposition(is_greater).map_or(0, |at| at + 1);
         self.0.insert(place, Head { prefix, source });
     }
 
-    /// Moves the sources that have the least term to `sources`, in ascending order, and returns that term.
+    /// Moves the sources that have the least term to `sources`, in ascending order, and returns
+    /// that term.
     #[inline]
-    pub(super) fn take_least<'t>(&mut self, sources: &mut Vec<usize>, term_of: impl Fn(usize) -> &'t [u8]) -> Option<&'t [u8]> {
+    pub(super) fn take_least<'t>(
+        &mut self,
+        sources: &mut Vec<usize>,
+        term_of: impl Fn(usize) -> &'t [u8],
+    ) -> Option<&'t [u8]> {
         let least = self.0.pop()?;
         let term = term_of(least.source);
         sources.push(least.source);
-        while let Some(equal) = self.0.pop_if(|head| head.prefix == least.prefix && term_of(head.source) == term) {
+        while let Some(equal) = self
+            .0
+            .pop_if(|head| head.prefix == least.prefix && term_of(head.source) == term)
+        {
             sources.push(equal.source);
         }
         Some(term)

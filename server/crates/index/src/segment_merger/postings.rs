@@ -31,11 +31,18 @@ pub(super) fn merge(readers: &[SegmentReader], target: &Segment) -> tantivy::Res
 
     let mut files = InvertedFiles::create(target)?;
     for (field, entry) in target.schema().fields() {
-        let Some(record) = entry.field_type().get_index_record_option() else { continue };
-        let opened = sources.iter().filter_map(|source| source.field(field, record).transpose());
+        let Some(record) = entry.field_type().get_index_record_option() else {
+            continue;
+        };
+        let opened = sources
+            .iter()
+            .filter_map(|source| source.field(field, record).transpose());
         let of_field = opened.collect::<tantivy::Result<Vec<_>>>()?;
         if !of_field.is_empty() {
-            let tokens = of_field.iter().map(SourceField::live_tokens).sum::<tantivy::Result<u64>>()?;
+            let tokens = of_field
+                .iter()
+                .map(SourceField::live_tokens)
+                .sum::<tantivy::Result<u64>>()?;
             let mut to = files.field(field, record, tokens)?;
             merge_field(&of_field, &mut to)?;
             to.close()?;
@@ -45,7 +52,10 @@ pub(super) fn merge(readers: &[SegmentReader], target: &Segment) -> tantivy::Res
 }
 
 fn merge_field(sources: &[SourceField<'_>], to: &mut InvertedField<'_>) -> tantivy::Result<()> {
-    let mut cursors = sources.iter().map(|source| TermCursor::new(&source.dictionary)).collect::<io::Result<Vec<_>>>()?;
+    let mut cursors = sources
+        .iter()
+        .map(|source| TermCursor::new(&source.dictionary))
+        .collect::<io::Result<Vec<_>>>()?;
     let mut heads = Heads::default();
     let mut equal: Vec<usize> = (0..sources.len()).collect();
     let mut entries: Vec<TermInfo> = Vec::new();
@@ -56,7 +66,9 @@ fn merge_field(sources: &[SourceField<'_>], to: &mut InvertedField<'_>) -> tanti
                 heads.insert(source, |source| cursors[source].term());
             }
         }
-        let Some(term) = heads.take_least(&mut equal, |source| cursors[source].term()) else { return Ok(()) };
+        let Some(term) = heads.take_least(&mut equal, |source| cursors[source].term()) else {
+            return Ok(());
+        };
 
         entries.clear();
         for source in &equal {
@@ -84,10 +96,15 @@ struct Source<'r> {
 
 impl<'r> Source<'r> {
     fn open(reader: &'r SegmentReader, first_doc: DocId) -> tantivy::Result<Self> {
-        let open = |component| Ok::<_, tantivy::TantivyError>(CompositeFile::open(&reader.open_read(component)?)?);
+        let open = |component| {
+            Ok::<_, tantivy::TantivyError>(CompositeFile::open(&reader.open_read(component)?)?)
+        };
         let new_docs = reader.has_deletes().then(|| {
             let mut new_docs = vec![DELETED; reader.max_doc() as usize];
-            reader.doc_ids_alive().zip(first_doc..).for_each(|(old, new)| new_docs[old as usize] = new);
+            reader
+                .doc_ids_alive()
+                .zip(first_doc..)
+                .for_each(|(old, new)| new_docs[old as usize] = new);
             new_docs
         });
         Ok(Self {
@@ -101,15 +118,30 @@ impl<'r> Source<'r> {
     }
 
     /// Returns `None` if no document of the segment has the field.
-    fn field(&self, field: Field, record: IndexRecordOption) -> tantivy::Result<Option<SourceField<'_>>> {
-        let Some(postings) = self.postings.open_read(field) else { return Ok(None) };
+    fn field(
+        &self,
+        field: Field,
+        record: IndexRecordOption,
+    ) -> tantivy::Result<Option<SourceField<'_>>> {
+        let Some(postings) = self.postings.open_read(field) else {
+            return Ok(None);
+        };
         let postings = LazyBytes::open(&postings)?;
-        let tokens = postings.read(0..TOKENS_BYTES)?.try_into().map(u64::from_le_bytes).map_err(|_| malformed())?;
+        let tokens = postings
+            .read(0..TOKENS_BYTES)?
+            .try_into()
+            .map(u64::from_le_bytes)
+            .map_err(|_| malformed())?;
         if postings.len() == TOKENS_BYTES {
             return Ok(None);
         }
-        let terms = self.terms.open_read(field).ok_or_else(malformed)?.read_bytes()?;
-        let open_positions = || LazyBytes::open(&self.positions.open_read(field).ok_or_else(malformed)?);
+        let terms = self
+            .terms
+            .open_read(field)
+            .ok_or_else(malformed)?
+            .read_bytes()?;
+        let open_positions =
+            || LazyBytes::open(&self.positions.open_read(field).ok_or_else(malformed)?);
         Ok(Some(SourceField {
             source: self,
             field,
@@ -142,49 +174,88 @@ struct Positions<'d> {
 }
 
 impl SourceField<'_> {
-    /// Returns the tokens in the live documents. With deletes that is an estimate, the same as tantivy's.
+    /// Returns the tokens in the live documents. With deletes that is an estimate, the same as
+    /// tantivy's.
     fn live_tokens(&self) -> tantivy::Result<u64> {
         let reader = self.source.reader;
         if !reader.has_deletes() {
             return Ok(self.tokens);
         }
         Ok(match reader.fieldnorms_readers().get_field(self.field)? {
-            Some(norms) => reader.doc_ids_alive().map(|doc| u64::from(FieldNormReader::id_to_fieldnorm(norms.fieldnorm_id(doc)))).sum(),
-            None => (self.tokens as f64 * (f64::from(reader.num_docs()) / f64::from(reader.max_doc()))) as u64,
+            Some(norms) => reader
+                .doc_ids_alive()
+                .map(|doc| u64::from(FieldNormReader::id_to_fieldnorm(norms.fieldnorm_id(doc))))
+                .sum(),
+            None => {
+                (self.tokens as f64 * (f64::from(reader.num_docs()) / f64::from(reader.max_doc())))
+                    as u64
+            }
         })
     }
 
     /// Adds the live documents of a term to the current term of `to`. `deltas` is a buffer.
-    fn copy_term(&self, info: &TermInfo, deltas: &mut Vec<u32>, to: &mut InvertedField<'_>) -> tantivy::Result<()> {
+    fn copy_term(
+        &self,
+        info: &TermInfo,
+        deltas: &mut Vec<u32>,
+        to: &mut InvertedField<'_>,
+    ) -> tantivy::Result<()> {
         if info.doc_freq == 1 && !self.record.has_freq() {
             let doc = take_small(&mut self.postings.read(info.postings_range.clone())?)?;
             self.copy_block(&[doc], &[0], None, to);
             return Ok(());
         }
 
-        let open = |positions: &LazyBytes| PositionReader::open(positions.slice(info.positions_range.clone()).read_all()?);
-        let mut positions = self.positions.as_ref().map(open).transpose()?.map(|reader| Positions { reader, offset: 0, deltas });
+        let open = |positions: &LazyBytes| {
+            PositionReader::open(positions.slice(info.positions_range.clone()).read_all()?)
+        };
+        let mut positions = self
+            .positions
+            .as_ref()
+            .map(open)
+            .transpose()?
+            .map(|reader| Positions {
+                reader,
+                offset: 0,
+                deltas,
+            });
         if (info.doc_freq as usize) < BLOCK_DOCS {
             return Ok(self.copy_rare_term(info, positions.as_mut(), to)?);
         }
 
-        let mut blocks = self.source.reader.inverted_index(self.field)?.read_block_postings_from_terminfo(info, self.record)?;
+        let mut blocks = self
+            .source
+            .reader
+            .inverted_index(self.field)?
+            .read_block_postings_from_terminfo(info, self.record)?;
         while !blocks.docs().is_empty() {
-            let frequencies = if self.record.has_freq() { blocks.freqs() } else { &[0; BLOCK_DOCS] };
+            let frequencies = if self.record.has_freq() {
+                blocks.freqs()
+            } else {
+                &[0; BLOCK_DOCS]
+            };
             self.copy_block(blocks.docs(), frequencies, positions.as_mut(), to);
             blocks.advance();
         }
         Ok(())
     }
 
-    /// Postings that fill no block are numbers of variable length: the distances between the documents, and then their frequencies.
-    fn copy_rare_term(&self, info: &TermInfo, positions: Option<&mut Positions<'_>>, to: &mut InvertedField<'_>) -> io::Result<()> {
+    /// Postings that fill no block are numbers of variable length: the distances between the
+    /// documents, and then their frequencies.
+    fn copy_rare_term(
+        &self,
+        info: &TermInfo,
+        positions: Option<&mut Positions<'_>>,
+        to: &mut InvertedField<'_>,
+    ) -> io::Result<()> {
         let count = info.doc_freq as usize;
         let mut bytes = self.postings.read(info.postings_range.clone())?;
         let mut docs = [0; BLOCK_DOCS];
         let mut last: DocId = 0;
         for doc in &mut docs[..count] {
-            last = last.checked_add(take_small(&mut bytes)?).ok_or_else(malformed)?;
+            last = last
+                .checked_add(take_small(&mut bytes)?)
+                .ok_or_else(malformed)?;
             *doc = last;
         }
         let mut frequencies = [0; BLOCK_DOCS];
@@ -198,20 +269,48 @@ impl SourceField<'_> {
     }
 
     #[inline]
-    fn copy_block(&self, docs: &[DocId], frequencies: &[u32], positions: Option<&mut Positions<'_>>, to: &mut InvertedField<'_>) {
+    fn copy_block(
+        &self,
+        docs: &[DocId],
+        frequencies: &[u32],
+        positions: Option<&mut Positions<'_>>,
+        to: &mut InvertedField<'_>,
+    ) {
         let postings = docs.iter().copied().zip(frequencies.iter().copied());
         match &self.source.new_docs {
-            None => to.add_documents(postings.clone().map(|(doc, frequency)| (self.source.first_doc + doc, frequency))),
+            None => to.add_documents(
+                postings
+                    .clone()
+                    .map(|(doc, frequency)| (self.source.first_doc + doc, frequency)),
+            ),
             Some(new_docs) => to.add_documents(
-                postings.clone().map(|(doc, frequency)| (new_docs[doc as usize], frequency)).filter(|(doc, _)| *doc != DELETED),
+                postings
+                    .clone()
+                    .map(|(doc, frequency)| (new_docs[doc as usize], frequency))
+                    .filter(|(doc, _)| *doc != DELETED),
             ),
         }
 
-        let Some(Positions { reader, offset, deltas }) = positions else { return };
-        deltas.resize(frequencies.iter().map(|frequency| *frequency as usize).sum(), 0);
+        let Some(Positions {
+            reader,
+            offset,
+            deltas,
+        }) = positions
+        else {
+            return;
+        };
+        deltas.resize(
+            frequencies
+                .iter()
+                .map(|frequency| *frequency as usize)
+                .sum(),
+            0,
+        );
         reader.read(*offset, deltas);
         *offset += deltas.len() as u64;
-        let Some(new_docs) = &self.source.new_docs else { return to.add_position_deltas(deltas) };
+        let Some(new_docs) = &self.source.new_docs else {
+            return to.add_position_deltas(deltas);
+        };
         let mut rest = deltas.as_slice();
         for (doc, frequency) in postings {
             let (of_doc, behind) = rest.split_at(frequency as usize);
@@ -224,10 +323,15 @@ impl SourceField<'_> {
 }
 
 fn malformed() -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, "the postings of a field are malformed")
+    io::Error::new(
+        io::ErrorKind::InvalidData,
+        "the postings of a field are malformed",
+    )
 }
 
 #[inline]
 fn take_small(bytes: &mut &[u8]) -> io::Result<u32> {
-    take_number(bytes).and_then(|number| number.try_into().ok()).ok_or_else(malformed)
+    take_number(bytes)
+        .and_then(|number| number.try_into().ok())
+        .ok_or_else(malformed)
 }

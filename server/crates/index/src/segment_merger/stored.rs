@@ -1,7 +1,7 @@
 //! Merges stored fields, in the format that [`crate::doc_store`] describes.
 //!
-//! A block without deleted documents is copied as it is. tantivy copies only whole segments without deletes, and reads such a segment twice:
-//! once to have it verified, and once to copy it.
+//! A block without deleted documents is copied as it is. tantivy copies only whole segments without
+//! deletes, and reads such a segment twice: once to have it verified, and once to copy it.
 
 use crate::doc_store::{DocStore, FOOTER_BYTES, LZ4, UNCOMPRESSED, ZSTD, document_bytes};
 use crate::vint::put_number;
@@ -11,7 +11,8 @@ use tantivy::index::SegmentComponent;
 use tantivy::store::Compressor;
 use tantivy::{DocId, Segment, SegmentReader};
 
-/// A source with fewer blocks is compressed anew. Otherwise each refresh would leave a short block for good.
+/// A source with fewer blocks is compressed anew. Otherwise each refresh would leave a short block
+/// for good.
 const COPIED_BLOCKS_MIN: usize = 6;
 
 /// The checkpoints in a group of the skip index.
@@ -34,7 +35,8 @@ pub(super) fn merge(sources: &[SegmentReader], target: &Segment) -> tantivy::Res
     for source in sources {
         let store = DocStore::open(source.open_read(SegmentComponent::Store)?)?;
         let blocks = store.blocks()?;
-        let may_copy = blocks.len() >= COPIED_BLOCKS_MIN && store.compression() == writer.compression();
+        let may_copy =
+            blocks.len() >= COPIED_BLOCKS_MIN && store.compression() == writer.compression();
         for (docs, bytes) in blocks {
             let live = docs.clone().filter(|doc| !source.is_deleted(*doc));
             let live_count = live.clone().count();
@@ -51,7 +53,11 @@ pub(super) fn merge(sources: &[SegmentReader], target: &Segment) -> tantivy::Res
     }
 
     if writer.close()? != sources.iter().map(SegmentReader::num_docs).sum::<DocId>() {
-        return Err(io::Error::new(io::ErrorKind::InvalidData, "a doc store lacks documents of its segment").into());
+        return Err(io::Error::new(
+            io::ErrorKind::InvalidData,
+            "a doc store lacks documents of its segment",
+        )
+        .into());
     }
     Ok(())
 }
@@ -86,7 +92,11 @@ impl BlockWriter {
         self.offsets.push(self.block.len() as u32);
         self.block.extend_from_slice(document);
         // tantivy ends its blocks at the same size.
-        if self.block.len() + self.offsets.len() * size_of::<u64>() > self.block_bytes { self.end_block() } else { Ok(()) }
+        if self.block.len() + self.offsets.len() * size_of::<u64>() > self.block_bytes {
+            self.end_block()
+        } else {
+            Ok(())
+        }
     }
 
     fn end_block(&mut self) -> io::Result<()> {
@@ -94,18 +104,31 @@ impl BlockWriter {
         if docs == 0 {
             return Ok(());
         }
-        self.block.extend(self.offsets.drain(..).chain([docs]).flat_map(u32::to_le_bytes));
+        self.block.extend(
+            self.offsets
+                .drain(..)
+                .chain([docs])
+                .flat_map(u32::to_le_bytes),
+        );
         let length = (self.block.len() as u32).to_le_bytes();
         let compressed = match self.compressor {
             Compressor::None => self.block.clone(),
             Compressor::Lz4 => {
-                let mut compressed = vec![0; lz4_flex::block::get_maximum_output_size(self.block.len())];
-                let written = lz4_flex::compress_into(&self.block, &mut compressed).map_err(|error| io::Error::other(error.to_string()))?;
+                let mut compressed =
+                    vec![0; lz4_flex::block::get_maximum_output_size(self.block.len())];
+                let written = lz4_flex::compress_into(&self.block, &mut compressed)
+                    .map_err(|error| io::Error::other(error.to_string()))?;
                 [&length, &compressed[..written]].concat()
             }
             Compressor::Zstd(zstd) => {
-                let level = zstd.compression_level.unwrap_or(zstd::DEFAULT_COMPRESSION_LEVEL);
-                [&length, zstd::bulk::compress(&self.block, level)?.as_slice()].concat()
+                let level = zstd
+                    .compression_level
+                    .unwrap_or(zstd::DEFAULT_COMPRESSION_LEVEL);
+                [
+                    &length,
+                    zstd::bulk::compress(&self.block, level)?.as_slice(),
+                ]
+                .concat()
             }
         };
         self.block.clear();
@@ -113,7 +136,10 @@ impl BlockWriter {
     }
 
     fn write_block(&mut self, compressed: &[u8], docs: DocId) -> io::Result<()> {
-        self.written.push(Extent { docs, bytes: compressed.len() as u64 });
+        self.written.push(Extent {
+            docs,
+            bytes: compressed.len() as u64,
+        });
         self.file.write_all(compressed)
     }
 
@@ -123,7 +149,13 @@ impl BlockWriter {
         self.file.write_all(&skip_index(&self.written))?;
 
         let mut footer = VERSION.to_le_bytes().to_vec();
-        footer.extend(self.written.iter().map(|block| block.bytes).sum::<u64>().to_le_bytes());
+        footer.extend(
+            self.written
+                .iter()
+                .map(|block| block.bytes)
+                .sum::<u64>()
+                .to_le_bytes(),
+        );
         footer.push(self.compression());
         footer.resize(FOOTER_BYTES, 0);
         self.file.write_all(&footer)?;
@@ -132,7 +164,8 @@ impl BlockWriter {
     }
 }
 
-/// Returns the skip index of `blocks`. Each layer has a checkpoint for each group of the one below it, and the top one is a single group.
+/// Returns the skip index of `blocks`. Each layer has a checkpoint for each group of the one below
+/// it, and the top one is a single group.
 fn skip_index(blocks: &[Extent]) -> Vec<u8> {
     let mut layers = Vec::new();
     let mut checkpoints = blocks.to_vec();
@@ -143,14 +176,19 @@ fn skip_index(blocks: &[Extent]) -> Vec<u8> {
         for group in checkpoints.chunks(GROUP_CHECKPOINTS) {
             let start = layer.len();
             let first_doc = before.docs;
-            [group.len() as u64, before.docs.into(), before.bytes].into_iter().for_each(|number| put_number(&mut layer, number));
+            [group.len() as u64, before.docs.into(), before.bytes]
+                .into_iter()
+                .for_each(|number| put_number(&mut layer, number));
             for checkpoint in group {
                 put_number(&mut layer, checkpoint.docs.into());
                 put_number(&mut layer, checkpoint.bytes);
                 before.docs += checkpoint.docs;
                 before.bytes += checkpoint.bytes;
             }
-            groups.push(Extent { docs: before.docs - first_doc, bytes: (layer.len() - start) as u64 });
+            groups.push(Extent {
+                docs: before.docs - first_doc,
+                bytes: (layer.len() - start) as u64,
+            });
         }
         layers.push(layer);
         checkpoints = if groups.len() > 1 { groups } else { Vec::new() };

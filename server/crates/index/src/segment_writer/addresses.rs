@@ -1,7 +1,8 @@
 //! Writes the values of an IP column, in the [format](crate::columns::addresses) of tantivy.
 //!
-//! Codes count through ranges of addresses, so each gap that is left out makes the codes shorter and the list of ranges longer. tantivy
-//! weighs the gaps one by one, with a tree and a heap that take most of a merge. Here they are weighed by their order of magnitude.
+//! Codes count through ranges of addresses, so each gap that is left out makes the codes shorter
+//! and the list of ranges longer. tantivy weighs the gaps one by one, with a tree and a heap that
+//! take most of a merge. Here they are weighed by their order of magnitude.
 
 use super::bit_packer::BitPacker;
 use crate::columns::addresses::{COMPACT_SPACE, FLAGS_BYTES};
@@ -24,7 +25,10 @@ const UNSORTED_MAX: usize = 1 << 22;
 const BUFFER_BYTES: usize = 64 << 10;
 
 /// Writes a column of the addresses that each call of `addresses` yields.
-pub(crate) fn write<I: Iterator<Item = u128>>(addresses: impl Fn() -> I, to: &mut impl Write) -> io::Result<()> {
+pub(crate) fn write<I: Iterator<Item = u128>>(
+    addresses: impl Fn() -> I,
+    to: &mut impl Write,
+) -> io::Result<()> {
     let distinct = DistinctAddresses::of(addresses());
     let rows = distinct.rows;
     let ranges = CodedRanges::cover(&distinct);
@@ -47,7 +51,8 @@ pub(crate) fn write<I: Iterator<Item = u128>>(addresses: impl Fn() -> I, to: &mu
     to.write_all(&buffer)?;
 
     let footer = ranges.footer(rows, bits);
-    let footer_bytes = u32::try_from(footer.len()).map_err(|_| io::Error::new(io::ErrorKind::InvalidInput, "too many addresses"))?;
+    let footer_bytes = u32::try_from(footer.len())
+        .map_err(|_| io::Error::new(io::ErrorKind::InvalidInput, "too many addresses"))?;
     to.write_all(&footer)?;
     to.write_all(&footer_bytes.to_le_bytes())
 }
@@ -64,7 +69,10 @@ struct SortedSet<T> {
 
 impl<T: Ord> SortedSet<T> {
     fn new() -> Self {
-        SortedSet { values: Vec::new(), length_max: UNSORTED_MAX }
+        SortedSet {
+            values: Vec::new(),
+            length_max: UNSORTED_MAX,
+        }
     }
 
     fn insert(&mut self, value: T) {
@@ -81,7 +89,8 @@ impl<T: Ord> SortedSet<T> {
     }
 }
 
-/// The addresses of a column. Those of IPv4 are kept apart, because they take a quarter of the memory.
+/// The addresses of a column. Those of IPv4 are kept apart, because they take a quarter of the
+/// memory.
 struct DistinctAddresses {
     ipv4: Vec<u32>,
     others: Vec<u128>,
@@ -103,16 +112,30 @@ impl DistinctAddresses {
         }
         ipv4.sort();
         others.sort();
-        DistinctAddresses { ipv4: ipv4.values, others: others.values, rows }
+        DistinctAddresses {
+            ipv4: ipv4.values,
+            others: others.values,
+            rows,
+        }
     }
 
     fn ascending(&self) -> impl Iterator<Item = u128> {
-        let (below, above) = self.others.split_at(self.others.partition_point(|address| *address < FIRST_IPV4));
-        let ipv4 = self.ipv4.iter().map(|short| FIRST_IPV4 + u128::from(*short));
-        below.iter().copied().chain(ipv4).chain(above.iter().copied())
+        let (below, above) = self
+            .others
+            .split_at(self.others.partition_point(|address| *address < FIRST_IPV4));
+        let ipv4 = self
+            .ipv4
+            .iter()
+            .map(|short| FIRST_IPV4 + u128::from(*short));
+        below
+            .iter()
+            .copied()
+            .chain(ipv4)
+            .chain(above.iter().copied())
     }
 
-    /// Returns the bit length of the largest gaps that should get codes, although they have no address of the column.
+    /// Returns the bit length of the largest gaps that should get codes, although they have no
+    /// address of the column.
     fn best_gap_bits(&self) -> u32 {
         // For each bit length: the number of gaps, and their sum.
         let mut gaps = [(0_u128, 0_u128); u128::BITS as usize + 1];
@@ -132,7 +155,10 @@ impl DistinctAddresses {
             if codes > CODES_MAX {
                 break;
             }
-            best = best.min((u128::from(self.rows) * u128::from(bit_length(codes)) + ranges * RANGE_BITS, gap_bits));
+            best = best.min((
+                u128::from(self.rows) * u128::from(bit_length(codes)) + ranges * RANGE_BITS,
+                gap_bits,
+            ));
         }
         best.1
     }
@@ -149,10 +175,18 @@ impl CodedRanges {
     fn cover(addresses: &DistinctAddresses) -> Self {
         if addresses.rows == 0 {
             // tantivy looks up the code of the least address, which is 0 in an empty column.
-            return CodedRanges { starts: vec![0], first_codes: vec![1], last_code: 1 };
+            return CodedRanges {
+                starts: vec![0],
+                first_codes: vec![1],
+                last_code: 1,
+            };
         }
         let gap_bits = addresses.best_gap_bits();
-        let mut ranges = CodedRanges { starts: Vec::new(), first_codes: Vec::new(), last_code: 0 };
+        let mut ranges = CodedRanges {
+            starts: Vec::new(),
+            first_codes: Vec::new(),
+            last_code: 0,
+        };
         let mut before = None;
         for address in addresses.ascending() {
             let step = before.replace(address).map(|before| address - before);
@@ -167,19 +201,29 @@ impl CodedRanges {
         ranges
     }
 
-    /// Fails for an address that the ranges were not made for, which only a source that changes between two reads can yield.
+    /// Fails for an address that the ranges were not made for, which only a source that changes
+    /// between two reads can yield.
     #[inline]
     fn code_of(&self, address: u128) -> io::Result<u32> {
-        let range = self.starts.partition_point(|start| *start <= address).checked_sub(1);
-        let code = range.and_then(|at| self.first_codes[at].checked_add(u32::try_from(address - self.starts[at]).ok()?));
-        code.filter(|code| *code <= self.last_code).ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "an address has no code"))
+        let range = self
+            .starts
+            .partition_point(|start| *start <= address)
+            .checked_sub(1);
+        let code = range.and_then(|at| {
+            self.first_codes[at].checked_add(u32::try_from(address - self.starts[at]).ok()?)
+        });
+        code.filter(|code| *code <= self.last_code)
+            .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "an address has no code"))
     }
 
     fn footer(&self, rows: u64, bits: u8) -> Vec<u8> {
         let mut encoded = Vec::new();
         let mut highest = 0;
         for (at, start) in self.starts.iter().enumerate() {
-            let last_code = self.first_codes.get(at + 1).map_or(self.last_code, |next| next - 1);
+            let last_code = self
+                .first_codes
+                .get(at + 1)
+                .map_or(self.last_code, |next| next - 1);
             let width = u128::from(last_code - self.first_codes[at]);
             put_wide_number(&mut encoded, start - highest);
             put_wide_number(&mut encoded, width);
@@ -187,7 +231,11 @@ impl CodedRanges {
         }
 
         let mut footer = vec![0; FLAGS_BYTES];
-        for number in [self.starts.first().copied().unwrap_or(0), highest, rows.into()] {
+        for number in [
+            self.starts.first().copied().unwrap_or(0),
+            highest,
+            rows.into(),
+        ] {
             put_wide_number(&mut footer, number);
         }
         footer.push(bits);
@@ -202,20 +250,36 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
     use tandem_common::hash::mix64;
-    use tantivy::columnar::column_values::{open_u128_as_compact_u64, open_u128_mapped, serialize_column_values_u128};
+    use tantivy::columnar::column_values::{
+        open_u128_as_compact_u64, open_u128_mapped, serialize_column_values_u128,
+    };
     use tantivy::directory::OwnedBytes;
 
-    /// Checks that tantivy reads the addresses back. Returns the size of the column, and the size when tantivy writes it.
+    /// Checks that tantivy reads the addresses back. Returns the size of the column, and the size
+    /// when tantivy writes it.
     fn sizes(addresses: &[u128]) -> (usize, usize) {
         let mut ours = Vec::new();
         write(|| addresses.iter().copied(), &mut ours).unwrap();
         let column = open_u128_mapped::<u128>(OwnedBytes::new(ours.clone())).unwrap();
         assert!(column.iter().eq(addresses.iter().copied()));
         if let Some(middle) = addresses.get(addresses.len() / 2) {
-            assert_eq!((Some(&column.min_value()), Some(&column.max_value())), (addresses.iter().min(), addresses.iter().max()));
+            assert_eq!(
+                (Some(&column.min_value()), Some(&column.max_value())),
+                (addresses.iter().min(), addresses.iter().max())
+            );
             let mut rows = Vec::new();
-            column.get_row_ids_for_value_range(*middle..=u128::MAX, 0..column.num_vals(), &mut rows);
-            assert_eq!(rows.len(), addresses.iter().filter(|address| *address >= middle).count());
+            column.get_row_ids_for_value_range(
+                *middle..=u128::MAX,
+                0..column.num_vals(),
+                &mut rows,
+            );
+            assert_eq!(
+                rows.len(),
+                addresses
+                    .iter()
+                    .filter(|address| *address >= middle)
+                    .count()
+            );
         }
 
         let mut theirs = Vec::new();
@@ -241,13 +305,27 @@ mod tests {
     #[test]
     fn the_ends_of_both_address_spaces_have_codes() {
         let last_ipv4 = FIRST_IPV4 + u128::from(u32::MAX);
-        let evenly: Vec<u128> = (0..=u128::from(u16::MAX)).map(|step| FIRST_IPV4 + step * 0x1_0001).collect();
-        for addresses in [&[][..], &[0], &[u128::MAX], &[0, u128::MAX], &[FIRST_IPV4 - 1, FIRST_IPV4, last_ipv4, last_ipv4 + 1], &evenly] {
+        let evenly: Vec<u128> = (0..=u128::from(u16::MAX))
+            .map(|step| FIRST_IPV4 + step * 0x1_0001)
+            .collect();
+        for addresses in [
+            &[][..],
+            &[0],
+            &[u128::MAX],
+            &[0, u128::MAX],
+            &[FIRST_IPV4 - 1, FIRST_IPV4, last_ipv4, last_ipv4 + 1],
+            &evenly,
+        ] {
             let mut bytes = Vec::new();
             write(|| addresses.iter().copied(), &mut bytes).unwrap();
             let codes = open_u128_as_compact_u64(OwnedBytes::new(bytes.clone())).unwrap();
             assert!(codes.min_value() <= codes.max_value());
-            assert!(open_u128_mapped::<u128>(OwnedBytes::new(bytes)).unwrap().iter().eq(addresses.iter().copied()));
+            assert!(
+                open_u128_mapped::<u128>(OwnedBytes::new(bytes))
+                    .unwrap()
+                    .iter()
+                    .eq(addresses.iter().copied())
+            );
         }
     }
 
@@ -262,7 +340,10 @@ mod tests {
         ];
         for (number, shape) in shapes.into_iter().enumerate() {
             let (ours, theirs) = sizes(&(0..20_000).map(shape).collect::<Vec<_>>());
-            assert!(ours * 100 <= theirs * 105, "shape {number}: {ours} bytes against {theirs}");
+            assert!(
+                ours * 100 <= theirs * 105,
+                "shape {number}: {ours} bytes against {theirs}"
+            );
         }
     }
 }

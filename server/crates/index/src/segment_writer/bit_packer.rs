@@ -10,7 +10,11 @@ pub(super) struct BitPacker<'a> {
 
 impl<'a> BitPacker<'a> {
     pub(super) fn new(bytes: &'a mut Vec<u8>) -> Self {
-        BitPacker { bytes, rest: 0, rest_bits: 0 }
+        BitPacker {
+            bytes,
+            rest: 0,
+            rest_bits: 0,
+        }
     }
 
     #[inline]

@@ -1,7 +1,8 @@
 //! Writes the file that holds the doc values of a segment.
 //!
-//! It has the columns in the order of their names, a table of their ranges, and a footer. A column has a dictionary if it holds strings, an
-//! index of its documents, its values, and the lengths of the parts before those.
+//! It has the columns in the order of their names, a table of their ranges, and a footer. A column
+//! has a dictionary if it holds strings, an index of its documents, its values, and the lengths of
+//! the parts before those.
 
 use std::io::{self, Write};
 use tantivy::DocId;
@@ -16,7 +17,8 @@ pub(crate) const CODECS: [CodecType; 2] = [CodecType::Bitpacked, CodecType::Bloc
 /// The version of the format, and its magic number.
 const FOOTER: [u8; 8] = [2, 0, 0, 0, 2, 113, 119, 66];
 
-/// Returns the type of a field's column, if it has one. tantivy ends a name at a NUL, and so leaves such a column out.
+/// Returns the type of a field's column, if it has one. tantivy ends a name at a NUL, and so leaves
+/// such a column out.
 pub(crate) fn type_of(entry: &FieldEntry) -> Option<ColumnType> {
     let column_type = match entry.field_type().value_type() {
         Type::I64 => ColumnType::I64,
@@ -40,7 +42,11 @@ pub(crate) struct ColumnFile<W> {
 
 impl<W: Write> ColumnFile<W> {
     pub(crate) fn new(to: W) -> Self {
-        ColumnFile { to, written: 0, ends: Vec::new() }
+        ColumnFile {
+            to,
+            written: 0,
+            ends: Vec::new(),
+        }
     }
 
     /// Returns the number of bytes so far.
@@ -50,7 +56,10 @@ impl<W: Write> ColumnFile<W> {
 
     /// Names the bytes since the last column. Names must ascend.
     pub(crate) fn end_column(&mut self, name: &str, column_type: ColumnType) {
-        self.ends.push(([name.as_bytes(), &[0, column_type.to_code()]].concat(), self.written));
+        self.ends.push((
+            [name.as_bytes(), &[0, column_type.to_code()]].concat(),
+            self.written,
+        ));
     }
 
     pub(crate) fn finish(mut self, max_doc: DocId) -> io::Result<()> {

@@ -1,13 +1,17 @@
-//! Writes the doc values of a segment from lists of values. Most of their parts are encoded by tantivy.
+//! Writes the doc values of a segment from lists of values. Most of their parts are encoded by
+//! tantivy.
 //!
-//! tantivy's own writer finds a column by its name for every value, and keeps a second dictionary of the strings that are also terms.
+//! tantivy's own writer finds a column by its name for every value, and keeps a second dictionary
+//! of the strings that are also terms.
 
 use super::addresses;
 use super::column_file::{CODECS, ColumnFile, type_of};
 use std::io::{self, Write};
 use tantivy::DocId;
 use tantivy::columnar::ColumnType;
-use tantivy::columnar::column_index::{SerializableColumnIndex, SerializableOptionalIndex, serialize_column_index};
+use tantivy::columnar::column_index::{
+    SerializableColumnIndex, SerializableOptionalIndex, serialize_column_index,
+};
 use tantivy::columnar::column_values::{CodecType, serialize_u64_based_column_values};
 use tantivy::schema::{FieldEntry, Type};
 use tantivy_sstable::{SSTable as _, VoidSSTable};
@@ -21,25 +25,46 @@ pub(super) struct Columns<'s> {
     encoded: Vec<(&'s str, ColumnType, Vec<u8>)>,
 }
 
-/// In all methods, `docs` has the document of each value, in ascending order. A field without doc values is passed over.
+/// In all methods, `docs` has the document of each value, in ascending order. A field without doc
+/// values is passed over.
 impl<'s> Columns<'s> {
     pub(super) fn new(max_doc: DocId) -> Self {
-        Columns { max_doc, encoded: Vec::new() }
+        Columns {
+            max_doc,
+            encoded: Vec::new(),
+        }
     }
 
-    fn add(&mut self, entry: &'s FieldEntry, encode: impl FnOnce(DocId) -> io::Result<Vec<u8>>) -> io::Result<()> {
+    fn add(
+        &mut self,
+        entry: &'s FieldEntry,
+        encode: impl FnOnce(DocId) -> io::Result<Vec<u8>>,
+    ) -> io::Result<()> {
         if let Some(column_type) = type_of(entry) {
-            self.encoded.push((entry.name(), column_type, encode(self.max_doc)?));
+            self.encoded
+                .push((entry.name(), column_type, encode(self.max_doc)?));
         }
         Ok(())
     }
 
     /// Adds a column of numbers, which are mapped to `u64` in their order.
-    pub(super) fn add_numbers(&mut self, entry: &'s FieldEntry, docs: &[DocId], numbers: &[u64]) -> io::Result<()> {
-        self.add(entry, |max_doc| with_numbers(Vec::new(), docs, numbers, max_doc))
+    pub(super) fn add_numbers(
+        &mut self,
+        entry: &'s FieldEntry,
+        docs: &[DocId],
+        numbers: &[u64],
+    ) -> io::Result<()> {
+        self.add(entry, |max_doc| {
+            with_numbers(Vec::new(), docs, numbers, max_doc)
+        })
     }
 
-    pub(super) fn add_addresses(&mut self, entry: &'s FieldEntry, docs: &[DocId], addresses: &[u128]) -> io::Result<()> {
+    pub(super) fn add_addresses(
+        &mut self,
+        entry: &'s FieldEntry,
+        docs: &[DocId],
+        addresses: &[u128],
+    ) -> io::Result<()> {
         self.add(entry, |max_doc| {
             let mut bytes = Vec::new();
             let index_bytes = put_index(&mut bytes, docs, max_doc)?;
@@ -91,7 +116,12 @@ impl<'s> Columns<'s> {
 }
 
 /// Appends a column of numbers to `bytes`.
-fn with_numbers(mut bytes: Vec<u8>, docs: &[DocId], numbers: &[u64], max_doc: DocId) -> io::Result<Vec<u8>> {
+fn with_numbers(
+    mut bytes: Vec<u8>,
+    docs: &[DocId],
+    numbers: &[u64],
+    max_doc: DocId,
+) -> io::Result<Vec<u8>> {
     let index_bytes = put_index(&mut bytes, docs, max_doc)?;
     serialize_u64_based_column_values::<u64>(&numbers, &CODECS, &mut bytes)?;
     bytes.extend(index_bytes.to_le_bytes());
@@ -102,9 +132,14 @@ fn with_numbers(mut bytes: Vec<u8>, docs: &[DocId], numbers: &[u64], max_doc: Do
 fn put_index(bytes: &mut Vec<u8>, docs: &[DocId], max_doc: DocId) -> io::Result<u32> {
     if docs.is_sorted_by(|one, next| one < next) {
         let is_full = docs.len() == max_doc as usize;
-        return if is_full { serialize_column_index(SerializableColumnIndex::Full, bytes) } else { put_docs(bytes, docs, max_doc) };
+        return if is_full {
+            serialize_column_index(SerializableColumnIndex::Full, bytes)
+        } else {
+            put_docs(bytes, docs, max_doc)
+        };
     }
-    // tantivy does not export this kind of index. It is that of the documents with values, and where the values of each begin and end.
+    // tantivy does not export this kind of index. It is that of the documents with values, and
+    // where the values of each begin and end.
     let mut with_values = Vec::new();
     let mut offsets = vec![0];
     let mut end = 0;
@@ -116,13 +151,21 @@ fn put_index(bytes: &mut Vec<u8>, docs: &[DocId], max_doc: DocId) -> io::Result<
     let start = bytes.len();
     let docs_bytes = put_docs(bytes, &with_values, max_doc)? - 1;
     bytes[start] = MULTI_VALUED;
-    serialize_u64_based_column_values::<u64>(&offsets.as_slice(), &[CodecType::Bitpacked, CodecType::Linear], &mut *bytes)?;
+    serialize_u64_based_column_values::<u64>(
+        &offsets.as_slice(),
+        &[CodecType::Bitpacked, CodecType::Linear],
+        &mut *bytes,
+    )?;
     bytes.extend(docs_bytes.to_le_bytes());
     Ok((bytes.len() - start) as u32)
 }
 
-/// Appends an index in which a document has one value or none: a code, and the set of documents. Returns its length.
+/// Appends an index in which a document has one value or none: a code, and the set of documents.
+/// Returns its length.
 fn put_docs(bytes: &mut Vec<u8>, docs: &[DocId], max_doc: DocId) -> io::Result<u32> {
-    let index = SerializableOptionalIndex { non_null_row_ids: Box::new(docs), num_rows: max_doc };
+    let index = SerializableOptionalIndex {
+        non_null_row_ids: Box::new(docs),
+        num_rows: max_doc,
+    };
     serialize_column_index(SerializableColumnIndex::Optional(index), bytes)
 }

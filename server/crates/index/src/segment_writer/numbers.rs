@@ -1,6 +1,7 @@
 //! The values of a field of numbers or addresses in the open segment.
 //!
-//! They are only appended to a list. That list is the column, and sorting it once gives the postings, so no value is looked up.
+//! They are only appended to a list. That list is the column, and sorting it once gives the
+//! postings, so no value is looked up.
 
 use super::columns::Columns;
 use super::postings::{Groups, InvertedField, InvertedFiles, Occurrence};
@@ -41,11 +42,23 @@ impl<T: Copy + Ord> Numbers<T> {
     }
 
     fn occurrences(&self) -> impl Iterator<Item = (T, Occurrence)> + Clone {
-        self.values.iter().zip(&self.docs).map(|(value, doc)| (*value, Occurrence { doc: *doc, position: 0 }))
+        self.values.iter().zip(&self.docs).map(|(value, doc)| {
+            (
+                *value,
+                Occurrence {
+                    doc: *doc,
+                    position: 0,
+                },
+            )
+        })
     }
 
     /// Writes the postings by comparing the values. `term` must keep their order.
-    fn write_compared<const LENGTH: usize>(&self, to: &mut InvertedField<'_>, term: impl Fn(T) -> [u8; LENGTH]) -> io::Result<()> {
+    fn write_compared<const LENGTH: usize>(
+        &self,
+        to: &mut InvertedField<'_>,
+        term: impl Fn(T) -> [u8; LENGTH],
+    ) -> io::Result<()> {
         let mut sorted: Vec<(T, Occurrence)> = self.occurrences().collect();
         sorted.sort_by_key(|(value, _)| *value);
         let mut occurrences = Vec::new();
@@ -58,11 +71,18 @@ impl<T: Copy + Ord> Numbers<T> {
     }
 
     /// Begins the postings of the field, if it has any.
-    fn begin<'f>(&self, field: Field, entry: &FieldEntry, files: &'f mut InvertedFiles) -> tantivy::Result<Option<InvertedField<'f>>> {
+    fn begin<'f>(
+        &self,
+        field: Field,
+        entry: &FieldEntry,
+        files: &'f mut InvertedFiles,
+    ) -> tantivy::Result<Option<InvertedField<'f>>> {
         if !entry.is_indexed() || self.values.is_empty() {
             return Ok(None);
         }
-        files.field(field, IndexRecordOption::Basic, self.values.len() as u64).map(Some)
+        files
+            .field(field, IndexRecordOption::Basic, self.values.len() as u64)
+            .map(Some)
     }
 }
 
@@ -76,12 +96,24 @@ impl Numbers<u64> {
     ) -> tantivy::Result<()> {
         self.list_docs();
         columns.add_numbers(entry, &self.docs, &self.values)?;
-        let Some(mut to) = self.begin(field, entry, files)? else { return Ok(()) };
-        let (least, most) = self.values.iter().fold((u64::MAX, 0), |(least, most), value| (least.min(*value), u64::max(most, *value)));
+        let Some(mut to) = self.begin(field, entry, files)? else {
+            return Ok(());
+        };
+        let (least, most) = self
+            .values
+            .iter()
+            .fold((u64::MAX, 0), |(least, most), value| {
+                (least.min(*value), u64::max(most, *value))
+            });
         if most - least < (self.values.len() as u64 * COUNTED_RANGE_FACTOR).min(u32::MAX.into()) {
-            let keyed = self.occurrences().map(|(value, occurrence)| ((value - least) as u32, occurrence));
+            let keyed = self
+                .occurrences()
+                .map(|(value, occurrence)| ((value - least) as u32, occurrence));
             let groups = Groups::of(keyed, (most - least) as usize + 1);
-            for (value, occurrences) in (least..=most).zip(groups.iter()).filter(|(_, occurrences)| !occurrences.is_empty()) {
+            for (value, occurrences) in (least..=most)
+                .zip(groups.iter())
+                .filter(|(_, occurrences)| !occurrences.is_empty())
+            {
                 to.add(&value.to_be_bytes(), occurrences)?;
             }
         } else {
@@ -101,7 +133,9 @@ impl Numbers<u128> {
     ) -> tantivy::Result<()> {
         self.list_docs();
         columns.add_addresses(entry, &self.docs, &self.values)?;
-        let Some(mut to) = self.begin(field, entry, files)? else { return Ok(()) };
+        let Some(mut to) = self.begin(field, entry, files)? else {
+            return Ok(());
+        };
         self.write_compared(&mut to, u128::to_be_bytes)?;
         Ok(to.close()?)
     }

@@ -47,14 +47,21 @@ impl InvertedFiles {
     }
 
     /// Begins a field whose terms occur `tokens` times in all.
-    pub(crate) fn field(&mut self, field: Field, record: IndexRecordOption, tokens: u64) -> tantivy::Result<InvertedField<'_>> {
+    pub(crate) fn field(
+        &mut self,
+        field: Field,
+        record: IndexRecordOption,
+        tokens: u64,
+    ) -> tantivy::Result<InvertedField<'_>> {
         let norms = self.norms.get_field(field)?;
         let postings_file: &mut dyn Write = self.postings.for_field(field);
         let positions_file: &mut dyn Write = self.positions.for_field(field);
         postings_file.write_all(&tokens.to_le_bytes())?;
         Ok(InvertedField {
             record,
-            average_length: norms.as_ref().map_or(0.0, |norms| tokens as f32 / norms.num_docs() as f32),
+            average_length: norms
+                .as_ref()
+                .map_or(0.0, |norms| tokens as f32 / norms.num_docs() as f32),
             norms,
             dictionary: TermDictionary::new(self.terms.for_field(field)),
             postings: Vec::new(),
@@ -63,7 +70,9 @@ impl InvertedFiles {
             for_rare_terms: PostingsSerializer::new(0.0, record, None),
             for_frequent_term: None,
             documents: 0,
-            positions: record.has_positions().then(|| PositionSerializer::new(positions_file)),
+            positions: record
+                .has_positions()
+                .then(|| PositionSerializer::new(positions_file)),
             deltas: Vec::new(),
         })
     }
@@ -85,8 +94,8 @@ pub(crate) struct InvertedField<'a> {
     postings: Vec<u8>,
     postings_written: usize,
     postings_file: &'a mut dyn Write,
-    /// Serves the terms that fill no block. It has no norms, from which it would compute a table of scores for each term. A serializer that
-    /// has written a block cannot be used again.
+    /// Serves the terms that fill no block. It has no norms, from which it would compute a table of
+    /// scores for each term. A serializer that has written a block cannot be used again.
     for_rare_terms: PostingsSerializer,
     for_frequent_term: Option<PostingsSerializer>,
     /// How many documents the current term has so far.
@@ -107,13 +116,21 @@ impl InvertedField<'_> {
                 self.deltas.extend(batch.iter().map(|next| {
                     let before = std::mem::replace(&mut last, *next);
                     // Positions may decrease in a token graph.
-                    next.position.wrapping_sub(if before.doc == next.doc { before.position } else { 0 })
+                    next.position.wrapping_sub(if before.doc == next.doc {
+                        before.position
+                    } else {
+                        0
+                    })
                 }));
                 positions.write_positions_delta(&self.deltas);
             }
             self.add_documents(by_doc.map(|in_doc| (in_doc[0].doc, in_doc.len() as u32)));
         } else {
-            let frequency = |in_doc: &[Occurrence]| in_doc.iter().fold(0_u32, |sum, next| sum.saturating_add(next.position));
+            let frequency = |in_doc: &[Occurrence]| {
+                in_doc
+                    .iter()
+                    .fold(0_u32, |sum, next| sum.saturating_add(next.position))
+            };
             self.add_documents(by_doc.map(|in_doc| (in_doc[0].doc, frequency(in_doc))));
         }
         self.end_term(term)
@@ -125,23 +142,33 @@ impl InvertedField<'_> {
         let serializer = if documents_max < BLOCK_DOCS {
             &mut self.for_rare_terms
         } else {
-            self.for_frequent_term.insert(PostingsSerializer::new(self.average_length, self.record, self.norms.clone()))
+            self.for_frequent_term.insert(PostingsSerializer::new(
+                self.average_length,
+                self.record,
+                self.norms.clone(),
+            ))
         };
-        // The count only scales the scores among which the serializer finds the best of each block. It must not exceed the segment's.
+        // The count only scales the scores among which the serializer finds the best of each block.
+        // It must not exceed the segment's.
         serializer.new_term(1, self.record.has_freq());
     }
 
-    /// Adds ascending documents to the current term, each with its frequency. That is ignored in a field without frequencies.
+    /// Adds ascending documents to the current term, each with its frequency. That is ignored in a
+    /// field without frequencies.
     #[inline]
     pub(crate) fn add_documents(&mut self, documents: impl Iterator<Item = (DocId, u32)>) {
-        let serializer = self.for_frequent_term.as_mut().unwrap_or(&mut self.for_rare_terms);
+        let serializer = self
+            .for_frequent_term
+            .as_mut()
+            .unwrap_or(&mut self.for_rare_terms);
         for (doc, frequency) in documents {
             serializer.write_doc(doc, frequency);
             self.documents += 1;
         }
     }
 
-    /// Adds positions to the current term, each as the distance from the one before it in its document.
+    /// Adds positions to the current term, each as the distance from the one before it in its
+    /// document.
     pub(crate) fn add_position_deltas(&mut self, deltas: &[u32]) {
         if let Some(positions) = &mut self.positions {
             positions.write_positions_delta(deltas);
@@ -154,11 +181,23 @@ impl InvertedField<'_> {
         if doc_freq > 0 {
             let postings_start = self.postings_end();
             let positions_start = self.positions_end();
-            self.for_frequent_term.as_mut().unwrap_or(&mut self.for_rare_terms).close_term(doc_freq, &mut self.postings)?;
-            self.positions.as_mut().map_or(Ok(()), PositionSerializer::close_term)?;
+            self.for_frequent_term
+                .as_mut()
+                .unwrap_or(&mut self.for_rare_terms)
+                .close_term(doc_freq, &mut self.postings)?;
+            self.positions
+                .as_mut()
+                .map_or(Ok(()), PositionSerializer::close_term)?;
             let postings_range = postings_start..self.postings_end();
             let positions_range = positions_start..self.positions_end();
-            self.dictionary.add(term, TermInfo { doc_freq, postings_range, positions_range })?;
+            self.dictionary.add(
+                term,
+                TermInfo {
+                    doc_freq,
+                    postings_range,
+                    positions_range,
+                },
+            )?;
         }
         self.for_frequent_term = None;
 
@@ -175,7 +214,9 @@ impl InvertedField<'_> {
     }
 
     fn positions_end(&self) -> usize {
-        self.positions.as_ref().map_or(0, |positions| positions.written_bytes() as usize)
+        self.positions
+            .as_ref()
+            .map_or(0, |positions| positions.written_bytes() as usize)
     }
 
     pub(crate) fn close(self) -> io::Result<()> {
@@ -212,6 +253,8 @@ impl Groups {
     /// Returns the group of each key in turn, also the empty ones.
     pub(super) fn iter(&self) -> impl Iterator<Item = &[Occurrence]> {
         let mut begin = 0;
-        self.ends.iter().map(move |end| &self.occurrences[std::mem::replace(&mut begin, *end) as usize..*end as usize])
+        self.ends.iter().map(move |end| {
+            &self.occurrences[std::mem::replace(&mut begin, *end) as usize..*end as usize]
+        })
     }
 }

@@ -1,7 +1,8 @@
-//! Writes the term dictionary of a field: a [`Transducer`] from terms to ordinals, and the locations of their postings.
+//! Writes the term dictionary of a field: a [`Transducer`] from terms to ordinals, and the
+//! locations of their postings.
 //!
-//! The locations are stored in blocks. The header of a block has its first term in full. Its other terms are bit-packed, with offsets from
-//! those of the first.
+//! The locations are stored in blocks. The header of a block has its first term in full. Its other
+//! terms are bit-packed, with offsets from those of the first.
 
 use super::bit_packer::BitPacker;
 use super::transducer::Transducer;
@@ -25,7 +26,14 @@ pub(super) struct TermDictionary<'f> {
 
 impl<'f> TermDictionary<'f> {
     pub(super) fn new(file: &'f mut dyn Write) -> Self {
-        TermDictionary { file, transducer: Transducer::new(), terms: 0, block: Vec::new(), headers: Vec::new(), packed: Vec::new() }
+        TermDictionary {
+            file,
+            transducer: Transducer::new(),
+            terms: 0,
+            block: Vec::new(),
+            headers: Vec::new(),
+            packed: Vec::new(),
+        }
     }
 
     /// Adds the next term in order. Its postings and positions must follow those of the one before.
@@ -40,20 +48,30 @@ impl<'f> TermDictionary<'f> {
     }
 
     fn end_block(&mut self) {
-        let (Some((first, others)), Some(last)) = (self.block.split_first(), self.block.last()) else { return };
+        let (Some((first, others)), Some(last)) = (self.block.split_first(), self.block.last())
+        else {
+            return;
+        };
         let postings = first.postings_range.start;
         let positions = first.positions_range.start;
         let postings_bytes = last.postings_range.end - postings;
         let positions_bytes = last.positions_range.end - positions;
-        let documents_max = others.iter().map(|info| info.doc_freq as usize).max().unwrap_or(0);
-        let [documents_bits, postings_bits, positions_bits] = [documents_max, postings_bytes, positions_bytes].map(bits_of);
-        self.headers.extend((self.packed.len() as u64).to_le_bytes());
+        let documents_max = others
+            .iter()
+            .map(|info| info.doc_freq as usize)
+            .max()
+            .unwrap_or(0);
+        let [documents_bits, postings_bits, positions_bits] =
+            [documents_max, postings_bytes, positions_bytes].map(bits_of);
+        self.headers
+            .extend((self.packed.len() as u64).to_le_bytes());
         self.headers.extend(first.doc_freq.to_le_bytes());
         for range in [&first.postings_range, &first.positions_range] {
             self.headers.extend((range.start as u64).to_le_bytes());
             self.headers.extend((range.len() as u32).to_le_bytes());
         }
-        self.headers.extend([documents_bits, postings_bits, positions_bits]);
+        self.headers
+            .extend([documents_bits, postings_bits, positions_bits]);
         let mut packer = BitPacker::new(&mut self.packed);
         for info in others {
             packer.put(info.postings_range.start - postings, postings_bits);
@@ -71,9 +89,18 @@ impl<'f> TermDictionary<'f> {
         self.transducer.finish(self.file)?;
         let counts = [self.headers.len() as u64, self.terms].map(u64::to_le_bytes);
         let parts = [counts.as_flattened(), &self.headers, &self.packed];
-        parts.iter().try_for_each(|part| self.file.write_all(part))?;
-        self.file.write_all(&parts.iter().map(|part| part.len() as u64).sum::<u64>().to_le_bytes())?;
-        self.file.write_all(FOOTER.map(u32::to_le_bytes).as_flattened())
+        parts
+            .iter()
+            .try_for_each(|part| self.file.write_all(part))?;
+        self.file.write_all(
+            &parts
+                .iter()
+                .map(|part| part.len() as u64)
+                .sum::<u64>()
+                .to_le_bytes(),
+        )?;
+        self.file
+            .write_all(FOOTER.map(u32::to_le_bytes).as_flattened())
     }
 }
 

@@ -45,20 +45,46 @@ pub(super) struct Words {
 
 impl Texts {
     pub(super) fn begin(index: &Index, name: &str, options: &TextOptions) -> tantivy::Result<Self> {
-        let analyzed = |purpose: Purpose, tokenizer: &str, known: &TokenizerManager| -> tantivy::Result<Analyzed> {
-            let missing = || TantivyError::SchemaError(format!("the field [{name}] needs the tokenizer [{tokenizer}], which is not there"));
-            let analyzer = if tokenizer == WHOLE { None } else { Some(known.get(tokenizer).ok_or_else(missing)?) };
-            Ok(Analyzed { terms: FieldTerms::new(purpose), analyzer })
+        let analyzed = |purpose: Purpose,
+                        tokenizer: &str,
+                        known: &TokenizerManager|
+         -> tantivy::Result<Analyzed> {
+            let missing = || {
+                TantivyError::SchemaError(format!(
+                    "the field [{name}] needs the tokenizer [{tokenizer}], which is not there"
+                ))
+            };
+            let analyzer = if tokenizer == WHOLE {
+                None
+            } else {
+                Some(known.get(tokenizer).ok_or_else(missing)?)
+            };
+            Ok(Analyzed {
+                terms: FieldTerms::new(purpose),
+                analyzer,
+            })
         };
-        let indexing = options.get_indexing_options().map(|indexing| (indexing.index_option(), indexing.tokenizer()));
+        let indexing = options
+            .get_indexing_options()
+            .map(|indexing| (indexing.index_option(), indexing.tokenizer()));
         let (searched, column) = match (indexing, options.get_fast_field_tokenizer_name()) {
-            (Some((IndexRecordOption::Basic, WHOLE)), Some(WHOLE)) => (Some((Purpose::Both, WHOLE)), None),
-            (indexing, column) => (indexing.map(|(record, tokenizer)| (Purpose::Postings(record), tokenizer)), column),
+            (Some((IndexRecordOption::Basic, WHOLE)), Some(WHOLE)) => {
+                (Some((Purpose::Both, WHOLE)), None)
+            }
+            (indexing, column) => (
+                indexing.map(|(record, tokenizer)| (Purpose::Postings(record), tokenizer)),
+                column,
+            ),
         };
         Ok(Texts {
-            searched: searched.map(|(purpose, tokenizer)| analyzed(purpose, tokenizer, index.tokenizers())).transpose()?,
-            column: column.map(|tokenizer| analyzed(Purpose::Column, tokenizer, index.fast_field_tokenizer())).transpose()?,
-            is_text: indexing.is_some_and(|(record, tokenizer)| record.has_freq() && tokenizer != WHOLE),
+            searched: searched
+                .map(|(purpose, tokenizer)| analyzed(purpose, tokenizer, index.tokenizers()))
+                .transpose()?,
+            column: column
+                .map(|tokenizer| analyzed(Purpose::Column, tokenizer, index.fast_field_tokenizer()))
+                .transpose()?,
+            is_text: indexing
+                .is_some_and(|(record, tokenizer)| record.has_freq() && tokenizer != WHOLE),
         })
     }
 
@@ -79,7 +105,11 @@ impl Texts {
 
     /// Returns the memory usage in bytes.
     pub(super) fn bytes(&self) -> usize {
-        self.searched.iter().chain(&self.column).map(|analyzed| analyzed.terms.bytes()).sum()
+        self.searched
+            .iter()
+            .chain(&self.column)
+            .map(|analyzed| analyzed.terms.bytes())
+            .sum()
     }
 
     /// Writes the postings and the column, as far as the field has them.
@@ -89,13 +119,18 @@ impl Texts {
         files: &mut InvertedFiles,
         columns: &mut Columns<'s>,
     ) -> tantivy::Result<()> {
-        self.searched.into_iter().chain(self.column).try_for_each(|analyzed| analyzed.terms.write(field, files, columns))
+        self.searched
+            .into_iter()
+            .chain(self.column)
+            .try_for_each(|analyzed| analyzed.terms.write(field, files, columns))
     }
 }
 
 impl Analyzed {
     fn add(&mut self, doc: DocId, values: &[(Field, IndexValue)]) -> Words {
-        if let (Some((_, IndexValue::PositionGap(gap))), Some(analyzer)) = (values.last(), &mut self.analyzer) {
+        if let (Some((_, IndexValue::PositionGap(gap))), Some(analyzer)) =
+            (values.last(), &mut self.analyzer)
+        {
             return add_joined(&mut self.terms, analyzer, doc, values, *gap);
         }
         let mut words = Words::default();
@@ -103,9 +138,9 @@ impl Analyzed {
             match value {
                 IndexValue::Text(text) => self.add_text(doc, text, &mut words),
                 IndexValue::Shared(text) => self.add_text(doc, text, &mut words),
-                IndexValue::Words(given) => {
-                    given.tokens.iter().for_each(|token| add_word(&mut self.terms, doc, token, token.position, &mut words))
-                }
+                IndexValue::Words(given) => given.tokens.iter().for_each(|token| {
+                    add_word(&mut self.terms, doc, token, token.position, &mut words)
+                }),
                 _ => continue,
             }
             words.end_value();
@@ -116,7 +151,9 @@ impl Analyzed {
     fn add_text(&mut self, doc: DocId, text: &str, words: &mut Words) {
         let Self { terms, analyzer } = self;
         match analyzer {
-            Some(analyzer) => analyzer.token_stream(text).process(&mut |token| add_word(terms, doc, token, token.position, words)),
+            Some(analyzer) => analyzer
+                .token_stream(text)
+                .process(&mut |token| add_word(terms, doc, token, token.position, words)),
             None if text.len() <= MAX_TOKEN_LEN => {
                 terms.add_whole(text.as_bytes(), doc, words.begin);
                 words.count += 1;
@@ -130,7 +167,10 @@ impl Analyzed {
 impl Words {
     /// The state after values that are one term each.
     pub(super) fn counted(values: usize) -> Self {
-        Words { count: values as u32, ..Words::default() }
+        Words {
+            count: values as u32,
+            ..Words::default()
+        }
     }
 
     fn end_value(&mut self) {
@@ -140,11 +180,19 @@ impl Words {
 }
 
 /// Adds several texts as one token stream, with `gap` positions after the last token of each.
-fn add_joined(terms: &mut FieldTerms, analyzer: &mut TextAnalyzer, doc: DocId, values: &[(Field, IndexValue)], gap: usize) -> Words {
+fn add_joined(
+    terms: &mut FieldTerms,
+    analyzer: &mut TextAnalyzer,
+    doc: DocId,
+    values: &[(Field, IndexValue)],
+    gap: usize,
+) -> Words {
     let mut words = Words::default();
     let mut next = 0_usize;
     for (_, value) in values {
-        let IndexValue::Text(text) = value else { continue };
+        let IndexValue::Text(text) = value else {
+            continue;
+        };
         let begin = next;
         analyzer.token_stream(text).process(&mut |token| {
             tandem_common::budget::tick();

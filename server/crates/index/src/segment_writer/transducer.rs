@@ -1,9 +1,11 @@
 //! Builds the finite state transducer of a term dictionary, which maps each term to its ordinal.
 //!
-//! The format is that of `tantivy-fst`. That builder takes any outputs, and allocates for every byte of a term. With ordinals, the output
-//! of a transition is final when it is made, and most nodes are *links*: not final, with one transition, and so without an output.
+//! The format is that of `tantivy-fst`. That builder takes any outputs, and allocates for every
+//! byte of a term. With ordinals, the output of a transition is final when it is made, and most
+//! nodes are *links*: not final, with one transition, and so without an output.
 //!
-//! A node is written after its targets, and is read backwards from its address, which is that of its last byte.
+//! A node is written after its targets, and is read backwards from its address, which is that of
+//! its last byte.
 
 use std::io::{self, Write};
 
@@ -13,7 +15,8 @@ const HEADER: [u64; 2] = [2, 0];
 /// The address of the final node without transitions, which is never written.
 const LEAF: u64 = 0;
 
-/// The first bits of a node's last byte: a link to the node just before it, any other link, and a final node.
+/// The first bits of a node's last byte: a link to the node just before it, any other link, and a
+/// final node.
 pub(crate) const NEAR_LINK: u8 = 0b1100_0000;
 const FAR_LINK: u8 = 0b1000_0000;
 const FINAL: u8 = 0b0100_0000;
@@ -25,7 +28,8 @@ const SHORT_COUNT_MAX: usize = 63;
 const UNINDEXED_MAX: usize = 32;
 
 /// The inputs that fit in the last byte of a link, in the order of their codes from 1 on.
-pub(crate) const CODED_INPUTS: &[u8; 63] = b"te/oasripcnw.hlm-du012g=:bf3y5&_4v9678k%?xCDASFIBEjPTzRNM+LOqHG";
+pub(crate) const CODED_INPUTS: &[u8; 63] =
+    b"te/oasripcnw.hlm-du012g=:bf3y5&_4v9678k%?xCDASFIBEjPTzRNM+LOqHG";
 
 /// The code of each input; 0 if it has none.
 static INPUT_CODES: [u8; 256] = {
@@ -38,14 +42,17 @@ static INPUT_CODES: [u8; 256] = {
     codes
 };
 
-/// The buckets of the cache through which equal nodes are shared. Each has the two nodes that were used last.
+/// The buckets of the cache through which equal nodes are shared. Each has the two nodes that were
+/// used last.
 const BUCKETS: usize = 10_000;
 
-/// The cache is emptied when it has collected this many transitions, because those of evicted nodes are not freed.
+/// The cache is emptied when it has collected this many transitions, because those of evicted nodes
+/// are not freed.
 const CACHED_TRANSITIONS_MAX: usize = 1 << 18;
 
-/// After this many new nodes at the end of a term, its further links bypass the cache. They lead to a new node, so they are not in it, and
-/// those of a random id would only evict others. An ending that does recur is shared this many bytes further each time.
+/// After this many new nodes at the end of a term, its further links bypass the cache. They lead to
+/// a new node, so they are not in it, and those of a random id would only evict others. An ending
+/// that does recur is shared this many bytes further each time.
 const NEW_NODES_CACHED: usize = 4;
 
 /// Finished nodes are handed to the file in pieces of this size.
@@ -72,9 +79,16 @@ struct OpenNode {
 #[derive(Clone, Copy)]
 enum Cached {
     Nothing,
-    Link { input: u8, target: u64 },
+    Link {
+        input: u8,
+        target: u64,
+    },
     // Its transitions are in `cached_transitions`.
-    Other { is_final: bool, count: u16, begin: u32 },
+    Other {
+        is_final: bool,
+        count: u16,
+        begin: u32,
+    },
 }
 
 /// Written nodes with their addresses.
@@ -82,7 +96,8 @@ type Bucket = [(Cached, u64); 2];
 
 const EMPTY_BUCKET: Bucket = [(Cached::Nothing, LEAF); 2];
 
-/// Up to this many used buckets are kept in a list. Clearing all buckets would cost more than writing a field of a tiny segment.
+/// Up to this many used buckets are kept in a list. Clearing all buckets would cost more than
+/// writing a field of a tiny segment.
 const LISTED_BUCKETS_MAX: usize = 128;
 
 #[derive(Default)]
@@ -94,12 +109,20 @@ struct NodeCache {
 
 impl NodeCache {
     fn bucket(&mut self, number: usize) -> &mut Bucket {
-        if number < self.table.len() { &mut self.table[number] } else { self.listed_bucket(number) }
+        if number < self.table.len() {
+            &mut self.table[number]
+        } else {
+            self.listed_bucket(number)
+        }
     }
 
     #[cold]
     fn listed_bucket(&mut self, number: usize) -> &mut Bucket {
-        let at = self.listed.iter().position(|(listed, _)| *listed == number).unwrap_or(self.listed.len());
+        let at = self
+            .listed
+            .iter()
+            .position(|(listed, _)| *listed == number)
+            .unwrap_or(self.listed.len());
         if at == LISTED_BUCKETS_MAX {
             self.table = vec![EMPTY_BUCKET; BUCKETS];
             for (listed, bucket) in self.listed.drain(..) {
@@ -145,7 +168,10 @@ pub(super) struct Transducer {
 impl Transducer {
     pub(super) fn new() -> Self {
         Transducer {
-            nodes: Nodes { bytes: HEADER.into_iter().flat_map(u64::to_le_bytes).collect(), start: 0 },
+            nodes: Nodes {
+                bytes: HEADER.into_iter().flat_map(u64::to_le_bytes).collect(),
+                start: 0,
+            },
             terms: 0,
             last_term: Vec::new(),
             open: vec![OpenNode::default()],
@@ -157,14 +183,31 @@ impl Transducer {
 
     /// Adds a term that is greater than all before it. Every call must get the same `file`.
     pub(super) fn add(&mut self, term: &[u8], file: &mut dyn Write) -> io::Result<()> {
-        let shared = self.last_term.iter().zip(term).take_while(|(one, other)| one == other).count();
-        assert!(self.terms == 0 || term.get(shared) > self.last_term.get(shared), "the terms of a dictionary must ascend");
+        let shared = self
+            .last_term
+            .iter()
+            .zip(term)
+            .take_while(|(one, other)| one == other)
+            .count();
+        assert!(
+            self.terms == 0 || term.get(shared) > self.last_term.get(shared),
+            "the terms of a dictionary must ascend"
+        );
         self.close_below(shared);
-        self.open.resize(term.len() + 1, OpenNode { first: self.terms, begin: self.transitions.len() as u32, is_final: false });
+        self.open.resize(
+            term.len() + 1,
+            OpenNode {
+                first: self.terms,
+                begin: self.transitions.len() as u32,
+                is_final: false,
+            },
+        );
         self.open[term.len()].is_final = true;
         self.last_term.truncate(shared);
         self.last_term.extend_from_slice(&term[shared..]);
-        self.terms = self.terms.checked_add(1).ok_or_else(|| io::Error::new(io::ErrorKind::InvalidInput, "a field has too many terms"))?;
+        self.terms = self.terms.checked_add(1).ok_or_else(|| {
+            io::Error::new(io::ErrorKind::InvalidInput, "a field has too many terms")
+        })?;
 
         if self.nodes.bytes.len() >= PIECE_BYTES {
             file.write_all(&self.nodes.bytes)?;
@@ -182,7 +225,11 @@ impl Transducer {
     pub(super) fn finish(mut self, file: &mut dyn Write) -> io::Result<()> {
         self.close_below(0);
         let root = self.close(self.open[0]);
-        self.nodes.bytes.extend([u64::from(self.terms), root].into_iter().flat_map(u64::to_le_bytes));
+        self.nodes.bytes.extend(
+            [u64::from(self.terms), root]
+                .into_iter()
+                .flat_map(u64::to_le_bytes),
+        );
         file.write_all(&self.nodes.bytes)
     }
 
@@ -197,7 +244,8 @@ impl Transducer {
             new_nodes += usize::from(self.nodes.end() > end);
 
             // An open node that has no transition yet, and is not final, becomes a link.
-            let is_link = |node: &OpenNode| !node.is_final && node.begin as usize == self.transitions.len();
+            let is_link =
+                |node: &OpenNode| !node.is_final && node.begin as usize == self.transitions.len();
             while new_nodes >= NEW_NODES_CACHED && at - 1 > depth && is_link(&self.open[at - 1]) {
                 at -= 1;
                 put_link(&mut self.nodes, self.last_term[at], target);
@@ -206,13 +254,22 @@ impl Transducer {
 
             let output = self.open[at].first - self.open[at - 1].first;
             at -= 1;
-            self.transitions.push(Transition { input: self.last_term[at], output, target });
+            self.transitions.push(Transition {
+                input: self.last_term[at],
+                output,
+                target,
+            });
         }
         self.open.truncate(depth + 1);
     }
 
     /// Returns the address of the deepest open node. Writes it unless an equal one is cached.
-    fn close(&mut self, OpenNode { begin, is_final, .. }: OpenNode) -> u64 {
+    fn close(
+        &mut self,
+        OpenNode {
+            begin, is_final, ..
+        }: OpenNode,
+    ) -> u64 {
         let transitions = &self.transitions[begin as usize..];
         if is_final && transitions.is_empty() {
             return LEAF;
@@ -225,7 +282,11 @@ impl Transducer {
         let is_equal = |(cached, _): &(Cached, u64)| match *cached {
             Cached::Nothing => false,
             Cached::Link { input, target } => link == Some((input, target)),
-            Cached::Other { is_final: was_final, count, begin } => {
+            Cached::Other {
+                is_final: was_final,
+                count,
+                begin,
+            } => {
                 (was_final, usize::from(count)) == (is_final, transitions.len())
                     && self.cached_transitions[begin as usize..].starts_with(transitions)
             }
@@ -241,7 +302,11 @@ impl Transducer {
             put_node(&mut self.nodes, is_final, transitions);
             let begin = self.cached_transitions.len() as u32;
             self.cached_transitions.extend_from_slice(transitions);
-            Cached::Other { is_final, count: transitions.len() as u16, begin }
+            Cached::Other {
+                is_final,
+                count: transitions.len() as u16,
+                begin,
+            }
         };
         let address = self.nodes.end() - 1;
         *bucket = [(cached, address), bucket[0]];
@@ -253,7 +318,12 @@ impl Transducer {
 fn bucket_of(is_final: bool, transitions: &[Transition]) -> usize {
     let mix = |hash: u64, number: u64| (hash ^ number).wrapping_mul(0x100_0000_01b3);
     let start = mix(mix(0xcbf2_9ce4_8422_2325, u64::from(is_final)), 0);
-    let hash = transitions.iter().fold(start, |hash, next| mix(mix(mix(hash, next.input.into()), next.output.into()), next.target));
+    let hash = transitions.iter().fold(start, |hash, next| {
+        mix(
+            mix(mix(hash, next.input.into()), next.output.into()),
+            next.target,
+        )
+    });
     hash as usize % BUCKETS
 }
 
@@ -293,23 +363,40 @@ fn put_node(nodes: &mut Nodes, is_final: bool, transitions: &[Transition]) {
     let start = nodes.end();
     let count = transitions.len();
     let bytes = &mut nodes.bytes;
-    let distances = || transitions.iter().rev().map(|transition| distance(start, transition.target));
+    let distances = || {
+        transitions
+            .iter()
+            .rev()
+            .map(|transition| distance(start, transition.target))
+    };
     let distance_width = distances().max().map_or(0, width_of);
     // Outputs ascend.
-    let output_width = transitions.last().map_or(0, |last| width_of(last.output.into()));
+    let output_width = transitions
+        .last()
+        .map_or(0, |last| width_of(last.output.into()));
     if is_final {
         put_narrow(bytes, 0, output_width);
     }
-    transitions.iter().rev().for_each(|transition| put_narrow(bytes, transition.output.into(), output_width));
+    transitions
+        .iter()
+        .rev()
+        .for_each(|transition| put_narrow(bytes, transition.output.into(), output_width));
     distances().for_each(|distance| put_narrow(bytes, distance, distance_width));
     bytes.extend(transitions.iter().rev().map(|transition| transition.input));
     if count > UNINDEXED_MAX {
         let mut table = [u8::MAX; 256];
-        transitions.iter().enumerate().for_each(|(at, transition)| table[usize::from(transition.input)] = at as u8);
+        transitions
+            .iter()
+            .enumerate()
+            .for_each(|(at, transition)| table[usize::from(transition.input)] = at as u8);
         bytes.extend_from_slice(&table);
     }
     bytes.push((distance_width << 4) | output_width);
-    let short_count = if count <= SHORT_COUNT_MAX { count as u8 } else { 0 };
+    let short_count = if count <= SHORT_COUNT_MAX {
+        count as u8
+    } else {
+        0
+    };
     if short_count == 0 {
         // 1 stands for 256, since a count of 1 is always short.
         bytes.push(u8::try_from(count).unwrap_or(1));

@@ -15,8 +15,14 @@ pub(super) struct Base<'g> {
 }
 
 impl<'g> Base<'g> {
-    /// Returns `None` if most nodes are deleted. A new graph is then as cheap as the repair, and better.
-    pub(super) fn new(graph: Graph<'g, u32>, entry: u32, first: u32, live: Vec<u32>) -> Option<Self> {
+    /// Returns `None` if most nodes are deleted. A new graph is then as cheap as the repair, and
+    /// better.
+    pub(super) fn new(
+        graph: Graph<'g, u32>,
+        entry: u32,
+        first: u32,
+        live: Vec<u32>,
+    ) -> Option<Self> {
         if 2 * live.len() < graph.points.count() {
             return None;
         }
@@ -24,7 +30,13 @@ impl<'g> Base<'g> {
         for (new, old) in (first..).zip(&live) {
             renumbered[*old as usize] = new;
         }
-        Some(Self { graph, entry, first, live, renumbered })
+        Some(Self {
+            graph,
+            entry,
+            first,
+            live,
+            renumbered,
+        })
     }
 
     pub(super) fn live_count(&self) -> usize {
@@ -41,7 +53,9 @@ impl<'g> Base<'g> {
     }
 
     pub(super) fn old_ordinal(&self, node: u32) -> Option<u32> {
-        self.live.get(node.checked_sub(self.first)? as usize).copied()
+        self.live
+            .get(node.checked_sub(self.first)? as usize)
+            .copied()
     }
 
     fn new_ordinal(&self, old: u32) -> Option<u32> {
@@ -50,22 +64,33 @@ impl<'g> Base<'g> {
 
     /// Returns the new ordinal of the entry point, or of a highest node if it is deleted.
     pub(super) fn entry(&self) -> Option<u32> {
-        self.new_ordinal(self.entry).or_else(|| self.nodes().max_by_key(|(_, old)| self.graph.top_level(*old)).map(|(new, _)| new))
+        self.new_ordinal(self.entry).or_else(|| {
+            self.nodes()
+                .max_by_key(|(_, old)| self.graph.top_level(*old))
+                .map(|(new, _)| new)
+        })
     }
 
     /// Returns the new ordinals of the live neighbors of an old node.
     pub(super) fn live_links(&self, old: u32, level: usize) -> impl Iterator<Item = u32> {
-        self.graph.linked(old, level).filter_map(move |target| self.new_ordinal(target))
+        self.graph
+            .linked(old, level)
+            .filter_map(move |target| self.new_ordinal(target))
     }
 
     /// Returns the old ordinals of the deleted neighbors of an old node.
     pub(super) fn lost_links(&self, old: u32, level: usize) -> impl Iterator<Item = u32> {
-        self.graph.linked(old, level).filter(move |target| self.new_ordinal(*target).is_none())
+        self.graph
+            .linked(old, level)
+            .filter(move |target| self.new_ordinal(*target).is_none())
     }
 
     /// Returns the nodes that were reachable in the old graph, and are not in the new one.
     pub(super) fn cut_off(&self, is_reachable: &[bool]) -> Vec<u32> {
         let was_reachable = self.graph.reachable(self.entry);
-        self.nodes().filter(|(new, old)| was_reachable[*old as usize] && !is_reachable[*new as usize]).map(|(new, _)| new).collect()
+        self.nodes()
+            .filter(|(new, old)| was_reachable[*old as usize] && !is_reachable[*new as usize])
+            .map(|(new, _)| new)
+            .collect()
     }
 }

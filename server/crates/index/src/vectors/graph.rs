@@ -1,7 +1,8 @@
 //! Search in an HNSW graph (Malkov and Yashunin, 2016).
 //!
-//! A graph is an array of 32-bit words in four parts: `2m` links per node for level 0; `m` links per node for each higher level; for each
-//! node, the index of its first higher-level list (plus one index for the end); and the entry point. A list of links ends at [`NO_LINK`].
+//! A graph is an array of 32-bit words in four parts: `2m` links per node for level 0; `m` links
+//! per node for each higher level; for each node, the index of its first higher-level list (plus
+//! one index for the end); and the entry point. A list of links ends at [`NO_LINK`].
 
 use super::points::{Points, Probe};
 use crate::verified::LazyBytes;
@@ -25,7 +26,8 @@ pub struct Neighbor {
 }
 
 impl Neighbor {
-    /// Returns a number with the order of [`f32::total_cmp`] and then of the ordinal. Heaps compare it without a branch.
+    /// Returns a number with the order of [`f32::total_cmp`] and then of the ordinal. Heaps compare
+    /// it without a branch.
     #[inline]
     fn sort_key(self) -> i64 {
         let bits = self.distance.to_bits() as i32;
@@ -94,7 +96,11 @@ impl Visited {
     fn step<L: Link>(&mut self, list: &[L]) {
         self.fresh.resize(list.len(), 0);
         let mut count = 0;
-        for node in list.iter().map(L::target).take_while(|node| *node != NO_LINK) {
+        for node in list
+            .iter()
+            .map(L::target)
+            .take_while(|node| *node != NO_LINK)
+        {
             let word = &mut self.bits[node as usize / 64];
             let bit = 1_u64 << (node % 64);
             // No branch, because whether a node is new cannot be predicted.
@@ -107,7 +113,9 @@ impl Visited {
     }
 
     fn restart(&mut self, starts: &[Neighbor]) {
-        self.nodes.drain(..).for_each(|node| self.bits[node as usize / 64] = 0);
+        self.nodes
+            .drain(..)
+            .for_each(|node| self.bits[node as usize / 64] = 0);
         starts.iter().for_each(|start| self.step(&[start.ordinal]));
         self.measured.clear();
         self.measured.extend_from_slice(starts);
@@ -139,20 +147,36 @@ impl<'g> Graph<'g, u32> {
         let entry = u32::from_le_bytes(section.read_last().ok()?);
         let (_, words) = bytemuck::cast_slice(section.unverified()).split_last()?;
         let (links, upper_starts) = words.split_at(words.len().checked_sub(points.count() + 1)?);
-        Some((Graph { points, links, upper_starts, lazy: (!section.is_verified()).then_some(section) }, entry))
+        Some((
+            Graph {
+                points,
+                links,
+                upper_starts,
+                lazy: (!section.is_verified()).then_some(section),
+            },
+            entry,
+        ))
     }
 }
 
 impl<'g, L: Link> Graph<'g, L> {
-    /// Whether some words of the graph are intact. If not, their node has no links, and the store voids the result.
+    /// Whether some words of the graph are intact. If not, their node has no links, and the store
+    /// voids the result.
     #[inline]
     fn verify(&self, first_word: usize, count: usize) -> bool {
-        self.lazy.is_none_or(|lazy| lazy.verify(first_word * size_of::<u32>()..(first_word + count) * size_of::<u32>()).is_ok())
+        self.lazy.is_none_or(|lazy| {
+            lazy.verify(first_word * size_of::<u32>()..(first_word + count) * size_of::<u32>())
+                .is_ok()
+        })
     }
 
     pub(super) fn top_level(&self, node: u32) -> usize {
         let node = node as usize;
-        if self.verify(self.links.len() + node, 2) { (self.upper_starts[node + 1] - self.upper_starts[node]) as usize } else { 0 }
+        if self.verify(self.links.len() + node, 2) {
+            (self.upper_starts[node + 1] - self.upper_starts[node]) as usize
+        } else {
+            0
+        }
     }
 
     pub(super) fn list(&self, node: u32, level: usize) -> &'g [L] {
@@ -161,14 +185,24 @@ impl<'g, L: Link> Graph<'g, L> {
         let node = node as usize;
         let (first, length) = match level {
             0 => (node * 2 * m, 2 * m),
-            _ if self.verify(self.links.len() + node, 1) => ((2 * count + self.upper_starts[node] as usize + level - 1) * m, m),
+            _ if self.verify(self.links.len() + node, 1) => (
+                (2 * count + self.upper_starts[node] as usize + level - 1) * m,
+                m,
+            ),
             _ => return &[],
         };
-        if self.verify(first, length) { &self.links[first..][..length] } else { &[] }
+        if self.verify(first, length) {
+            &self.links[first..][..length]
+        } else {
+            &[]
+        }
     }
 
     pub(super) fn linked(&self, node: u32, level: usize) -> impl Iterator<Item = u32> {
-        self.list(node, level).iter().map(L::target).take_while(|target| *target != NO_LINK)
+        self.list(node, level)
+            .iter()
+            .map(L::target)
+            .take_while(|target| *target != NO_LINK)
     }
 
     /// Returns for each node whether links lead to it from `entry`, on any level.
@@ -178,22 +212,43 @@ impl<'g, L: Link> Graph<'g, L> {
         let mut pending = vec![entry];
         while let Some(node) = pending.pop() {
             for level in 0..=self.top_level(node) {
-                pending.extend(self.linked(node, level).filter(|target| !std::mem::replace(&mut is_reached[*target as usize], true)));
+                pending.extend(
+                    self.linked(node, level).filter(|target| {
+                        !std::mem::replace(&mut is_reached[*target as usize], true)
+                    }),
+                );
             }
         }
         is_reached
     }
 
     /// Returns the nearest nodes of a level, nearest first, or `None` if the search gives up.
-    pub(super) fn search_level(&self, beam: &Beam<'_>, starts: &[Neighbor], level: usize, visited: &mut Visited) -> Option<Vec<Neighbor>> {
+    pub(super) fn search_level(
+        &self,
+        beam: &Beam<'_>,
+        starts: &[Neighbor],
+        level: usize,
+        visited: &mut Visited,
+    ) -> Option<Vec<Neighbor>> {
         visited.restart(starts);
         let expected = beam.ef.min(NODES_EXPECTED);
         let mut candidates: BinaryHeap<Reverse<Neighbor>> = BinaryHeap::with_capacity(4 * expected);
         candidates.extend(starts.iter().copied().map(Reverse));
         let mut nearest: BinaryHeap<Neighbor> = BinaryHeap::with_capacity(expected);
-        nearest.extend(starts.iter().copied().filter(|start| (beam.accepts)(start.ordinal)).take(beam.ef));
-        let worst =
-            |nearest: &BinaryHeap<Neighbor>| if nearest.len() < beam.ef { None } else { nearest.peek().map(|worst| worst.distance) };
+        nearest.extend(
+            starts
+                .iter()
+                .copied()
+                .filter(|start| (beam.accepts)(start.ordinal))
+                .take(beam.ef),
+        );
+        let worst = |nearest: &BinaryHeap<Neighbor>| {
+            if nearest.len() < beam.ef {
+                None
+            } else {
+                nearest.peek().map(|worst| worst.distance)
+            }
+        };
         while let Some(Reverse(candidate)) = candidates.pop() {
             if worst(&nearest).is_some_and(|worst| candidate.distance > worst) {
                 break;
@@ -204,7 +259,8 @@ impl<'g, L: Link> Graph<'g, L> {
             budget::check_slice();
             visited.step(self.list(candidate.ordinal, level));
             let known = visited.measured.len();
-            beam.probe.measure(&mut visited.fresh, worst(&nearest), &mut visited.measured);
+            beam.probe
+                .measure(&mut visited.fresh, worst(&nearest), &mut visited.measured);
             for &neighbor in &visited.measured[known..] {
                 if worst(&nearest).is_some_and(|worst| neighbor.distance >= worst) {
                     continue;
@@ -229,12 +285,26 @@ impl<'g, L: Link> Graph<'g, L> {
     }
 
     /// Descends from the entry point, and returns the nodes from which to search `level`.
-    pub(super) fn descend(&self, probe: &Probe<'_>, entry: u32, level: usize, visited: &mut Visited) -> Vec<Neighbor> {
+    pub(super) fn descend(
+        &self,
+        probe: &Probe<'_>,
+        entry: u32,
+        level: usize,
+        visited: &mut Visited,
+    ) -> Vec<Neighbor> {
         // A greedy descent, with one node, often ends in the wrong cluster.
-        let beam = Beam { probe, ef: 4, accepts: &|_| true, visits_max: usize::MAX };
+        let beam = Beam {
+            probe,
+            ef: 4,
+            accepts: &|_| true,
+            visits_max: usize::MAX,
+        };
         let levels = (level + 1..=self.top_level(entry)).rev();
         let mut starts = Vec::new();
         probe.measure(&mut vec![entry], None, &mut starts);
-        levels.fold(starts, |starts, level| self.search_level(&beam, &starts, level, visited).unwrap_or(starts))
+        levels.fold(starts, |starts, level| {
+            self.search_level(&beam, &starts, level, visited)
+                .unwrap_or(starts)
+        })
     }
 }

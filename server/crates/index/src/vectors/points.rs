@@ -13,7 +13,8 @@ use tandem_mapping::field_types::SpaceType;
 const CACHE_LINE_BYTES: usize = 64;
 /// This much of a vector or code is prefetched as soon as a search reaches it.
 const PREFETCHED_BYTES: usize = 256;
-/// A graph search does not read a vector whose estimated distance is too large by this many standard errors.
+/// A graph search does not read a vector whose estimated distance is too large by this many
+/// standard errors.
 const SCREENING_MARGIN: f32 = 1.3;
 
 /// The quantized form of the vectors.
@@ -26,7 +27,11 @@ pub(super) struct Codes<'v> {
 
 impl<'v> Codes<'v> {
     pub(super) fn new(quantizer: &'v Quantizer, bytes: Items<'v>) -> Self {
-        Self { quantizer, code_bytes: quantizer.code_bytes(), bytes }
+        Self {
+            quantizer,
+            code_bytes: quantizer.code_bytes(),
+            bytes,
+        }
     }
 
     fn get(&self, ordinal: u32) -> &'v [u8] {
@@ -41,7 +46,8 @@ pub(super) struct Points<'v> {
     /// One row of exact elements for each vector.
     pub(super) rows: Items<'v>,
     pub(super) codes: Option<Codes<'v>>,
-    /// The bits of each vector's squared norm, or 0 until its first use. Empty if no norms are kept.
+    /// The bits of each vector's squared norm, or 0 until its first use. Empty if no norms are
+    /// kept.
     pub(super) squared_norms: &'v [AtomicU32],
 }
 
@@ -71,57 +77,97 @@ impl<'v> Points<'v> {
             }
             bits => f32::from_bits(bits),
         };
-        Point { floats, squared_norm: self.squared_norms.get(ordinal as usize).map(norm) }
+        Point {
+            floats,
+            squared_norm: self.squared_norms.get(ordinal as usize).map(norm),
+        }
     }
 
-    /// Returns the codes if they replace the exact vectors in the graph, because those are to stay on disk.
+    /// Returns the codes if they replace the exact vectors in the graph, because those are to stay
+    /// on disk.
     pub(super) fn quantized(&self) -> Option<Codes<'v>> {
-        if matches!(self.info.encoding, Encoding::Quantized(_)) { self.codes } else { None }
+        if matches!(self.info.encoding, Encoding::Quantized(_)) {
+            self.codes
+        } else {
+            None
+        }
     }
 
     /// Returns what the graph knows of a vector: its code or its row.
     pub(super) fn in_graph(&self, ordinal: u32) -> &'v [u8] {
-        self.quantized().map_or_else(|| self.row(ordinal), |codes| codes.get(ordinal))
+        self.quantized()
+            .map_or_else(|| self.row(ordinal), |codes| codes.get(ordinal))
     }
 
     fn origin(&self, ordinal: u32) -> Origin<'v> {
-        if self.info.encoding == Encoding::Bytes { Origin::Bytes(self.row(ordinal).into()) } else { Origin::Floats(self.point(ordinal)) }
+        if self.info.encoding == Encoding::Bytes {
+            Origin::Bytes(self.row(ordinal).into())
+        } else {
+            Origin::Floats(self.point(ordinal))
+        }
     }
 
     /// Appends the distances of `others` from a node, as the graph measures them.
     pub(super) fn between(&self, node: u32, others: &[u32], found: &mut Vec<Neighbor>) {
-        let Some(codes) = self.quantized() else { return self.exact(&self.origin(node), others, found) };
+        let Some(codes) = self.quantized() else {
+            return self.exact(&self.origin(node), others, found);
+        };
         let code = codes.get(node);
-        found.extend(others.iter().map(|&ordinal| Neighbor { distance: codes.quantizer.between(code, codes.get(ordinal)), ordinal }));
+        found.extend(others.iter().map(|&ordinal| Neighbor {
+            distance: codes.quantizer.between(code, codes.get(ordinal)),
+            ordinal,
+        }));
     }
 
     pub(super) fn prefetch_in_graph(&self, ordinals: &[u32]) {
-        ordinals.iter().for_each(|ordinal| prefetch(self.in_graph(*ordinal)));
+        ordinals
+            .iter()
+            .for_each(|ordinal| prefetch(self.in_graph(*ordinal)));
     }
 
     fn exact(&self, origin: &Origin<'_>, ordinals: &[u32], found: &mut Vec<Neighbor>) {
         let space = self.info.space;
         match origin {
             Origin::Bytes(query) => {
-                found
-                    .extend(ordinals.iter().map(|&ordinal| Neighbor { distance: byte_distance(space, query, self.row(ordinal)), ordinal }));
+                found.extend(ordinals.iter().map(|&ordinal| Neighbor {
+                    distance: byte_distance(space, query, self.row(ordinal)),
+                    ordinal,
+                }));
             }
-            Origin::Floats(query) if self.info.is_dot_based() && self.info.row_bytes() >= CACHE_LINE_BYTES => {
-                ordinals.chunks(BATCH).for_each(|batch| self.exact_batch(*query, batch, found));
+            Origin::Floats(query)
+                if self.info.is_dot_based() && self.info.row_bytes() >= CACHE_LINE_BYTES =>
+            {
+                ordinals
+                    .chunks(BATCH)
+                    .for_each(|batch| self.exact_batch(*query, batch, found));
             }
             Origin::Floats(query) => {
-                found.extend(ordinals.iter().map(|&ordinal| Neighbor { distance: query.distance(space, self.point(ordinal)), ordinal }));
+                found.extend(ordinals.iter().map(|&ordinal| Neighbor {
+                    distance: query.distance(space, self.point(ordinal)),
+                    ordinal,
+                }));
             }
         }
     }
 
     fn exact_batch(&self, query: Point<'_>, batch: &[u32], found: &mut Vec<Neighbor>) {
         let space = self.info.space;
-        // A short batch repeats its last vector. That is free, because a single sum would wait for each of its additions.
-        let rows: [&[f32]; BATCH] = std::array::from_fn(|at| bytemuck::cast_slice(self.row(batch[at.min(batch.len() - 1)])));
-        let sums = if space == SpaceType::L2 { squared_distances(query.floats, rows) } else { dots(query.floats, rows) };
+        // A short batch repeats its last vector. That is free, because a single sum would wait for
+        // each of its additions.
+        let rows: [&[f32]; BATCH] = std::array::from_fn(|at| {
+            bytemuck::cast_slice(self.row(batch[at.min(batch.len() - 1)]))
+        });
+        let sums = if space == SpaceType::L2 {
+            squared_distances(query.floats, rows)
+        } else {
+            dots(query.floats, rows)
+        };
         for (&ordinal, sum) in batch.iter().zip(sums) {
-            let distance = if space == SpaceType::L2 { sum } else { query.distance_from_dot(space, self.point(ordinal), sum) };
+            let distance = if space == SpaceType::L2 {
+                sum
+            } else {
+                query.distance_from_dot(space, self.point(ordinal), sum)
+            };
             found.push(Neighbor { distance, ordinal });
         }
     }
@@ -135,7 +181,8 @@ fn prefetch(bytes: &[u8]) {
 #[inline]
 fn prefetch_all(bytes: &[u8]) {
     let length = bytes.len();
-    (0..length.div_ceil(CACHE_LINE_BYTES)).for_each(|line| prefetch_index(bytes, line * CACHE_LINE_BYTES));
+    (0..length.div_ceil(CACHE_LINE_BYTES))
+        .for_each(|line| prefetch_index(bytes, line * CACHE_LINE_BYTES));
     prefetch_index(bytes, length - 1);
 }
 
@@ -155,7 +202,14 @@ pub(super) struct Probe<'v> {
 impl<'v> Probe<'v> {
     pub(super) fn new(points: Points<'v>, query: &'v [f32]) -> Self {
         let is_bytes = points.info.encoding == Encoding::Bytes;
-        Self::with_origin(points, if is_bytes { Origin::Bytes(points.info.to_row(query)) } else { Origin::Floats(Point::with_norm(query)) })
+        Self::with_origin(
+            points,
+            if is_bytes {
+                Origin::Bytes(points.info.to_row(query))
+            } else {
+                Origin::Floats(Point::with_norm(query))
+            },
+        )
     }
 
     /// Takes a stored vector as the query.
@@ -165,10 +219,17 @@ impl<'v> Probe<'v> {
 
     fn with_origin(points: Points<'v>, origin: Origin<'v>) -> Self {
         let coded = match (points.codes, &origin) {
-            (Some(codes), Origin::Floats(query)) => codes.quantizer.encode_query(query.floats).map(|code| (codes, code)),
+            (Some(codes), Origin::Floats(query)) => codes
+                .quantizer
+                .encode_query(query.floats)
+                .map(|code| (codes, code)),
             _ => None,
         };
-        Self { points, origin, coded }
+        Self {
+            points,
+            origin,
+            coded,
+        }
     }
 
     /// Whether [`Self::measure`] returns estimates.
@@ -177,7 +238,9 @@ impl<'v> Probe<'v> {
     }
 
     pub(super) fn estimate(&self, ordinal: u32) -> Option<Estimate> {
-        self.coded.as_ref().map(|(codes, query)| codes.quantizer.estimate(query, codes.get(ordinal)))
+        self.coded
+            .as_ref()
+            .map(|(codes, query)| codes.quantizer.estimate(query, codes.get(ordinal)))
     }
 
     /// Appends the exact distances of `ordinals`.
@@ -185,11 +248,19 @@ impl<'v> Probe<'v> {
         self.points.exact(&self.origin, ordinals, found);
     }
 
-    /// Appends the distances of `ordinals`, as the graph measures them. May leave out, and remove, those that are farther than `bound`.
-    pub(super) fn measure(&self, ordinals: &mut Vec<u32>, bound: Option<f32>, found: &mut Vec<Neighbor>) {
+    /// Appends the distances of `ordinals`, as the graph measures them. May leave out, and remove,
+    /// those that are farther than `bound`.
+    pub(super) fn measure(
+        &self,
+        ordinals: &mut Vec<u32>,
+        bound: Option<f32>,
+        found: &mut Vec<Neighbor>,
+    ) {
         if let Some((codes, query)) = &self.coded {
             let estimate = |ordinal: u32| codes.quantizer.estimate(query, codes.get(ordinal));
-            ordinals.iter().for_each(|ordinal| prefetch(codes.get(*ordinal)));
+            ordinals
+                .iter()
+                .for_each(|ordinal| prefetch(codes.get(*ordinal)));
             if self.needs_rescoring() {
                 for (at, &ordinal) in ordinals.iter().enumerate() {
                     if codes.code_bytes > PREFETCHED_BYTES
@@ -197,7 +268,10 @@ impl<'v> Probe<'v> {
                     {
                         prefetch_all(&codes.get(*next)[PREFETCHED_BYTES..]);
                     }
-                    found.push(Neighbor { distance: estimate(ordinal).distance, ordinal });
+                    found.push(Neighbor {
+                        distance: estimate(ordinal).distance,
+                        ordinal,
+                    });
                 }
                 return;
             }

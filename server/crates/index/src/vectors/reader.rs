@@ -1,6 +1,8 @@
 //! The vectors of one field in one segment.
 
-use super::file::{Encoding, FieldInfo, GRAPHS, Items, VECTORS, component, sections, verified_sections};
+use super::file::{
+    Encoding, FieldInfo, GRAPHS, Items, VECTORS, component, sections, verified_sections,
+};
 use super::graph::{Beam, Graph, Neighbor, Visited};
 use super::points::{Codes, Points, Probe};
 use super::quantizer::Quantizer;
@@ -21,7 +23,8 @@ use tantivy::{DocId, SegmentReader};
 
 /// The smallest page of memory.
 const PAGE_BYTES: usize = 4_096;
-/// A candidate from the graph is rescored unless its estimate is too large by this many standard errors.
+/// A candidate from the graph is rescored unless its estimate is too large by this many standard
+/// errors.
 const SEARCH_MARGIN: f32 = 2.0;
 /// The same for a scan, which is expected to miss nothing.
 const SCAN_MARGIN: f32 = 3.5;
@@ -42,27 +45,53 @@ pub struct SegmentVectors {
 impl SegmentVectors {
     /// Opens and verifies all vector fields of a segment.
     pub fn open(segment: &SegmentReader) -> tantivy::Result<Vec<Self>> {
-        let [vectors, graphs] = [VECTORS, GRAPHS].map(|extension| verified_sections(segment.open_read(component(extension))));
+        let [vectors, graphs] = [VECTORS, GRAPHS]
+            .map(|extension| verified_sections(segment.open_read(component(extension))));
         Ok(Self::from_sections(&vectors?, &graphs?)?)
     }
 
-    /// Opens them for searches, from the files that `open` returns for their extensions. Vectors, codes and links are verified as they are
-    /// read.
-    pub(crate) fn of_files(open: &dyn Fn(&str) -> Result<FileSlice, OpenReadError>) -> tantivy::Result<Vec<Self>> {
-        Ok(Self::from_sections(&sections(open(VECTORS))?, &sections(open(GRAPHS))?)?)
+    /// Opens them for searches, from the files that `open` returns for their extensions. Vectors,
+    /// codes and links are verified as they are read.
+    pub(crate) fn of_files(
+        open: &dyn Fn(&str) -> Result<FileSlice, OpenReadError>,
+    ) -> tantivy::Result<Vec<Self>> {
+        Ok(Self::from_sections(
+            &sections(open(VECTORS))?,
+            &sections(open(GRAPHS))?,
+        )?)
     }
 
-    pub(super) fn from_sections(vectors: &[(FieldInfo, LazyBytes)], graphs: &[(FieldInfo, LazyBytes)]) -> io::Result<Vec<Self>> {
+    pub(super) fn from_sections(
+        vectors: &[(FieldInfo, LazyBytes)],
+        graphs: &[(FieldInfo, LazyBytes)],
+    ) -> io::Result<Vec<Self>> {
         let open_field = |sections: &[(FieldInfo, LazyBytes)]| {
             let (info, section) = &sections[0];
             let count = section.len() / (info.row_bytes() + size_of::<DocId>());
             let rows = section.slice(0..count * info.row_bytes());
             let docs = section.slice(rows.len()..section.len()).read_all()?;
-            let codes = sections.get(1).map(|(_, section)| read_codes(*info, section, count)).transpose()?.flatten();
-            let graph = graphs.iter().find(|(other, _)| other.field == info.field).map(|(_, graph)| graph.clone());
-            Ok(Self { info: *info, rows, docs, codes, graph, squared_norms: OnceLock::new() })
+            let codes = sections
+                .get(1)
+                .map(|(_, section)| read_codes(*info, section, count))
+                .transpose()?
+                .flatten();
+            let graph = graphs
+                .iter()
+                .find(|(other, _)| other.field == info.field)
+                .map(|(_, graph)| graph.clone());
+            Ok(Self {
+                info: *info,
+                rows,
+                docs,
+                codes,
+                graph,
+                squared_norms: OnceLock::new(),
+            })
         };
-        vectors.chunk_by(|a, b| a.0.field == b.0.field).map(open_field).collect()
+        vectors
+            .chunk_by(|a, b| a.0.field == b.0.field)
+            .map(open_field)
+            .collect()
     }
 
     /// Returns the field.
@@ -77,13 +106,26 @@ impl SegmentVectors {
 
     /// Returns the parts that searches need in memory, besides the doc ids.
     fn sections(&self) -> impl Iterator<Item = &LazyBytes> {
-        let rows = if self.is_quantized() { None } else { Some(&self.rows) };
-        [rows, self.codes.as_ref().map(|(_, codes)| codes), self.graph.as_ref()].into_iter().flatten()
+        let rows = if self.is_quantized() {
+            None
+        } else {
+            Some(&self.rows)
+        };
+        [
+            rows,
+            self.codes.as_ref().map(|(_, codes)| codes),
+            self.graph.as_ref(),
+        ]
+        .into_iter()
+        .flatten()
     }
 
     /// Returns the memory that searches need.
     pub(super) fn bytes(&self) -> u64 {
-        self.sections().map(|section| section.len() as u64).sum::<u64>() + self.docs.len() as u64
+        self.sections()
+            .map(|section| section.len() as u64)
+            .sum::<u64>()
+            + self.docs.len() as u64
     }
 
     /// Reads one byte of each page.
@@ -114,13 +156,20 @@ impl SegmentVectors {
             return Some(self.points().point(ordinal));
         }
         *buffer = self.of_ordinal(ordinal).into_owned();
-        Some(Point { floats: buffer, squared_norm: None })
+        Some(Point {
+            floats: buffer,
+            squared_norm: None,
+        })
     }
 
     /// Returns the ordinal of the vector of a document, if it has one.
     pub fn ordinal_of(&self, doc: DocId) -> Option<u32> {
         let docs = self.docs();
-        if docs.get(doc as usize) == Some(&doc) { Some(doc) } else { docs.binary_search(&doc).ok().map(|ordinal| ordinal as u32) }
+        if docs.get(doc as usize) == Some(&doc) {
+            Some(doc)
+        } else {
+            docs.binary_search(&doc).ok().map(|ordinal| ordinal as u32)
+        }
     }
 
     /// Returns the vector with this ordinal.
@@ -134,7 +183,9 @@ impl SegmentVectors {
 
     /// Returns how many squared norms searches keep.
     fn norms(&self) -> usize {
-        let keeps_norms = self.info.space == SpaceType::Cosine && self.info.encoding != Encoding::Bytes && !self.is_quantized();
+        let keeps_norms = self.info.space == SpaceType::Cosine
+            && self.info.encoding != Encoding::Bytes
+            && !self.is_quantized();
         if keeps_norms { self.docs().len() } else { 0 }
     }
 
@@ -145,7 +196,14 @@ impl SegmentVectors {
 
     /// Returns another reader of the same bytes, which has no norms yet.
     pub(crate) fn without_norms(&self) -> Self {
-        let Self { info, rows, docs, codes, graph, squared_norms: _ } = self;
+        let Self {
+            info,
+            rows,
+            docs,
+            codes,
+            graph,
+            squared_norms: _,
+        } = self;
         Self {
             info: *info,
             rows: rows.clone(),
@@ -157,19 +215,41 @@ impl SegmentVectors {
     }
 
     pub(super) fn points(&self) -> Points<'_> {
-        let squared_norms = self.squared_norms.get_or_init(|| (0..self.norms()).map(|_| AtomicU32::new(0)).collect());
-        let codes = self.codes.as_ref().map(|(quantizer, bytes)| Codes::new(quantizer, Items::new(bytes)));
-        Points { info: self.info, rows: Items::new(&self.rows), codes, squared_norms }
+        let squared_norms = self
+            .squared_norms
+            .get_or_init(|| (0..self.norms()).map(|_| AtomicU32::new(0)).collect());
+        let codes = self
+            .codes
+            .as_ref()
+            .map(|(quantizer, bytes)| Codes::new(quantizer, Items::new(bytes)));
+        Points {
+            info: self.info,
+            rows: Items::new(&self.rows),
+            codes,
+            squared_norms,
+        }
     }
 
     pub(super) fn graph(&self) -> Option<(Graph<'_, u32>, u32)> {
         Graph::read(self.points(), self.graph.as_ref()?)
     }
 
-    /// Compares the query with each of the `accepted` ordinals. Returns at least the wanted ones, with exact distances and in any order.
-    pub fn scan(&self, query: &[f32], accepted: &mut dyn Iterator<Item = u32>, wanted: &Wanted<'_>) -> Vec<Neighbor> {
+    /// Compares the query with each of the `accepted` ordinals. Returns at least the wanted ones,
+    /// with exact distances and in any order.
+    pub fn scan(
+        &self,
+        query: &[f32],
+        accepted: &mut dyn Iterator<Item = u32>,
+        wanted: &Wanted<'_>,
+    ) -> Vec<Neighbor> {
         let points = self.points();
-        let probe = Probe::new(Points { codes: points.quantized(), ..points }, query);
+        let probe = Probe::new(
+            Points {
+                codes: points.quantized(),
+                ..points
+            },
+            query,
+        );
         let mut found = Vec::new();
         let mut ordinals: Vec<u32> = Vec::new();
         loop {
@@ -182,11 +262,16 @@ impl SegmentVectors {
             }
             probe.measure(&mut ordinals, None, &mut found);
         }
-        if probe.needs_rescoring() { rescore(&probe, found, wanted, SCAN_MARGIN) } else { found }
+        if probe.needs_rescoring() {
+            rescore(&probe, found, wanted, SCAN_MARGIN)
+        } else {
+            found
+        }
     }
 
-    /// Searches the graph for the `ef` nearest accepted vectors. Returns at least the wanted ones among them, with exact distances and
-    /// nearest first. `None` without a graph, if it leads to fewer, or after `visits_max` vectors.
+    /// Searches the graph for the `ef` nearest accepted vectors. Returns at least the wanted ones
+    /// among them, with exact distances and nearest first. `None` without a graph, if it leads to
+    /// fewer, or after `visits_max` vectors.
     pub fn search(
         &self,
         query: &[f32],
@@ -204,19 +289,33 @@ impl SegmentVectors {
         let probe = Probe::new(graph.points, query);
         let mut visited = Visited::new(self.docs().len());
         let starts = graph.descend(&probe, entry, 0, &mut visited);
-        let beam = Beam { probe: &probe, ef, accepts, visits_max };
-        let nearest = graph.search_level(&beam, &starts, 0, &mut visited).filter(|nearest| nearest.len() == ef)?;
+        let beam = Beam {
+            probe: &probe,
+            ef,
+            accepts,
+            visits_max,
+        };
+        let nearest = graph
+            .search_level(&beam, &starts, 0, &mut visited)
+            .filter(|nearest| nearest.len() == ef)?;
         if !probe.needs_rescoring() {
             return Some(nearest);
         }
-        // A near vector with a poor estimate is not among the nearest, but the search has probably passed it.
+        // A near vector with a poor estimate is not among the nearest, but the search has probably
+        // passed it.
         visited.measured.retain(|found| accepts(found.ordinal));
         Some(rescore(&probe, visited.measured, wanted, SEARCH_MARGIN))
     }
 }
 
-fn read_codes(info: FieldInfo, section: &LazyBytes, count: usize) -> io::Result<Option<(Arc<Quantizer>, LazyBytes)>> {
-    let Some(quantization) = info.quantization() else { return Ok(None) };
+fn read_codes(
+    info: FieldInfo,
+    section: &LazyBytes,
+    count: usize,
+) -> io::Result<Option<(Arc<Quantizer>, LazyBytes)>> {
+    let Some(quantization) = info.quantization() else {
+        return Ok(None);
+    };
     if section.len() < info.row_bytes() {
         return Ok(None);
     }

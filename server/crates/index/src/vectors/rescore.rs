@@ -1,4 +1,5 @@
-//! Replaces estimated distances by exact ones, and reads as few vectors from the disk as the errors of the estimates allow.
+//! Replaces estimated distances by exact ones, and reads as few vectors from the disk as the errors
+//! of the estimates allow.
 
 use super::graph::Neighbor;
 use super::points::Probe;
@@ -19,17 +20,29 @@ pub struct Wanted<'w> {
     pub rescored_max: usize,
 }
 
-/// Returns the wanted candidates with their exact distances, nearest first. A candidate is read unless its estimate is too large by
-/// `margin` standard errors.
-pub(super) fn rescore(probe: &Probe<'_>, mut candidates: Vec<Neighbor>, wanted: &Wanted<'_>, margin: f32) -> Vec<Neighbor> {
+/// Returns the wanted candidates with their exact distances, nearest first. A candidate is read
+/// unless its estimate is too large by `margin` standard errors.
+pub(super) fn rescore(
+    probe: &Probe<'_>,
+    mut candidates: Vec<Neighbor>,
+    wanted: &Wanted<'_>,
+    margin: f32,
+) -> Vec<Neighbor> {
     if candidates.len() > wanted.rescored_max {
         candidates.select_nth_unstable(wanted.rescored_max);
         candidates.truncate(wanted.rescored_max);
     }
     candidates.sort_unstable();
-    let floor = if probe.points.info.space == SpaceType::InnerProduct { f32::NEG_INFINITY } else { 0.0 };
-    let lower_bound =
-        |ordinal: u32| probe.estimate(ordinal).map_or(floor, |estimate| floor.max(estimate.distance - margin * estimate.error));
+    let floor = if probe.points.info.space == SpaceType::InnerProduct {
+        f32::NEG_INFINITY
+    } else {
+        0.0
+    };
+    let lower_bound = |ordinal: u32| {
+        probe.estimate(ordinal).map_or(floor, |estimate| {
+            floor.max(estimate.distance - margin * estimate.error)
+        })
+    };
     let mut found = Vec::new();
     let mut nearest: BinaryHeap<Neighbor> = BinaryHeap::new();
     let mut batch: Vec<u32> = Vec::with_capacity(READS_AT_ONCE);
@@ -37,15 +50,28 @@ pub(super) fn rescore(probe: &Probe<'_>, mut candidates: Vec<Neighbor>, wanted: 
     loop {
         budget::tick();
         budget::check_slice();
-        let worst = if nearest.len() < wanted.count { None } else { nearest.peek().map(|worst| worst.distance) };
+        let worst = if nearest.len() < wanted.count {
+            None
+        } else {
+            nearest.peek().map(|worst| worst.distance)
+        };
         // Rounding can make a cosine distance negative, and its ties must be read too.
-        let may_be_wanted = |bound: f32| worst.is_none_or(|worst| bound <= worst.max(floor)) && (wanted.is_competitive)(bound);
+        let may_be_wanted = |bound: f32| {
+            worst.is_none_or(|worst| bound <= worst.max(floor)) && (wanted.is_competitive)(bound)
+        };
         batch.clear();
-        batch.extend(pending.by_ref().filter(|ordinal| may_be_wanted(lower_bound(*ordinal))).take(READS_AT_ONCE));
+        batch.extend(
+            pending
+                .by_ref()
+                .filter(|ordinal| may_be_wanted(lower_bound(*ordinal)))
+                .take(READS_AT_ONCE),
+        );
         if batch.is_empty() {
             break;
         }
-        batch.iter().for_each(|ordinal| probe.points.will_need(*ordinal));
+        batch
+            .iter()
+            .for_each(|ordinal| probe.points.will_need(*ordinal));
         let known = found.len();
         probe.exact(&batch, &mut found);
         for neighbor in &found[known..] {
@@ -63,7 +89,10 @@ pub(super) fn rescore(probe: &Probe<'_>, mut candidates: Vec<Neighbor>, wanted: 
 /// Keeps the `limit` nearest neighbors, and any that tie with the last one.
 pub fn cut_after_ties(found: &mut Vec<Neighbor>, limit: usize) {
     if found.len() > limit {
-        let worst = found.select_nth_unstable(limit.saturating_sub(1)).1.distance;
+        let worst = found
+            .select_nth_unstable(limit.saturating_sub(1))
+            .1
+            .distance;
         found.retain(|found| found.distance.total_cmp(&worst).is_le());
     }
 }

@@ -62,7 +62,9 @@ impl ShardSearcher {
     /// The index cannot be read.
     pub fn warm_vectors(&self) -> Result<()> {
         for view in self.views() {
-            view.all_vectors()?.iter().try_for_each(|vectors| vectors.warm())?;
+            view.all_vectors()?
+                .iter()
+                .try_for_each(|vectors| vectors.warm())?;
         }
         Ok(())
     }
@@ -74,7 +76,14 @@ impl ShardSearcher {
 
     /// Returns the size in bytes of each open field of each segment.
     pub fn open_vector_bytes(&self) -> Vec<u64> {
-        let open: Vec<_> = self.views().iter().filter_map(|view| view.open_vectors()).collect();
-        open.iter().flat_map(|fields| fields.iter()).map(|vectors| vectors.bytes()).collect()
+        let open: Vec<_> = self
+            .views()
+            .iter()
+            .filter_map(|view| view.open_vectors())
+            .collect();
+        open.iter()
+            .flat_map(|fields| fields.iter())
+            .map(|vectors| vectors.bytes())
+            .collect()
     }
 }

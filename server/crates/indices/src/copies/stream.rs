@@ -10,7 +10,9 @@ use tandem_cluster::transport::ShardCalls;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::json::to_bytes;
 use tandem_common::tasks::CancellationToken;
-use tandem_common::{Action, AllocationId, Backoff, Context, Error, Result, SeqNo, SessionId, log, planted};
+use tandem_common::{
+    Action, AllocationId, Backoff, Context, Error, Result, SeqNo, SessionId, log, planted,
+};
 use tandem_proto::shard as wire;
 use tandem_shard::IndexShard;
 use tandem_state::command::{Command, PrimaryClaim, ShardFailed, ShardStarted};
@@ -19,13 +21,16 @@ use tokio::sync::{Mutex, oneshot};
 
 /// One message holds about this many bytes of operations.
 const MESSAGE_BYTES: usize = 4 << 20;
-/// The timeout for a replica to find the last shared operation. It may have to read and fsync its translog.
+/// The timeout for a replica to find the last shared operation. It may have to read and fsync its
+/// translog.
 const MATCH_TIMEOUT: Duration = Duration::from_secs(10);
-/// The timeout for a replica to make a batch of operations durable. It grows if the disk of the primary is slow too.
+/// The timeout for a replica to make a batch of operations durable. It grows if the disk of the
+/// primary is slow too.
 const REPLICATE_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long an unresponsive in-sync replica may block a write.
 const SILENCE_MAX: Duration = Duration::from_secs(1);
-/// How long a primary just opened from disk waits for its in-sync replicas, if no write arrives. One may have operations that it lacks.
+/// How long a primary just opened from disk waits for its in-sync replicas, if no write arrives.
+/// One may have operations that it lacks.
 const RETURN_WAIT: Duration = Duration::from_secs(5);
 /// How long the global checkpoint may be held back for a replica that is being marked in sync.
 const IN_SYNC_WAIT: Duration = Duration::from_millis(500);
@@ -35,8 +40,8 @@ const REFRESH_TIMEOUT: Duration = Duration::from_secs(60);
 const CATCH_UP_LAG_MAX: i64 = 10_000;
 /// How often an idle stream polls for changes that do not wake it, such as a new retention lease.
 const IDLE_INTERVAL: Duration = Duration::from_secs(1);
-/// The heartbeat interval for a replica that is up to date. It is long because there may be thousands of replicas, and fault detection
-/// already watches their nodes.
+/// The heartbeat interval for a replica that is up to date. It is long because there may be
+/// thousands of replicas, and fault detection already watches their nodes.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(10);
 /// How often an idle stream polls a pending shard-started report.
 const REPORT_POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -75,7 +80,8 @@ impl Stream {
             log::debug!(shard = %self.shard.shard_id(), copy = %self.id, %error, "the stream to a copy has ended");
             let since = *silent_since.get_or_insert_with(clock::now);
 
-            // Waits on a failed or closed shard return at once, so retrying would busy-loop, even during shutdown.
+            // Waits on a failed or closed shard return at once, so retrying would busy-loop, even
+            // during shutdown.
             if self.shard.failure().is_some() || self.shard.is_closed() {
                 return;
             }
@@ -98,23 +104,35 @@ impl Stream {
         }
     }
 
-    /// Returns whether this primary's disk has lost operations: the replica has everything that is committed here, plus operations that may
-    /// have been acknowledged and that the primary lacks.
+    /// Returns whether this primary's disk has lost operations: the replica has everything that is
+    /// committed here, plus operations that may have been acknowledged and that the primary lacks.
     fn replica_is_ahead(&self, error: &Error) -> bool {
-        let Error::HistoryMismatch { seq_no, .. } = error else { return false };
+        let Error::HistoryMismatch { seq_no, .. } = error else {
+            return false;
+        };
         self.may_replace_primary() && self.shard.confirmed_checkpoint().0 <= *seq_no
     }
 
-    /// Returns whether the replica is in sync and may replace this primary. False during a delta resync from the leader, which discards the
-    /// replicas' state on purpose.
+    /// Returns whether the replica is in sync and may replace this primary. False during a delta
+    /// resync from the leader, which discards the replicas' state on purpose.
     fn may_replace_primary(&self) -> bool {
         let state = self.indices.cluster.state();
-        let Some(index) = state.index_by_uuid(&self.key.0) else { return false };
-        let delta = state.replications.get(&index.name).and_then(|entry| entry.deltas.get(&self.key.1)?.wanted());
-        delta.is_none() && index.shards.get(self.key.1 as usize).is_some_and(|shard| shard.in_sync.contains(&self.id))
+        let Some(index) = state.index_by_uuid(&self.key.0) else {
+            return false;
+        };
+        let delta = state
+            .replications
+            .get(&index.name)
+            .and_then(|entry| entry.deltas.get(&self.key.1)?.wanted());
+        delta.is_none()
+            && index
+                .shards
+                .get(self.key.1 as usize)
+                .is_some_and(|shard| shard.in_sync.contains(&self.id))
     }
 
-    /// Fails this primary so that the replica with more operations is promoted. Returns whether the command was committed.
+    /// Fails this primary so that the replica with more operations is promoted. Returns whether the
+    /// command was committed.
     async fn fail_primary(&self, error: &Error) -> bool {
         log::error!(shard = %self.shard.shard_id(), copy = %self.id, %error, "this primary has lost acknowledged operations, which a copy still has");
         let failed = ShardFailed {
@@ -122,22 +140,41 @@ impl Stream {
             shard: self.key.1,
             allocation_id: self.claim.allocation_id.clone(),
             by: None,
-            reason: format!("acknowledged operations are missing here that the copy [{}] has: {error}", self.id),
+            reason: format!(
+                "acknowledged operations are missing here that the copy [{}] has: {error}",
+                self.id
+            ),
             in_favour_of: Some(self.id.clone()),
         };
-        self.indices.cluster.submit(&Context::background(ACTION), Command::ShardFailed(failed)).await.is_ok()
+        self.indices
+            .cluster
+            .submit(&Context::background(ACTION), Command::ShardFailed(failed))
+            .await
+            .is_ok()
     }
 
-    /// Returns whether the replica must be failed. A replica that has responded in this term (`was_heard`) is not ahead of the primary.
+    /// Returns whether the replica must be failed. A replica that has responded in this term
+    /// (`was_heard`) is not ahead of the primary.
     fn is_lost(&self, error: &Error, silent_since: Instant, was_heard: bool) -> bool {
-        // Retrying does not help if the translogs have diverged, or the needed operations are gone or corrupt.
-        if matches!(error, Error::HistoryMismatch { .. } | Error::HistoryNotAvailable { .. } | Error::Corrupt { .. }) {
+        // Retrying does not help if the translogs have diverged, or the needed operations are gone
+        // or corrupt.
+        if matches!(
+            error,
+            Error::HistoryMismatch { .. }
+                | Error::HistoryNotAvailable { .. }
+                | Error::Corrupt { .. }
+        ) {
             return true;
         }
 
         let history = self.shard.history();
-        let blocks_writes = self.shard.copies_in_sync().contains(&self.id) && self.shard.confirmed_checkpoint() < history.max_seq_no;
-        let recovered_max_seq_no = if was_heard { None } else { self.shard.recovered_max_seq_no() };
+        let blocks_writes = self.shard.copies_in_sync().contains(&self.id)
+            && self.shard.confirmed_checkpoint() < history.max_seq_no;
+        let recovered_max_seq_no = if was_heard {
+            None
+        } else {
+            self.shard.recovered_max_seq_no()
+        };
         let patience = match recovered_max_seq_no {
             Some(began) if began >= history.max_seq_no => RETURN_WAIT,
             None if self.routing().is_none() => Duration::ZERO,
@@ -154,7 +191,8 @@ impl Stream {
         let changed = async {
             tokio::select! {
                 _ = states.wait_for(|state| routing_of(state, &self.key, &self.id).is_some() != assigned) => {}
-                // Wake on new operations: an unassigned replica is tolerated only until it blocks a write.
+                // Wake on new operations: an unassigned replica is tolerated only until it blocks a
+                // write.
                 _ = self.shard.wait_for_operations_or_checkpoint(history.max_seq_no, history.global_checkpoint, PAUSE_MAX), if !assigned => {}
             }
         };
@@ -179,14 +217,19 @@ impl Stream {
     fn calls(&self) -> Result<ShardCalls> {
         let state = self.indices.cluster.state();
         let copy = routing_of(&state, &self.key, &self.id);
-        let node = copy.and_then(|copy| copy.node).and_then(|node| state.nodes.get(&node).cloned());
-        let node = node.ok_or_else(|| Error::NoShardAvailable { reason: format!("the copy [{}] has no node", self.id) })?;
+        let node = copy
+            .and_then(|copy| copy.node)
+            .and_then(|node| state.nodes.get(&node).cloned());
+        let node = node.ok_or_else(|| Error::NoShardAvailable {
+            reason: format!("the copy [{}] has no node", self.id),
+        })?;
         Ok(self.indices.cluster.peers().shards(&node.transport_address))
     }
 
     /// Streams operations to the replica until an error occurs or the primary is closed.
     async fn stream_operations(self: &Arc<Self>, has_responded: &mut bool) -> Result<()> {
-        // The stream begins after the last operation that both translogs share. The replica truncates whatever it has above that.
+        // The stream begins after the last operation that both translogs share. The replica
+        // truncates whatever it has above that.
         let calls = self.calls()?;
         let history = self.shard.history();
         let lineage = to_bytes(&history.lineage)?;
@@ -194,8 +237,15 @@ impl Stream {
             Some(began) if self.may_replace_primary() => Some(began.0),
             _ => None,
         };
-        let request = wire::MatchRequest { copy: Some(self.copy_ref()), lineage, end: history.max_seq_no.0, recovered_max_seq_no };
-        let matched = self.while_routed(Box::pin(calls.r#match(request, MATCH_TIMEOUT))).await?;
+        let request = wire::MatchRequest {
+            copy: Some(self.copy_ref()),
+            lineage,
+            end: history.max_seq_no.0,
+            recovered_max_seq_no,
+        };
+        let matched = self
+            .while_routed(Box::pin(calls.r#match(request, MATCH_TIMEOUT)))
+            .await?;
         let session = SessionId(matched.session);
         let mut sent = SeqNo(matched.last);
         self.shard.track_copy(&self.id, sent);
@@ -214,7 +264,10 @@ impl Stream {
                 (false, Some(_)) => REPORT_POLL_INTERVAL,
                 (false, None) => IDLE_INTERVAL,
             };
-            let (end, global) = self.shard.wait_for_operations_or_checkpoint(sent, known_global, limit).await;
+            let (end, global) = self
+                .shard
+                .wait_for_operations_or_checkpoint(sent, known_global, limit)
+                .await;
             if let Some(error) = self.shard.failure() {
                 return Err(error);
             }
@@ -223,18 +276,30 @@ impl Stream {
             }
             first = false;
 
-            // A replica that was cancelled, or whose node has returned, initializes again under the same allocation id.
-            reported = reported && !self.routing().is_some_and(|copy| copy.is_assigned() && !copy.is_started());
+            // A replica that was cancelled, or whose node has returned, initializes again under the
+            // same allocation id.
+            reported = reported
+                && !self
+                    .routing()
+                    .is_some_and(|copy| copy.is_assigned() && !copy.is_started());
 
             // A started replica that is up to date gets only heartbeats.
             let leases_version = self.shard.leases_version();
-            let nothing_new = end <= sent && global <= known_global && known_leases == Some(leases_version);
-            let confirmed_recently = complete.is_some_and(|at| clock::now().saturating_duration_since(at) < HEARTBEAT_INTERVAL);
+            let nothing_new =
+                end <= sent && global <= known_global && known_leases == Some(leases_version);
+            let confirmed_recently = complete
+                .is_some_and(|at| clock::now().saturating_duration_since(at) < HEARTBEAT_INTERVAL);
             if reported && nothing_new && confirmed_recently {
                 continue;
             }
 
-            let operations = if end > sent { self.shard.operations_for_copy(sent.next(), MESSAGE_BYTES).await? } else { Vec::new() };
+            let operations = if end > sent {
+                self.shard
+                    .operations_for_copy(sent.next(), MESSAGE_BYTES)
+                    .await?
+            } else {
+                Vec::new()
+            };
             let last = operations.last().map_or(sent, |operation| operation.seq_no);
             let mut has_leases = known_leases == Some(leases_version);
             planted!(LeasesKeptToOneself, has_leases = true);
@@ -250,23 +315,30 @@ impl Stream {
                 leases,
             };
             let timeout = REPLICATE_TIMEOUT + self.indices.cluster.slow_disk_allowance();
-            let answer = self.while_routed(Box::pin(calls.replicate(request, timeout))).await?;
+            let answer = self
+                .while_routed(Box::pin(calls.replicate(request, timeout)))
+                .await?;
             *has_responded = true;
             sent = last;
             known_global = global;
             known_leases = Some(leases_version);
 
-            self.shard.update_copy_checkpoint(&self.id, SeqNo(answer.local_checkpoint));
+            self.shard
+                .update_copy_checkpoint(&self.id, SeqNo(answer.local_checkpoint));
             complete = (answer.local_checkpoint >= sent.0).then(clock::now);
 
             if let Some(outcome) = report.as_mut().and_then(|report| report.try_recv().ok()) {
                 report = None;
                 reported = outcome?;
             }
-            if !reported && report.is_none() && self.shard.history().max_seq_no.0 - sent.0 <= CATCH_UP_LAG_MAX {
-                // Activating the primary drops the copies that are not in sync from its tracker, and only a tracked copy can be brought in
-                // sync.
-                self.shard.track_copy(&self.id, SeqNo(answer.local_checkpoint));
+            if !reported
+                && report.is_none()
+                && self.shard.history().max_seq_no.0 - sent.0 <= CATCH_UP_LAG_MAX
+            {
+                // Activating the primary drops the copies that are not in sync from its tracker,
+                // and only a tracked copy can be brought in sync.
+                self.shard
+                    .track_copy(&self.id, SeqNo(answer.local_checkpoint));
                 report = Some(self.report_meanwhile(session));
             }
         }
@@ -283,9 +355,14 @@ impl Stream {
         receiver
     }
 
-    /// Brings a nearly caught-up replica in sync and reports it as started. Returns false if this must be retried.
+    /// Brings a nearly caught-up replica in sync and reports it as started. Returns false if this
+    /// must be retried.
     async fn report(&self, session: SessionId) -> Result<bool> {
-        let Some(routing) = self.routing() else { return Err(Error::NoShardAvailable { reason: "the copy has no node".into() }) };
+        let Some(routing) = self.routing() else {
+            return Err(Error::NoShardAvailable {
+                reason: "the copy has no node".into(),
+            });
+        };
         if routing.is_started() && routing.session == Some(session) {
             return Ok(true);
         }
@@ -293,7 +370,8 @@ impl Stream {
         // Do the slow first refresh before the replica is in sync and can block writes.
         let shown = self.refresh_replica(SeqNo::NONE).await?;
 
-        // The mark of another report is provisional until its `bring_in_sync` returns, so this one must not rely on it earlier.
+        // The mark of another report is provisional until its `bring_in_sync` returns, so this one
+        // must not rely on it earlier.
         let turn = self.in_sync_lock().lock_owned().await;
         if self.cancelled.is_cancelled() {
             return Ok(false);
@@ -315,7 +393,12 @@ impl Stream {
             session,
             by: Some(self.claim.clone()),
         };
-        match self.indices.cluster.submit(&Context::background(ACTION), Command::ShardStarted(started)).await {
+        match self
+            .indices
+            .cluster
+            .submit(&Context::background(ACTION), Command::ShardStarted(started))
+            .await
+        {
             Ok(_) => {
                 let lease = peer::lease_id(&self.id);
                 if self.shard.leases().iter().any(|held| held.id == lease) {
@@ -324,9 +407,15 @@ impl Stream {
                 Ok(true)
             }
             Err(error) => {
-                // After a rejection, the replica is not in the cluster's in-sync set, so it must leave the local set too. Without a
-                // response, the command may have been committed, so the replica must stay.
-                if !counted && matches!(error, Error::IllegalState { .. } | Error::IndexNotFound { .. }) {
+                // After a rejection, the replica is not in the cluster's in-sync set, so it must
+                // leave the local set too. Without a response, the command may have been committed,
+                // so the replica must stay.
+                if !counted
+                    && matches!(
+                        error,
+                        Error::IllegalState { .. } | Error::IndexNotFound { .. }
+                    )
+                {
                     self.forget_replica();
                 }
                 Err(error)
@@ -338,14 +427,16 @@ impl Stream {
     fn in_sync_lock(&self) -> Arc<Mutex<()>> {
         let mut locks = self.indices.in_sync_locks.lock();
         locks.retain(|_, lock| lock.strong_count() > 0);
-        let stored = locks.entry((self.key.clone(), self.id.clone())).or_default();
+        let stored = locks
+            .entry((self.key.clone(), self.id.clone()))
+            .or_default();
         let lock = stored.upgrade().unwrap_or_default();
         *stored = Arc::downgrade(&lock);
         lock
     }
 
-    /// Stops tracking the replica, unless this stream was replaced. A report outlives its stream, as in a promotion, and the new stream
-    /// may have brought the replica in sync meanwhile.
+    /// Stops tracking the replica, unless this stream was replaced. A report outlives its stream,
+    /// as in a promotion, and the new stream may have brought the replica in sync meanwhile.
     fn forget_replica(&self) {
         // Streams are replaced under this lock.
         let _streams = self.indices.streams.lock();
@@ -354,17 +445,27 @@ impl Stream {
         }
     }
 
-    /// Refreshes the replica to the global checkpoint and returns that checkpoint. A search on the replica must not miss what was visible
-    /// on another copy. Operations up to `shown` are already visible.
+    /// Refreshes the replica to the global checkpoint and returns that checkpoint. A search on the
+    /// replica must not miss what was visible on another copy. Operations up to `shown` are already
+    /// visible.
     async fn refresh_replica(&self, shown: SeqNo) -> Result<SeqNo> {
         let committed = self.shard.history().global_checkpoint;
-        // A primary can be above the ceiling if it got there before the delay began. Its replica cannot go above the ceiling.
-        let committed = self.shard.ceiling().map_or(committed, |ceiling| ceiling.min(committed));
+        // A primary can be above the ceiling if it got there before the delay began. Its replica
+        // cannot go above the ceiling.
+        let committed = self
+            .shard
+            .ceiling()
+            .map_or(committed, |ceiling| ceiling.min(committed));
         if committed > shown {
-            let request =
-                wire::RefreshRequest { index_uuid: self.key.0.to_string(), shard: self.key.1, at_least: committed.0, wait: false };
+            let request = wire::RefreshRequest {
+                index_uuid: self.key.0.to_string(),
+                shard: self.key.1,
+                at_least: committed.0,
+                wait: false,
+            };
             let calls = self.calls()?;
-            self.while_routed(Box::pin(calls.refresh(request, REFRESH_TIMEOUT))).await?;
+            self.while_routed(Box::pin(calls.refresh(request, REFRESH_TIMEOUT)))
+                .await?;
         }
         Ok(committed)
     }
@@ -372,15 +473,26 @@ impl Stream {
     /// Runs `call`, and aborts it if the replica becomes unassigned.
     async fn while_routed<T>(&self, call: impl Future<Output = Result<T>>) -> Result<T> {
         let routed = |state: &ClusterState| routing_of(state, &self.key, &self.id).is_some();
-        let lost = || Error::NoShardAvailable { reason: format!("the copy [{}] has lost its node", self.id) };
+        let lost = || Error::NoShardAvailable {
+            reason: format!("the copy [{}] has lost its node", self.id),
+        };
         self.indices.cluster.while_holds(call, routed, lost).await
     }
 
-    /// Reports the replica as failed. Returns true if that was committed, or if this copy is no longer the primary.
+    /// Reports the replica as failed. Returns true if that was committed, or if this copy is no
+    /// longer the primary.
     async fn fail(&self, error: &Error) -> bool {
-        // A copy that has lost its node keeps its routing entry. One without an entry was removed or replaced, yet may still be in sync.
+        // A copy that has lost its node keeps its routing entry. One without an entry was removed
+        // or replaced, yet may still be in sync.
         let is_it = |copy: &ShardRouting| copy.allocation_id.as_ref() == Some(&self.id);
-        if self.indices.cluster.state().copies(&self.key.0, self.key.1).iter().any(is_it) {
+        if self
+            .indices
+            .cluster
+            .state()
+            .copies(&self.key.0, self.key.1)
+            .iter()
+            .any(is_it)
+        {
             log::warn!(shard = %self.shard.shard_id(), copy = %self.id, %error, "failing a shard copy");
         } else {
             log::info!(shard = %self.shard.shard_id(), copy = %self.id, "continuing without a shard copy that was removed");
@@ -394,7 +506,12 @@ impl Stream {
             reason: error.to_string(),
             in_favour_of: None,
         };
-        match self.indices.cluster.submit(&Context::background(ACTION), Command::ShardFailed(failed)).await {
+        match self
+            .indices
+            .cluster
+            .submit(&Context::background(ACTION), Command::ShardFailed(failed))
+            .await
+        {
             // Reconciling the new cluster state cancels this stream and removes the replica.
             Ok(_) => true,
             Err(Error::IllegalState { reason }) => {

@@ -31,12 +31,19 @@ pub type PinnedSearchers = Pins<(ShardKey, ShardSearcher)>;
 pub(crate) fn pinned_searchers() -> PinnedSearchers {
     let many = "shards are being compared";
     let gone = "the searcher is no longer kept";
-    Pins::new(PinLimits { max: PINNED_MAX, idle: IDLE_LIMIT, many, gone })
+    Pins::new(PinLimits {
+        max: PINNED_MAX,
+        idle: IDLE_LIMIT,
+        many,
+        gone,
+    })
 }
 
 /// Creates the throttle that all digests of this node share.
 pub(crate) fn throttle(cluster: ClusterService) -> Throttle {
-    Throttle::new(Pacing::Burst(THROTTLE_BURST), move || u64::try_from(VERIFY_BYTES_PER_SECOND.get(&cluster.state())).unwrap_or(0))
+    Throttle::new(Pacing::Burst(THROTTLE_BURST), move || {
+        u64::try_from(VERIFY_BYTES_PER_SECOND.get(&cluster.state())).unwrap_or(0)
+    })
 }
 
 /// Refreshes the shard and pins a searcher that sees every write acknowledged so far.
@@ -44,8 +51,17 @@ pub(crate) fn throttle(cluster: ClusterService) -> Throttle {
 /// # Errors
 /// The primary is not active; too many searchers are pinned.
 #[tandem_common::boxed]
-pub async fn pin(services: &HistoryServices, context: &Context, request: wire::PinSearcherRequest) -> Result<wire::PinSearcherResponse> {
-    if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Permission(FILE_CHUNK))? {
+pub async fn pin(
+    services: &HistoryServices,
+    context: &Context,
+    request: wire::PinSearcherRequest,
+) -> Result<wire::PinSearcherResponse> {
+    if let Some(calls) = elsewhere(
+        services,
+        context,
+        request.shard.as_ref(),
+        Need::Permission(FILE_CHUNK),
+    )? {
         return calls.pin_searcher(request, context.remaining()).await;
     }
     let shard = shard_of(services, context, request.shard.as_ref()).await?;
@@ -53,9 +69,17 @@ pub async fn pin(services: &HistoryServices, context: &Context, request: wire::P
     let searcher = shard.searcher();
     let checkpoint = searcher.checkpoint.0;
     let history_id = shard.history().history.to_string();
-    let pin_id = services.indices.searchers().add((shard_key(request.shard.as_ref()), searcher), None)?;
+    let pin_id = services
+        .indices
+        .searchers()
+        .add((shard_key(request.shard.as_ref()), searcher), None)?;
     // A cluster of 0.13 asks for digests by another hash unless it is told this.
-    Ok(wire::PinSearcherResponse { pin_id, checkpoint, history_id, knows_murmur: true })
+    Ok(wire::PinSearcherResponse {
+        pin_id,
+        checkpoint,
+        history_id,
+        knows_murmur: true,
+    })
 }
 
 /// Releases a pinned searcher.
@@ -80,15 +104,30 @@ pub async fn release(
 /// # Errors
 /// The searcher is no longer pinned.
 #[tandem_common::boxed]
-pub async fn digest(services: &HistoryServices, context: &Context, request: wire::DigestRangeRequest) -> Result<wire::DigestRangeResponse> {
-    if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Permission(FILE_CHUNK))? {
+pub async fn digest(
+    services: &HistoryServices,
+    context: &Context,
+    request: wire::DigestRangeRequest,
+) -> Result<wire::DigestRangeResponse> {
+    if let Some(calls) = elsewhere(
+        services,
+        context,
+        request.shard.as_ref(),
+        Need::Permission(FILE_CHUNK),
+    )? {
         return calls.digest_range(request, context.remaining()).await;
     }
-    let searcher = pinned_for(services.indices.searchers().get(request.pin_id)?, request.shard.as_ref())?;
+    let searcher = pinned_for(
+        services.indices.searchers().get(request.pin_id)?,
+        request.shard.as_ref(),
+    )?;
     let range = SeqNo(request.from_seq_no)..=SeqNo(request.to_seq_no);
-    // An empty range only keeps the pin alive. For any other, a digest by another hash would be taken for a difference.
+    // An empty range only keeps the pin alive. For any other, a digest by another hash would be
+    // taken for a difference.
     if !request.by_murmur && !range.is_empty() {
-        return Err(Error::illegal_argument(feature_level::too_old("the follower")));
+        return Err(Error::illegal_argument(feature_level::too_old(
+            "the follower",
+        )));
     }
 
     let mut reading = std::pin::pin!(of_range(&services.indices, searcher, range, &|_| {}));
@@ -99,11 +138,14 @@ pub async fn digest(services: &HistoryServices, context: &Context, request: wire
             None => drop(services.indices.searchers().get(request.pin_id)),
         }
     };
-    Ok(wire::DigestRangeResponse { documents: digest.documents, sum: Bytes::copy_from_slice(&digest.sum.to_le_bytes()) })
+    Ok(wire::DigestRangeResponse {
+        documents: digest.documents,
+        sum: Bytes::copy_from_slice(&digest.sum.to_le_bytes()),
+    })
 }
 
-/// Returns the digest of the documents with sequence numbers in `range`, at the pace that the node allows. `progress` is called after
-/// each step.
+/// Returns the digest of the documents with sequence numbers in `range`, at the pace that the node
+/// allows. `progress` is called after each step.
 ///
 /// # Errors
 /// The index cannot be read.
@@ -117,7 +159,8 @@ pub async fn of_range(
     let mut scan = DigestScan::new(searcher, range);
     while !scan.is_done() {
         let bytes;
-        (bytes, scan) = blocking::run_stoppable(Lane::Stores, move || Ok((scan.step()?, scan))).await?;
+        (bytes, scan) =
+            blocking::run_stoppable(Lane::Stores, move || Ok((scan.step()?, scan))).await?;
         progress(&scan);
         indices.digest_throttle.admit(bytes).await;
     }
@@ -129,6 +172,11 @@ pub async fn of_range(
 /// # Errors
 /// The digest has the wrong length.
 pub fn from_wire(answer: &wire::DigestRangeResponse) -> Result<Digest> {
-    let sum = <[u8; 16]>::try_from(&*answer.sum).map_err(|_| Error::Corrupt { reason: "the leader sent a digest that is none".into() })?;
-    Ok(Digest { documents: answer.documents, sum: u128::from_le_bytes(sum) })
+    let sum = <[u8; 16]>::try_from(&*answer.sum).map_err(|_| Error::Corrupt {
+        reason: "the leader sent a digest that is none".into(),
+    })?;
+    Ok(Digest {
+        documents: answer.documents,
+        sum: u128::from_le_bytes(sum),
+    })
 }

@@ -1,5 +1,6 @@
-//! Authorizes the calls of follower clusters. A follower has the roles that its connection is mapped to. The role and the user named in a
-//! call can only narrow these permissions. Nodes of this cluster are not checked.
+//! Authorizes the calls of follower clusters. A follower has the roles that its connection is
+//! mapped to. The role and the user named in a call can only narrow these permissions. Nodes of
+//! this cluster are not checked.
 
 use std::collections::BTreeSet;
 use tandem_common::security::{User, UserKind};
@@ -26,38 +27,79 @@ const GET_DEFINITIONS: &str = "cluster:admin/plugins/replication/definitions/get
 pub struct Follower<'a> {
     /// The identities that must all have the permission for the call. Empty if nothing is checked.
     callers: Vec<Caller<'a>>,
-    /// Whether an administrator has allowed it to be the standby. That opens the saved objects, which no replication role can read.
+    /// Whether an administrator has allowed it to be the standby. That opens the saved objects,
+    /// which no replication role can read.
     may_be_standby: bool,
 }
 
 impl<'a> Follower<'a> {
-    /// Looks up the caller. `role` is the `leader_cluster_role` of the call, and `user` is the user who starts a replication. Both may be
-    /// empty.
+    /// Looks up the caller. `role` is the `leader_cluster_role` of the call, and `user` is the user
+    /// who starts a replication. Both may be empty.
     ///
     /// # Errors
     /// The cluster is not among the allowed followers, or the user does not have the role here.
-    pub fn of(access: &AccessControl, context: &'a Context, role: &str, user: &[u8]) -> Result<Self> {
-        let Subject::RemoteCluster { uuid, name } = &context.subject else { return Ok(Self::default()) };
+    pub fn of(
+        access: &AccessControl,
+        context: &'a Context,
+        role: &str,
+        user: &[u8],
+    ) -> Result<Self> {
+        let Subject::RemoteCluster { uuid, name } = &context.subject else {
+            return Ok(Self::default());
+        };
         let allowed = ALLOWED_FOLLOWERS.get(&access.cluster.state());
-        if !allowed.is_empty() && !allowed.iter().any(|allowed| pattern::matches(allowed, name) || pattern::matches(allowed, uuid)) {
-            return Err(Error::Forbidden { reason: format!("[FORBIDDEN] cluster [{name}/{uuid}] is not among [{ALLOWED_FOLLOWERS}]") });
+        if !allowed.is_empty()
+            && !allowed
+                .iter()
+                .any(|allowed| pattern::matches(allowed, name) || pattern::matches(allowed, uuid))
+        {
+            return Err(Error::Forbidden {
+                reason: format!(
+                    "[FORBIDDEN] cluster [{name}/{uuid}] is not among [{ALLOWED_FOLLOWERS}]"
+                ),
+            });
         }
-        let Some(connection) = Caller::of(access, context) else { return Ok(Self::default()) };
-        let may_be_standby = connection.state.check_standby_consent(&Peer { uuid: uuid.clone(), name: name.clone() }).is_ok();
+        let Some(connection) = Caller::of(access, context) else {
+            return Ok(Self::default());
+        };
+        let may_be_standby = connection
+            .state
+            .check_standby_consent(&Peer {
+                uuid: uuid.clone(),
+                name: name.clone(),
+            })
+            .is_ok();
         let mut callers = vec![connection];
         if !user.is_empty() {
-            let user: User = serde_json::from_slice(user).map_err(|_| Error::illegal_argument("the user of the call cannot be read"))?;
+            let user: User = serde_json::from_slice(user)
+                .map_err(|_| Error::illegal_argument("the user of the call cannot be read"))?;
             if user.kind != UserKind::Admin {
                 // Tokens and addresses mean nothing in another cluster.
-                let user = Caller::acting_as(access, context, &User { address: None, kind: UserKind::Mapped, ..user });
+                let user = Caller::acting_as(
+                    access,
+                    context,
+                    &User {
+                        address: None,
+                        kind: UserKind::Mapped,
+                        ..user
+                    },
+                );
                 user.require_role(role)?;
                 callers.push(user);
             }
         }
         if !role.is_empty() {
-            callers.push(Caller::with_roles(access, context, REPLICATION_USER, BTreeSet::from([role.to_owned()])));
+            callers.push(Caller::with_roles(
+                access,
+                context,
+                REPLICATION_USER,
+                BTreeSet::from([role.to_owned()]),
+            ));
         }
-        Ok(Self { callers, may_be_standby })
+        Ok(Self {
+            callers,
+            may_be_standby,
+        })
     }
 
     /// Requires a permission on an index that no document or field rule limits.
@@ -65,12 +107,16 @@ impl<'a> Follower<'a> {
         if self.may_be_standby && holds_saved_objects(index) {
             return Ok(());
         }
-        self.callers.iter().try_for_each(|caller| caller.require_whole(&[action], authorized_name(&caller.state, index)))
+        self.callers.iter().try_for_each(|caller| {
+            caller.require_whole(&[action], authorized_name(&caller.state, index))
+        })
     }
 
     /// Requires the permission to read definitions.
     pub fn require_definitions(&self) -> Result<()> {
-        self.callers.iter().try_for_each(|caller| caller.require_cluster(&[GET_DEFINITIONS]))
+        self.callers
+            .iter()
+            .try_for_each(|caller| caller.require_cluster(&[GET_DEFINITIONS]))
     }
 
     /// Requires the permission to list at least one index.
@@ -85,13 +131,21 @@ impl<'a> Follower<'a> {
     pub fn lists(&self, state: &ClusterState, index: &str) -> bool {
         let index = authorized_name(state, index);
         (self.may_be_standby && holds_saved_objects(index))
-            || self.callers.iter().all(|caller| caller.grants.allows(state, VALIDATE, index) && !caller.grants.restricts(state, index))
+            || self.callers.iter().all(|caller| {
+                caller.grants.allows(state, VALIDATE, index)
+                    && !caller.grants.restricts(state, index)
+            })
     }
 }
 
-/// A staged index is under the roles of the one that it replaces. An alias that only looks like one is not.
+/// A staged index is under the roles of the one that it replaces. An alias that only looks like one
+/// is not.
 fn authorized_name<'a>(state: &ClusterState, name: &'a str) -> &'a str {
-    if name == final_name(name) || !state.alias(name).is_empty() { name } else { final_name(name) }
+    if name == final_name(name) || !state.alias(name).is_empty() {
+        name
+    } else {
+        final_name(name)
+    }
 }
 
 /// The permission that a call about a shard needs.
@@ -99,24 +153,48 @@ fn authorized_name<'a>(state: &ClusterState, name: &'a str) -> &'a str {
 pub(super) enum Need {
     /// This permission on the index.
     Permission(&'static str),
-    /// No index permission: the follower releases its own resources, which must remain possible after its role is revoked.
+    /// No index permission: the follower releases its own resources, which must remain possible
+    /// after its role is revoked.
     Release,
 }
 
 /// Checks a call about a shard. The index is the one with the UUID, whatever name the call gives.
-pub(super) fn check(access: &AccessControl, context: &Context, shard: Option<&wire::ShardRef>, need: Need) -> Result<()> {
-    let follower = Follower::of(access, context, shard.map_or("", |shard| shard.role.as_str()), &[])?;
-    let Some(connection) = follower.callers.first() else { return Ok(()) };
+pub(super) fn check(
+    access: &AccessControl,
+    context: &Context,
+    shard: Option<&wire::ShardRef>,
+    need: Need,
+) -> Result<()> {
+    let follower = Follower::of(
+        access,
+        context,
+        shard.map_or("", |shard| shard.role.as_str()),
+        &[],
+    )?;
+    let Some(connection) = follower.callers.first() else {
+        return Ok(());
+    };
     let shard = shard.ok_or_else(|| Error::illegal_argument("the shard is missing"))?;
-    let Need::Permission(action) = need else { return Ok(()) };
-    let index = connection.state.index_by_uuid(&IndexUuid(shard.index_uuid.clone()));
+    let Need::Permission(action) = need else {
+        return Ok(());
+    };
+    let index = connection
+        .state
+        .index_by_uuid(&IndexUuid(shard.index_uuid.clone()));
     follower.require(action, index.map_or(&shard.index, |index| &index.name))
 }
 
 /// Returns the UUID of the calling cluster, if it is restricted to its own retention leases.
 fn confined<'a>(access: &AccessControl, context: &'a Context) -> Option<&'a str> {
-    let Subject::RemoteCluster { uuid, .. } = &context.subject else { return None };
-    access.cluster.state().security.is_some().then_some(uuid.as_str())
+    let Subject::RemoteCluster { uuid, .. } = &context.subject else {
+        return None;
+    };
+    access
+        .cluster
+        .state()
+        .security
+        .is_some()
+        .then_some(uuid.as_str())
 }
 
 /// Whether the retention leases of others are hidden from the caller.
@@ -159,7 +237,12 @@ mod tests {
     #[test]
     fn a_lease_belongs_to_the_cluster_whose_uuid_is_in_its_id() {
         assert!(is_lease_of("replication:west:1:w:[logs/f][3]", "w"));
-        for other in ["peer_recovery/w", "replication:w:e:[logs/f][0]", "replication:east:e:[a:w:[b/f][0]", "replication:west:w"] {
+        for other in [
+            "peer_recovery/w",
+            "replication:w:e:[logs/f][0]",
+            "replication:east:e:[a:w:[b/f][0]",
+            "replication:west:w",
+        ] {
             assert!(!is_lease_of(other, "w"), "{other}");
         }
     }

@@ -1,7 +1,9 @@
-//! Shares one heartbeat among the streams that take the same route from a follower node, so that an idle shard costs no messages.
+//! Shares one heartbeat among the streams that take the same route from a follower node, so that an
+//! idle shard costs no messages.
 //!
-//! A message on any of these streams shows that the node and the route are alive. A stream that ends alone is closed, which is noticed at
-//! once. The oldest synchronous streams are the *carriers*; the others are told to omit their heartbeats.
+//! A message on any of these streams shows that the node and the route are alive. A stream that
+//! ends alone is closed, which is noticed at once. The oldest synchronous streams are the
+//! *carriers*; the others are told to omit their heartbeats.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -12,7 +14,8 @@ use tokio::sync::Notify;
 
 /// More than one, because a successor may hear of its duty late, behind a large batch.
 const CARRIERS: usize = 2;
-/// The idle responses of a route are sent at multiples of this interval. Many share a packet and a wake-up then.
+/// The idle responses of a route are sent at multiples of this interval. Many share a packet and a
+/// wake-up then.
 const IDLE_GRID: Duration = Duration::from_secs(5);
 
 /// The connections that a stream arrives on.
@@ -20,7 +23,8 @@ const IDLE_GRID: Duration = Duration::from_secs(5);
 pub(super) struct Route {
     /// The connection to this node.
     pub(super) connection: u64,
-    /// For a relayed stream, the connection to the relaying node; 0 if that node's release does not name it.
+    /// For a relayed stream, the connection to the relaying node; 0 if that node's release does not
+    /// name it.
     pub(super) before_relay: Option<u64>,
 }
 
@@ -62,7 +66,11 @@ impl Heartbeats {
 impl Default for Heartbeat {
     fn default() -> Self {
         let now = clock::now();
-        Self { began: now, heard: Mutex::new(now), members: Mutex::default() }
+        Self {
+            began: now,
+            heard: Mutex::new(now),
+            members: Mutex::default(),
+        }
     }
 }
 
@@ -84,10 +92,14 @@ impl Heartbeat {
         let mut members = self.members.lock();
         let number = members.last_key_value().map_or(0, |(last, _)| last + 1);
         members.insert(number, Arc::clone(prompt));
-        Member { heartbeat: Arc::clone(self), number }
+        Member {
+            heartbeat: Arc::clone(self),
+            number,
+        }
     }
 
-    /// Shortens a wait that begins at `now`, so that it ends on the grid. `wait` must be a multiple of [`IDLE_GRID`].
+    /// Shortens a wait that begins at `now`, so that it ends on the grid. `wait` must be a multiple
+    /// of [`IDLE_GRID`].
     pub(super) fn aligned(&self, now: Instant, wait: Duration) -> Duration {
         let past = now.saturating_duration_since(self.began).as_micros() % IDLE_GRID.as_micros();
         wait.saturating_sub(Duration::from_micros(u64::try_from(past).unwrap_or(0)))
@@ -96,7 +108,12 @@ impl Heartbeat {
 
 impl Member {
     pub(super) fn is_carrier(&self) -> bool {
-        self.heartbeat.members.lock().keys().take(CARRIERS).any(|number| *number == self.number)
+        self.heartbeat
+            .members
+            .lock()
+            .keys()
+            .take(CARRIERS)
+            .any(|number| *number == self.number)
     }
 }
 
@@ -104,7 +121,11 @@ impl Drop for Member {
     fn drop(&mut self) {
         let mut members = self.heartbeat.members.lock();
         members.remove(&self.number);
-        if let Some((_, successor)) = members.iter().nth(CARRIERS - 1).filter(|(number, _)| **number > self.number) {
+        if let Some((_, successor)) = members
+            .iter()
+            .nth(CARRIERS - 1)
+            .filter(|(number, _)| **number > self.number)
+        {
             successor.notify_one();
         }
     }
@@ -118,18 +139,32 @@ mod tests {
     #[test]
     fn only_streams_of_one_known_route_share_a_heartbeat() {
         let all = Heartbeats::default();
-        let of = |(connection, before_relay)| all.of(Route { connection, before_relay });
+        let of = |(connection, before_relay)| {
+            all.of(Route {
+                connection,
+                before_relay,
+            })
+        };
         let shares = |one, other| Arc::ptr_eq(&of(one), &of(other));
         assert!(shares((1, None), (1, None)) && shares((1, Some(7)), (1, Some(7))));
-        assert!(!shares((1, None), (2, None)) && !shares((1, Some(7)), (1, Some(8))) && !shares((1, Some(0)), (1, Some(0))));
+        assert!(
+            !shares((1, None), (2, None))
+                && !shares((1, Some(7)), (1, Some(8)))
+                && !shares((1, Some(0)), (1, Some(0)))
+        );
     }
 
     #[test]
     fn the_next_stream_is_prompted_when_a_carrier_ends() {
         let heartbeat = Arc::<Heartbeat>::default();
         let prompts: [Arc<Notify>; 5] = Default::default();
-        let [first, second, third, fourth, fifth] = prompts.each_ref().map(|prompt| heartbeat.join(prompt));
-        let prompted = || prompts.each_ref().map(|prompt| prompt.notified().now_or_never().is_some());
+        let [first, second, third, fourth, fifth] =
+            prompts.each_ref().map(|prompt| heartbeat.join(prompt));
+        let prompted = || {
+            prompts
+                .each_ref()
+                .map(|prompt| prompt.notified().now_or_never().is_some())
+        };
         assert!(first.is_carrier() && second.is_carrier() && !third.is_carrier());
         drop(third);
         assert_eq!(prompted(), [false; 5]);

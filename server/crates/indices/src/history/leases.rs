@@ -14,7 +14,8 @@ use tandem_proto::history as wire;
 use tandem_shard::{IndexShard, Lineage};
 use tandem_state::{ClusterState, IndexMetadata};
 
-/// From this age on, the next idle response asks for a renewal. That is at most two minutes later; `tandem doctor` warns at ten minutes.
+/// From this age on, the next idle response asks for a renewal. That is at most two minutes later;
+/// `tandem doctor` warns at ten minutes.
 const FRESH_MAX: Duration = Duration::from_secs(7 * 60 + 30);
 /// A lease is fresh for at most `1 / FRESH_SHARE` of its period.
 const FRESH_SHARE: u32 = 20;
@@ -24,14 +25,25 @@ const STORE_WAIT: Duration = Duration::from_secs(2);
 /// The id and the source of the lease that a promoted group holds for its old leader.
 pub(crate) const PROMOTION: &str = "promotion";
 
-/// Retains the operations of a shard that was just promoted with its group. The old leader copies them when it follows again, and so can
-/// take its own delayed followers across the fork. Without the lease those need a delta resync, so a promotion does not wait for it.
-pub(crate) fn retain_from_fork(indices: &IndicesService, index: &IndexMetadata, shard: &Arc<IndexShard>) {
-    let is_promoted = indices.cluster.state().group_of_leader(index).is_some_and(|group| group.promotions > 0);
+/// Retains the operations of a shard that was just promoted with its group. The old leader copies
+/// them when it follows again, and so can take its own delayed followers across the fork. Without
+/// the lease those need a delta resync, so a promotion does not wait for it.
+pub(crate) fn retain_from_fork(
+    indices: &IndicesService,
+    index: &IndexMetadata,
+    shard: &Arc<IndexShard>,
+) {
+    let is_promoted = indices
+        .cluster
+        .state()
+        .group_of_leader(index)
+        .is_some_and(|group| group.promotions > 0);
     if !is_promoted {
         return;
     }
-    let Some(fork) = shard.history().lineage.forks.pop() else { return };
+    let Some(fork) = shard.history().lineage.forks.pop() else {
+        return;
+    };
     let shard = Arc::clone(shard);
     indices.tasks.spawn("promotion-lease", async move {
         match shard.add_lease(PROMOTION, fork.fork.next(), PROMOTION).await {
@@ -41,64 +53,108 @@ pub(crate) fn retain_from_fork(indices: &IndicesService, index: &IndexMetadata, 
     });
 }
 
-/// Whether the shard retains operations for an old leader that no longer needs them: it now holds `lease_id`, or the group is not led here.
+/// Whether the shard retains operations for an old leader that no longer needs them: it now holds
+/// `lease_id`, or the group is not led here.
 fn has_rejoined(state: &ClusterState, shard: &IndexShard, lease_id: &str) -> bool {
     let group = || state.group_of_leader(state.index_by_uuid(&shard.shard_id().index_uuid)?);
-    shard.leases().iter().any(|lease| lease.id == PROMOTION) && group().is_none_or(|group| guard::is_lease_of(lease_id, &group.peer.uuid))
+    shard.leases().iter().any(|lease| lease.id == PROMOTION)
+        && group().is_none_or(|group| guard::is_lease_of(lease_id, &group.peer.uuid))
 }
 
 /// Returns the age up to which a lease on `shard` may count as fresh.
 pub(super) fn fresh_for(state: &ClusterState, shard: &IndexShard) -> Duration {
-    let Some(index) = state.index_by_uuid(&shard.shard_id().index_uuid) else { return Duration::ZERO };
-    RETENTION_LEASE_PERIOD.get(&index.settings).map_or(FRESH_MAX, |period| FRESH_MAX.min(period / FRESH_SHARE))
+    let Some(index) = state.index_by_uuid(&shard.shard_id().index_uuid) else {
+        return Duration::ZERO;
+    };
+    RETENTION_LEASE_PERIOD
+        .get(&index.settings)
+        .map_or(FRESH_MAX, |period| FRESH_MAX.min(period / FRESH_SHARE))
 }
 
 /// Whether the follower index `follower_uuid` has a lease.
 pub(super) fn is_held(shard: &IndexShard, follower_uuid: &str) -> bool {
-    shard.leases().iter().any(|lease| lease.id.contains(follower_uuid))
+    shard
+        .leases()
+        .iter()
+        .any(|lease| lease.id.contains(follower_uuid))
 }
 
-/// Whether the follower index `follower_uuid` has a lease from `from` on that needs no renewal yet. Each renewal syncs a file.
-pub(super) fn is_fresh(state: &ClusterState, shard: &IndexShard, follower_uuid: &str, from: SeqNo) -> bool {
+/// Whether the follower index `follower_uuid` has a lease from `from` on that needs no renewal yet.
+/// Each renewal syncs a file.
+pub(super) fn is_fresh(
+    state: &ClusterState,
+    shard: &IndexShard,
+    follower_uuid: &str,
+    from: SeqNo,
+) -> bool {
     let limit = u64::try_from(fresh_for(state, shard).as_millis()).unwrap_or(0);
     // Leases that were taken together must not all be renewed together.
     let limit = limit - rng::below(limit / 2 + 1);
     shard.leases().iter().any(|lease| {
         let age = u64::try_from(clock::wall_millis() - lease.timestamp);
-        lease.id.contains(follower_uuid) && lease.retaining_seq_no == from && age.is_ok_and(|age| age < limit)
+        lease.id.contains(follower_uuid)
+            && lease.retaining_seq_no == from
+            && age.is_ok_and(|age| age < limit)
     })
 }
 
-/// Returns the first operation after the fork by which `own` has left the history of a follower. Pure.
+/// Returns the first operation after the fork by which `own` has left the history of a follower.
+/// Pure.
 fn first_after_fork(own: &Lineage, follower: &Lineage) -> Option<SeqNo> {
     let point = own.fork_point(follower)?;
-    own.forks.iter().any(|fork| fork.fork == point).then(|| point.next())
+    own.forks
+        .iter()
+        .any(|fork| fork.fork == point)
+        .then(|| point.next())
 }
 
-/// Advances a retention lease. An expired one is re-created if all operations from its sequence number on are still retained.
+/// Advances a retention lease. An expired one is re-created if all operations from its sequence
+/// number on are still retained.
 ///
-/// A delayed follower that has yet to cross a fork needs every operation after it, however far it got in the old history. So its lease
-/// does not pass the fork, and moves back to it.
+/// A delayed follower that has yet to cross a fork needs every operation after it, however far it
+/// got in the old history. So its lease does not pass the fork, and moves back to it.
 ///
 /// # Errors
-/// `retention_lease_not_found_exception` if the lease has expired and its operations are no longer retained.
+/// `retention_lease_not_found_exception` if the lease has expired and its operations are no longer
+/// retained.
 #[tandem_common::boxed]
-pub async fn renew(services: &HistoryServices, context: &Context, request: wire::RenewLeaseRequest) -> Result<wire::RenewLeaseResponse> {
+pub async fn renew(
+    services: &HistoryServices,
+    context: &Context,
+    request: wire::RenewLeaseRequest,
+) -> Result<wire::RenewLeaseResponse> {
     guard::check_lease(&services.access, context, &request.lease_id)?;
-    if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Permission(CHANGES))? {
+    if let Some(calls) = elsewhere(
+        services,
+        context,
+        request.shard.as_ref(),
+        Need::Permission(CHANGES),
+    )? {
         return calls.renew_lease(request, context.remaining()).await;
     }
     let shard = shard_of(services, context, request.shard.as_ref()).await?;
-    let follower = (!request.lineage.is_empty()).then(|| read_lineage(&request.lineage)).transpose()?;
+    let follower = (!request.lineage.is_empty())
+        .then(|| read_lineage(&request.lineage))
+        .transpose()?;
     let limit = follower.and_then(|follower| first_after_fork(&shard.history().lineage, &follower));
     let asked = SeqNo(request.retaining_seq_no);
     let retaining = limit.map_or(asked, |limit| limit.min(asked));
-    // Serving history must not depend on this node's disk. A lease that cannot be advanced only retains more than it needs to.
-    let is_retained = shard.leases().iter().any(|lease| lease.id == request.lease_id && lease.retaining_seq_no <= retaining);
+    // Serving history must not depend on this node's disk. A lease that cannot be advanced only
+    // retains more than it needs to.
+    let is_retained = shard
+        .leases()
+        .iter()
+        .any(|lease| lease.id == request.lease_id && lease.retaining_seq_no <= retaining);
     let storing = store(services, &shard, &request, retaining, limit);
-    let stored = if is_retained { clock::timeout(STORE_WAIT, storing).await.unwrap_or(Ok(())) } else { storing.await };
+    let stored = if is_retained {
+        clock::timeout(STORE_WAIT, storing).await.unwrap_or(Ok(()))
+    } else {
+        storing.await
+    };
     unless_disk_is_full(stored)?;
-    Ok(wire::RenewLeaseResponse { held_at_fork: limit.is_some() })
+    Ok(wire::RenewLeaseResponse {
+        held_at_fork: limit.is_some(),
+    })
 }
 
 /// Moves the lease of a request to `retaining`. `limit` is the fork that it must not pass.
@@ -109,12 +165,23 @@ async fn store(
     retaining: SeqNo,
     limit: Option<SeqNo>,
 ) -> Result<()> {
-    match shard.renew_lease(&request.lease_id, retaining, &request.lease_source).await {
-        Err(Error::RetentionLeaseNotFound { .. }) if shard.history().lowest_retained <= retaining => {
-            shard.add_lease(&request.lease_id, retaining, &request.lease_source).await?;
+    match shard
+        .renew_lease(&request.lease_id, retaining, &request.lease_source)
+        .await
+    {
+        Err(Error::RetentionLeaseNotFound { .. })
+            if shard.history().lowest_retained <= retaining =>
+        {
+            shard
+                .add_lease(&request.lease_id, retaining, &request.lease_source)
+                .await?;
         }
-        Err(Error::RetentionLeaseInvalid { current, .. }) if limit.is_some_and(|limit| current > limit.0) => {
-            shard.move_lease_back(&request.lease_id, retaining, &request.lease_source).await?;
+        Err(Error::RetentionLeaseInvalid { current, .. })
+            if limit.is_some_and(|limit| current > limit.0) =>
+        {
+            shard
+                .move_lease_back(&request.lease_id, retaining, &request.lease_source)
+                .await?;
         }
         // The lease has already advanced further. This is a late renewal, which is harmless.
         Err(Error::RetentionLeaseInvalid { .. }) => {}
@@ -139,10 +206,14 @@ pub(super) fn unless_disk_is_full<T>(stored: Result<T>) -> Result<()> {
 
 /// Removes a retention lease. A missing one is not an error.
 ///
-/// A removal that has timed out may still arrive, after its follower has begun to follow again. So a follower with an open stream is sent
-/// a response, which asks it for a renewal.
+/// A removal that has timed out may still arrive, after its follower has begun to follow again. So
+/// a follower with an open stream is sent a response, which asks it for a renewal.
 #[tandem_common::boxed]
-pub async fn remove(services: &HistoryServices, context: &Context, request: wire::RemoveLeaseRequest) -> Result<wire::RemoveLeaseResponse> {
+pub async fn remove(
+    services: &HistoryServices,
+    context: &Context,
+    request: wire::RemoveLeaseRequest,
+) -> Result<wire::RemoveLeaseResponse> {
     guard::check_lease(&services.access, context, &request.lease_id)?;
     if let Some(calls) = elsewhere(services, context, request.shard.as_ref(), Need::Release)? {
         return calls.remove_lease(request, context.remaining()).await;
@@ -183,7 +254,11 @@ mod tests {
             (&old, &forked, None),
         ];
         for (number, (own, follower, expected)) in table.into_iter().enumerate() {
-            assert_eq!(first_after_fork(own, follower), expected.map(SeqNo), "case {number}");
+            assert_eq!(
+                first_after_fork(own, follower),
+                expected.map(SeqNo),
+                "case {number}"
+            );
         }
     }
 }

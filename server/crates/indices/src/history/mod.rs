@@ -1,10 +1,12 @@
-//! Serves a shard's history to replicas and followers: the files of a pinned commit, operations and retention leases.
+//! Serves a shard's history to replicas and followers: the files of a pinned commit, operations and
+//! retention leases.
 //!
 //! - *What it is*: the serving side, with one function per RPC.
 //! - *Types to know*: [`pins::Pins`], [`confirmations::ShardFollowers`].
-//! - **Invariants**: only operations at or below the global checkpoint leave the shard. A retention lease is on disk before it is
-//!   acknowledged.
-//! - *How it fails*: with distinct errors for history that is not retained, a history mismatch and a missing index.
+//! - **Invariants**: only operations at or below the global checkpoint leave the shard. A retention
+//!   lease is on disk before it is acknowledged.
+//! - *How it fails*: with distinct errors for history that is not retained, a history mismatch and
+//!   a missing index.
 //! - *How it is tested*: with two clusters.
 
 pub mod confirmations;
@@ -54,9 +56,15 @@ pub struct HistoryServices {
     pub tasks: Tasks,
 }
 
-/// Checks the caller's permission. Then returns a client for forwarding the request, if the shard's primary is on another node.
-/// Requests from nodes of this cluster are never forwarded, because those nodes do their own routing.
-fn elsewhere(services: &HistoryServices, context: &Context, shard: Option<&wire::ShardRef>, need: Need) -> Result<Option<HistoryCalls>> {
+/// Checks the caller's permission. Then returns a client for forwarding the request, if the shard's
+/// primary is on another node. Requests from nodes of this cluster are never forwarded, because
+/// those nodes do their own routing.
+fn elsewhere(
+    services: &HistoryServices,
+    context: &Context,
+    shard: Option<&wire::ShardRef>,
+    need: Need,
+) -> Result<Option<HistoryCalls>> {
     guard::check(&services.access, context, shard, need)?;
     if context.subject == Subject::Node {
         return Ok(None);
@@ -65,10 +73,18 @@ fn elsewhere(services: &HistoryServices, context: &Context, shard: Option<&wire:
     let state = services.cluster.state();
     require_followable(&state, shard)?;
     let uuid = ids::IndexUuid(shard.index_uuid.clone());
-    let primary = state.primary(&uuid, shard.shard).filter(|copy| copy.is_started());
-    let node = primary.and_then(|copy| copy.node.as_ref()).filter(|node| **node != services.cluster.local_node().id);
+    let primary = state
+        .primary(&uuid, shard.shard)
+        .filter(|copy| copy.is_started());
+    let node = primary
+        .and_then(|copy| copy.node.as_ref())
+        .filter(|node| **node != services.cluster.local_node().id);
     match node.and_then(|node| state.nodes.get(node)) {
-        Some(node) => services.cluster.peers().history(&node.transport_address).map(Some),
+        Some(node) => services
+            .cluster
+            .peers()
+            .history(&node.transport_address)
+            .map(Some),
         None => Ok(None),
     }
 }
@@ -77,20 +93,32 @@ fn elsewhere(services: &HistoryServices, context: &Context, shard: Option<&wire:
 fn require_followable(state: &ClusterState, shard: &wire::ShardRef) -> Result<()> {
     let uuid = ids::IndexUuid(shard.index_uuid.clone());
     if state.retired.contains_key(&uuid) {
-        return Err(Error::IndexNotFound { index: shard.index.clone() });
+        return Err(Error::IndexNotFound {
+            index: shard.index.clone(),
+        });
     }
-    if let Some(index) = state.index_by_uuid(&uuid).filter(|index| !state.is_replicable(index)) {
-        return Err(Error::IndexClosed { index: index.name.clone(), uuid });
+    if let Some(index) = state
+        .index_by_uuid(&uuid)
+        .filter(|index| !state.is_replicable(index))
+    {
+        return Err(Error::IndexClosed {
+            index: index.name.clone(),
+            uuid,
+        });
     }
     Ok(())
 }
 
 /// Returns the key of the shard in a request, using the index UUID.
 fn shard_key(shard: Option<&wire::ShardRef>) -> super::ShardKey {
-    shard.map_or_else(|| (ids::IndexUuid(String::new()), 0), |shard| (ids::IndexUuid(shard.index_uuid.clone()), shard.shard))
+    shard.map_or_else(
+        || (ids::IndexUuid(String::new()), 0),
+        |shard| (ids::IndexUuid(shard.index_uuid.clone()), shard.shard),
+    )
 }
 
-/// Returns a pinned value only if it was pinned for the shard in the request, because permissions were checked for that shard.
+/// Returns a pinned value only if it was pinned for the shard in the request, because permissions
+/// were checked for that shard.
 fn pinned_for<T>((key, value): (super::ShardKey, T), shard: Option<&wire::ShardRef>) -> Result<T> {
     if shard.is_some() && shard_key(shard) != key {
         return Err(Error::illegal_argument("the pin belongs to another shard"));
@@ -98,36 +126,67 @@ fn pinned_for<T>((key, value): (super::ShardKey, T), shard: Option<&wire::ShardR
     Ok(value)
 }
 
-/// As [`active_shard`], but waits for a primary that the cluster state already shows as started on this node.
+/// As [`active_shard`], but waits for a primary that the cluster state already shows as started on
+/// this node.
 #[tandem_common::boxed]
-async fn shard_of(services: &HistoryServices, context: &Context, shard: Option<&wire::ShardRef>) -> Result<Arc<IndexShard>> {
+async fn shard_of(
+    services: &HistoryServices,
+    context: &Context,
+    shard: Option<&wire::ShardRef>,
+) -> Result<Arc<IndexShard>> {
     match active_shard(&services.indices, &services.cluster.state(), shard) {
         Err(Error::ShardNotReady { .. }) => {}
         found => return found,
     }
-    let waiting = Context { deadline: context.deadline.min(clock::now() + ACTIVATION_WAIT), ..context.clone() };
+    let waiting = Context {
+        deadline: context.deadline.min(clock::now() + ACTIVATION_WAIT),
+        ..context.clone()
+    };
     // If the wait fails, the lookup that follows reports the reason.
-    services.indices.serving(&waiting, &shard_key(shard)).await.ok();
+    services
+        .indices
+        .serving(&waiting, &shard_key(shard))
+        .await
+        .ok();
     active_shard(&services.indices, &services.cluster.state(), shard)
 }
 
 /// Returns the active local primary of the shard in a request, looked up by index UUID.
-fn active_shard(indices: &IndicesService, state: &ClusterState, shard: Option<&wire::ShardRef>) -> Result<Arc<IndexShard>> {
+fn active_shard(
+    indices: &IndicesService,
+    state: &ClusterState,
+    shard: Option<&wire::ShardRef>,
+) -> Result<Arc<IndexShard>> {
     let shard = shard.ok_or_else(|| Error::illegal_argument("the shard is missing"))?;
     let uuid = ids::IndexUuid(shard.index_uuid.clone());
     let Some(index) = state.index_by_uuid(&uuid) else {
-        return Err(Error::IndexNotFound { index: shard.index.clone() });
+        return Err(Error::IndexNotFound {
+            index: shard.index.clone(),
+        });
     };
     if !state.needs_open_stores(index, shard.shard) && state.is_retired(index) {
-        return Err(Error::IndexNotFound { index: shard.index.clone() });
+        return Err(Error::IndexNotFound {
+            index: shard.index.clone(),
+        });
     } else if !state.needs_open_stores(index, shard.shard) {
-        return Err(Error::IndexClosed { index: index.name.clone(), uuid });
+        return Err(Error::IndexClosed {
+            index: index.name.clone(),
+            uuid,
+        });
     }
     if shard.shard >= index.number_of_shards() {
-        return Err(Error::illegal_argument(format!("index [{}] has no shard [{}]", index.name, shard.shard)));
+        return Err(Error::illegal_argument(format!(
+            "index [{}] has no shard [{}]",
+            index.name, shard.shard
+        )));
     }
     match indices.active_primary(&(uuid, shard.shard)) {
         Ok((found, _)) => Ok(found),
-        Err(_) => Err(Error::ShardNotReady { reason: format!("[{}][{}] primary shard is not active", index.name, shard.shard) }),
+        Err(_) => Err(Error::ShardNotReady {
+            reason: format!(
+                "[{}][{}] primary shard is not active",
+                index.name, shard.shard
+            ),
+        }),
     }
 }

@@ -1,7 +1,9 @@
-//! A registry of values pinned for remote readers. Each value is held under an id until it is released or idle for too long.
+//! A registry of values pinned for remote readers. Each value is held under an id until it is
+//! released or idle for too long.
 //!
-//! A reader that is cancelled, killed or cut off releases nothing, and its pins must not keep others out until they expire. So a new pin
-//! replaces the earlier one of its holder, and in a full registry that of a holder which has stopped keeping it alive.
+//! A reader that is cancelled, killed or cut off releases nothing, and its pins must not keep
+//! others out until they expire. So a new pin replaces the earlier one of its holder, and in a full
+//! registry that of a holder which has stopped keeping it alive.
 
 use crate::ShardKey;
 use parking_lot::Mutex;
@@ -51,7 +53,10 @@ pub struct Pins<T> {
 
 impl<T: Clone> Pins<T> {
     pub(super) fn new(limits: PinLimits) -> Self {
-        Self { limits, inner: Mutex::default() }
+        Self {
+            limits,
+            inner: Mutex::default(),
+        }
     }
 
     /// Releases the pins that have reached the idle timeout.
@@ -60,7 +65,9 @@ impl<T: Clone> Pins<T> {
     }
 
     fn expire_at(&self, now: Instant) {
-        self.inner.lock().retain(|_, pin| now.saturating_duration_since(pin.accessed) < self.limits.idle);
+        self.inner
+            .lock()
+            .retain(|_, pin| now.saturating_duration_since(pin.accessed) < self.limits.idle);
     }
 
     /// Makes room for a pin of `holder`, before its value is built.
@@ -72,16 +79,31 @@ impl<T: Clone> Pins<T> {
         self.make_room_in(&mut self.inner.lock(), Some(holder), clock::now())
     }
 
-    fn make_room_in(&self, inner: &mut BTreeMap<u64, Pin<T>>, holder: Option<&Holder>, now: Instant) -> Result<()> {
+    fn make_room_in(
+        &self,
+        inner: &mut BTreeMap<u64, Pin<T>>,
+        holder: Option<&Holder>,
+        now: Instant,
+    ) -> Result<()> {
         let PinLimits { max, many, .. } = self.limits;
-        inner.retain(|_, pin| pin.holder.as_ref().zip(holder).is_none_or(|(earlier, holder)| earlier.id != holder.id));
+        inner.retain(|_, pin| {
+            pin.holder
+                .as_ref()
+                .zip(holder)
+                .is_none_or(|(earlier, holder)| earlier.id != holder.id)
+        });
         if inner.len() < max {
             return Ok(());
         }
-        let kept_alive = inner.iter().filter(|(_, pin)| pin.holder.as_ref().is_some_and(|holder| holder.keeps_alive));
+        let kept_alive = inner
+            .iter()
+            .filter(|(_, pin)| pin.holder.as_ref().is_some_and(|holder| holder.keeps_alive));
         let quietest = kept_alive.map(|(id, pin)| (pin.accessed, *id)).min();
-        let abandoned = quietest.filter(|(accessed, _)| now.saturating_duration_since(*accessed) >= SILENCE_MAX);
-        let (_, id) = abandoned.ok_or_else(|| Error::Rejected { reason: format!("[{max}] {many}") })?;
+        let abandoned = quietest
+            .filter(|(accessed, _)| now.saturating_duration_since(*accessed) >= SILENCE_MAX);
+        let (_, id) = abandoned.ok_or_else(|| Error::Rejected {
+            reason: format!("[{max}] {many}"),
+        })?;
         inner.remove(&id);
         Ok(())
     }
@@ -96,7 +118,14 @@ impl<T: Clone> Pins<T> {
         let accessed = clock::now();
         self.make_room_in(&mut inner, holder.as_ref(), accessed)?;
         let id = rng::next_u64();
-        inner.insert(id, Pin { value, accessed, holder });
+        inner.insert(
+            id,
+            Pin {
+                value,
+                accessed,
+                holder,
+            },
+        );
         Ok(id)
     }
 
@@ -106,7 +135,9 @@ impl<T: Clone> Pins<T> {
     /// [`Error::ShardNotReady`] if the value is no longer pinned.
     pub(super) fn get(&self, id: u64) -> Result<T> {
         let mut inner = self.inner.lock();
-        let pin = inner.get_mut(&id).ok_or_else(|| Error::ShardNotReady { reason: self.limits.gone.into() })?;
+        let pin = inner.get_mut(&id).ok_or_else(|| Error::ShardNotReady {
+            reason: self.limits.gone.into(),
+        })?;
         pin.accessed = clock::now();
         Ok(pin.value.clone())
     }
@@ -122,11 +153,19 @@ mod tests {
     use super::*;
 
     fn pins(max: usize) -> Pins<u32> {
-        Pins::new(PinLimits { max, idle: Duration::from_secs(60), many: "things are kept", gone: "the thing is gone" })
+        Pins::new(PinLimits {
+            max,
+            idle: Duration::from_secs(60),
+            many: "things are kept",
+            gone: "the thing is gone",
+        })
     }
 
     fn holder(lease: &str, keeps_alive: bool) -> Holder {
-        Holder { id: ((tandem_common::IndexUuid("u".into()), 0), lease.to_owned()), keeps_alive }
+        Holder {
+            id: ((tandem_common::IndexUuid("u".into()), 0), lease.to_owned()),
+            keeps_alive,
+        }
     }
 
     #[test]
@@ -137,15 +176,22 @@ mod tests {
         pins.expire_at(before + Duration::from_secs(59));
         assert_eq!(pins.get(id).unwrap(), 1);
         pins.expire_at(clock::now() + Duration::from_secs(60));
-        assert!(matches!(pins.get(id), Err(Error::ShardNotReady { reason }) if reason == "the thing is gone"));
+        assert!(
+            matches!(pins.get(id), Err(Error::ShardNotReady { reason }) if reason == "the thing is gone")
+        );
     }
 
     #[test]
     fn a_full_registry_rejects_new_pins() {
         let pins = pins(1);
         let first = pins.add(1, None).unwrap();
-        for refused in [pins.make_room(&holder("a", true)), pins.add(2, None).map(drop)] {
-            assert!(matches!(refused, Err(Error::Rejected { reason }) if reason == "[1] things are kept"));
+        for refused in [
+            pins.make_room(&holder("a", true)),
+            pins.add(2, None).map(drop),
+        ] {
+            assert!(
+                matches!(refused, Err(Error::Rejected { reason }) if reason == "[1] things are kept")
+            );
         }
         pins.remove(first);
         pins.add(2, None).unwrap();
@@ -154,16 +200,22 @@ mod tests {
     #[test]
     fn a_new_attempt_replaces_the_pin_of_the_last() {
         let pins = pins(2);
-        let [first, other, second] = ["a", "b", "a"].map(|lease| pins.add(1, Some(holder(lease, false))).unwrap());
-        assert_eq!([first, other, second].map(|id| pins.get(id).is_ok()), [false, true, true]);
+        let [first, other, second] =
+            ["a", "b", "a"].map(|lease| pins.add(1, Some(holder(lease, false))).unwrap());
+        assert_eq!(
+            [first, other, second].map(|id| pins.get(id).is_ok()),
+            [false, true, true]
+        );
     }
 
     #[test]
     fn a_pin_gives_way_only_when_its_holder_has_stopped_keeping_it_alive() {
         let pins = pins(2);
         let before = clock::now();
-        let [files, delta] = [holder("files", false), holder("delta", true)].map(|holder| pins.add(1, Some(holder)).unwrap());
-        let make_room = |now| pins.make_room_in(&mut pins.inner.lock(), Some(&holder("next", true)), now);
+        let [files, delta] = [holder("files", false), holder("delta", true)]
+            .map(|holder| pins.add(1, Some(holder)).unwrap());
+        let make_room =
+            |now| pins.make_room_in(&mut pins.inner.lock(), Some(&holder("next", true)), now);
         assert!(make_room(before + SILENCE_MAX / 2).is_err());
         make_room(clock::now() + SILENCE_MAX).unwrap();
         assert_eq!([files, delta].map(|id| pins.get(id).is_ok()), [true, false]);

@@ -1,4 +1,5 @@
-//! Statistics and a concurrency limit for reads by follower clusters. The statistics are in memory and reset on restart.
+//! Statistics and a concurrency limit for reads by follower clusters. The statistics are in memory
+//! and reset on restart.
 
 use super::super::ShardKey;
 use parking_lot::Mutex;
@@ -44,8 +45,13 @@ struct Bounds {
 impl Bounds {
     fn of(state: &ClusterState) -> Self {
         let processors = tandem_common::blocking::allocated_processors();
-        let readers = Some(HISTORY_READERS.get(state)).filter(|readers| *readers > 0).unwrap_or(processors * 3 / 2 + 1);
-        Self { readers, waiting: HISTORY_QUEUE.get(state) }
+        let readers = Some(HISTORY_READERS.get(state))
+            .filter(|readers| *readers > 0)
+            .unwrap_or(processors * 3 / 2 + 1);
+        Self {
+            readers,
+            waiting: HISTORY_QUEUE.get(state),
+        }
     }
 }
 
@@ -82,7 +88,10 @@ impl Gate {
             Ok(permit) => permit,
             Err(_) => {
                 let _waits = Waits::begin(self)?;
-                self.readers.acquire().await.map_err(|_| Error::internal("nobody reads any more"))?
+                self.readers
+                    .acquire()
+                    .await
+                    .map_err(|_| Error::internal("nobody reads any more"))?
             }
         };
         self.entered.fetch_add(1, Ordering::Relaxed);
@@ -90,7 +99,10 @@ impl Gate {
     }
 
     fn stats(&self) -> Readers {
-        let active = self.bounds.readers.saturating_sub(self.readers.available_permits()) as u64;
+        let active = self
+            .bounds
+            .readers
+            .saturating_sub(self.readers.available_permits()) as u64;
         Readers {
             active,
             waiting: self.waiting.load(Ordering::Relaxed) as u64,
@@ -103,7 +115,11 @@ impl Gate {
 
 impl Readers {
     fn idle(bounds: Bounds) -> Self {
-        Self { size: bounds.readers as u64, waiting_max: bounds.waiting as u64, ..Self::default() }
+        Self {
+            size: bounds.readers as u64,
+            waiting_max: bounds.waiting as u64,
+            ..Self::default()
+        }
     }
 }
 
@@ -115,7 +131,12 @@ impl<'a> Waits<'a> {
         let waits = Waits(gate);
         if gate.waiting.fetch_add(1, Ordering::Relaxed) >= gate.bounds.waiting {
             gate.refused.fetch_add(1, Ordering::Relaxed);
-            return Err(Error::Rejected { reason: format!("[{}] followers wait to read history already", gate.bounds.waiting) });
+            return Err(Error::Rejected {
+                reason: format!(
+                    "[{}] followers wait to read history already",
+                    gate.bounds.waiting
+                ),
+            });
         }
         Ok(waits)
     }
@@ -144,22 +165,30 @@ impl LeaderReads {
     /// # Errors
     /// [`Error::Rejected`] if the queue is full.
     pub(crate) async fn turn(&self, state: &ClusterState) -> Result<SemaphorePermit<'_>> {
-        self.gate.get_or_init(|| Gate::new(Bounds::of(state))).enter().await
+        self.gate
+            .get_or_init(|| Gate::new(Bounds::of(state)))
+            .enter()
+            .await
     }
 
     /// Returns the concurrency and queue statistics.
     pub fn readers(&self, state: &ClusterState) -> Readers {
-        self.gate.get().map_or_else(|| Readers::idle(Bounds::of(state)), Gate::stats)
+        self.gate
+            .get()
+            .map_or_else(|| Readers::idle(Bounds::of(state)), Gate::stats)
     }
 
     /// Records one response, which may be empty.
     pub fn count(&self, key: &ShardKey, operations: u64, bytes: u64, took: Duration) {
         let mut shards = self.shards.lock();
-        // Nobody may ever ask for the statistics. Pruning only at these sizes keeps many new shards cheap.
+        // Nobody may ever ask for the statistics. Pruning only at these sizes keeps many new shards
+        // cheap.
         if shards.len().is_power_of_two() && !shards.contains_key(key) {
             drop_inactive(&mut shards, clock::now());
         }
-        let (reads, last) = shards.entry(key.clone()).or_insert_with(|| (Reads::default(), clock::now()));
+        let (reads, last) = shards
+            .entry(key.clone())
+            .or_insert_with(|| (Reads::default(), clock::now()));
         reads.operations += operations;
         reads.bytes += bytes;
         reads.millis += u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
@@ -170,7 +199,10 @@ impl LeaderReads {
     pub fn recent(&self) -> Vec<(ShardKey, Reads)> {
         let mut shards = self.shards.lock();
         drop_inactive(&mut shards, clock::now());
-        shards.iter().map(|(key, (reads, _))| (key.clone(), *reads)).collect()
+        shards
+            .iter()
+            .map(|(key, (reads, _))| (key.clone(), *reads))
+            .collect()
     }
 }
 
@@ -185,17 +217,39 @@ mod tests {
 
     #[tokio::test]
     async fn reads_above_the_limit_are_queued_and_then_rejected() {
-        let gate = Gate::new(Bounds { readers: 1, waiting: 1 });
+        let gate = Gate::new(Bounds {
+            readers: 1,
+            waiting: 1,
+        });
         let first = gate.enter().await.unwrap();
         let mut second = Box::pin(gate.enter());
-        assert!(clock::timeout(Duration::from_millis(5), &mut second).await.is_none());
+        assert!(
+            clock::timeout(Duration::from_millis(5), &mut second)
+                .await
+                .is_none()
+        );
         assert!(matches!(gate.enter().await, Err(Error::Rejected { .. })));
-        let busy = Readers { size: 1, active: 1, waiting_max: 1, waiting: 1, completed: 0, refused: 1 };
+        let busy = Readers {
+            size: 1,
+            active: 1,
+            waiting_max: 1,
+            waiting: 1,
+            completed: 0,
+            refused: 1,
+        };
         assert_eq!(gate.stats(), busy);
         drop(first);
         drop(second.await.unwrap());
         assert!(gate.enter().await.is_ok());
-        assert_eq!(gate.stats(), Readers { active: 0, waiting: 0, completed: 3, ..busy });
+        assert_eq!(
+            gate.stats(),
+            Readers {
+                active: 0,
+                waiting: 0,
+                completed: 3,
+                ..busy
+            }
+        );
     }
 
     #[tokio::test(start_paused = true)]
@@ -214,6 +268,16 @@ mod tests {
         let key = (IndexUuid("u".into()), 1);
         reads.count(&key, 2, 20, Duration::from_millis(3));
         reads.count(&key, 0, 0, Duration::ZERO);
-        assert_eq!(reads.recent(), [(key, Reads { operations: 2, bytes: 20, millis: 3 })]);
+        assert_eq!(
+            reads.recent(),
+            [(
+                key,
+                Reads {
+                    operations: 2,
+                    bytes: 20,
+                    millis: 3
+                }
+            )]
+        );
     }
 }

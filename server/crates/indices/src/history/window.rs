@@ -1,11 +1,13 @@
-//! Flow control for a stream of operations: the batches in flight, and how much more may be sent. Pure.
+//! Flow control for a stream of operations: the batches in flight, and how much more may be sent.
+//! Pure.
 
 use std::collections::VecDeque;
 use tandem_proto::history as wire;
 
 /// The maximum number of batches in flight on one stream.
 pub(super) const BATCHES_MAX: usize = 256;
-/// A window is sent in this many batches, so that reading, sending and applying overlap, and the link never waits for a confirmation.
+/// A window is sent in this many batches, so that reading, sending and applying overlap, and the
+/// link never waits for a confirmation.
 const PIPELINE_DEPTH: u32 = 8;
 /// No batch is split below this size.
 const SPLIT_BYTES_MIN: u32 = 64 << 10;
@@ -31,14 +33,22 @@ pub(super) struct Credit {
 
 impl Credit {
     pub(super) fn of(request: &wire::FollowRequest) -> Self {
-        Self { taken: request.taken, bytes_max: request.bytes_max, operations_max: request.operations_max }
+        Self {
+            taken: request.taken,
+            bytes_max: request.bytes_max,
+            operations_max: request.operations_max,
+        }
     }
 }
 
 impl Window {
     /// Records a batch that ends at `last`.
     pub(super) fn sent(&mut self, last: i64, bytes: u64, operations: usize) {
-        self.0.push_back(Sent { last, bytes, operations: operations as u64 });
+        self.0.push_back(Sent {
+            last,
+            bytes,
+            operations: operations as u64,
+        });
     }
 
     /// Whether the follower has taken everything.
@@ -46,13 +56,18 @@ impl Window {
         self.0.is_empty()
     }
 
-    /// Returns the maximum bytes and operations of the next batch, or `None` while more than three quarters of the window are in
-    /// use. So a follower that is behind gets large batches.
+    /// Returns the maximum bytes and operations of the next batch, or `None` while more than three
+    /// quarters of the window are in use. So a follower that is behind gets large batches.
     pub(super) fn room(&mut self, credit: Credit) -> Option<(u32, u32)> {
         while self.0.front().is_some_and(|sent| sent.last <= credit.taken) {
             self.0.pop_front();
         }
-        let left = |max: u32, used: u64| u32::try_from(used).ok().filter(|used| *used <= max - max.div_ceil(4)).map(|used| max - used);
+        let left = |max: u32, used: u64| {
+            u32::try_from(used)
+                .ok()
+                .filter(|used| *used <= max - max.div_ceil(4))
+                .map(|used| max - used)
+        };
         let bytes = left(credit.bytes_max, self.0.iter().map(|sent| sent.bytes).sum())?;
         let bytes = bytes.min((credit.bytes_max / PIPELINE_DEPTH).max(SPLIT_BYTES_MIN));
         let operations = match credit.operations_max {
@@ -69,7 +84,11 @@ mod tests {
 
     #[test]
     fn a_window_closes_when_it_is_nearly_full_and_opens_as_batches_are_taken() {
-        let credit = |taken| Credit { taken, bytes_max: 100, operations_max: 16 };
+        let credit = |taken| Credit {
+            taken,
+            bytes_max: 100,
+            operations_max: 16,
+        };
         let mut window = Window::default();
         assert_eq!(window.room(credit(-1)), Some((100, 16)));
         window.sent(1, 30, 2);
@@ -79,8 +98,20 @@ mod tests {
         assert_eq!(window.room(credit(1)), Some((50, 15)));
         window.sent(10, 1, 12);
         assert_eq!(window.room(credit(1)), None);
-        assert_eq!(window.room(Credit { operations_max: 0, ..credit(1) }), Some((49, 0)));
-        assert_eq!(window.room(Credit { bytes_max: 0, ..credit(10) }), None);
+        assert_eq!(
+            window.room(Credit {
+                operations_max: 0,
+                ..credit(1)
+            }),
+            Some((49, 0))
+        );
+        assert_eq!(
+            window.room(Credit {
+                bytes_max: 0,
+                ..credit(10)
+            }),
+            None
+        );
         assert!(window.is_empty());
     }
 
@@ -88,6 +119,13 @@ mod tests {
     fn tiny_batches_are_bounded_by_their_number() {
         let mut window = Window::default();
         (0..BATCHES_MAX as i64).for_each(|last| window.sent(last, 1, 1));
-        assert_eq!(window.room(Credit { taken: -1, bytes_max: u32::MAX, operations_max: 0 }), None);
+        assert_eq!(
+            window.room(Credit {
+                taken: -1,
+                bytes_max: u32::MAX,
+                operations_max: 0
+            }),
+            None
+        );
     }
 }

@@ -1,12 +1,15 @@
 //! The loop that reconciles the local shard copies with the cluster state.
 //!
-//! A new cluster state or a finished step wakes the loop. It compares the desired copies with the actual ones, and the pure function
-//! `next_step` picks the next step for each. Changed indices are checked at once, and all indices only once a second: a node may have
-//! thousands of copies, and one of them is nearly always changing. While nothing changes and no copy fails, even that pass is rare.
+//! A new cluster state or a finished step wakes the loop. It compares the desired copies with the
+//! actual ones, and the pure function `next_step` picks the next step for each. Changed indices are
+//! checked at once, and all indices only once a second: a node may have thousands of copies, and
+//! one of them is nearly always changing. While nothing changes and no copy fails, even that pass
+//! is rare.
 //!
-//! Each step runs in its own task. Meanwhile its slot is busy and gets no other step. Steps are idempotent: reports carry the allocation id
-//! and the session, and activation is keyed by primary term. This order makes a restart safe: open the store, report it, and activate it
-//! only under the term that results from the report.
+//! Each step runs in its own task. Meanwhile its slot is busy and gets no other step. Steps are
+//! idempotent: reports carry the allocation id and the session, and activation is keyed by primary
+//! term. This order makes a restart safe: open the store, report it, and activate it only under the
+//! term that results from the report.
 
 mod job;
 mod step;
@@ -29,7 +32,8 @@ use tandem_state::{ClusterState, CopyState, IndexMetadata, IndexState, Unassigne
 
 /// The interval between passes over all copies.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
-/// The same interval if nothing has changed since the last such pass. Only time makes a step due then, as for an abandoned retention lease.
+/// The same interval if nothing has changed since the last such pass. Only time makes a step due
+/// then, as for an abandoned retention lease.
 const IDLE_LOOK_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The copies that a reconcile pass covers.
@@ -49,7 +53,10 @@ impl Scope {
     }
 
     /// Returns the slots that it covers, without visiting the others.
-    pub(crate) fn slots<'a>(&'a self, slots: &'a BTreeMap<ShardKey, Slot>) -> Vec<(&'a ShardKey, &'a Slot)> {
+    pub(crate) fn slots<'a>(
+        &'a self,
+        slots: &'a BTreeMap<ShardKey, Slot>,
+    ) -> Vec<(&'a ShardKey, &'a Slot)> {
         match self {
             Scope::All => slots.iter().collect(),
             Scope::Indices(uuids) => slots_of(slots, uuids).collect(),
@@ -59,9 +66,11 @@ impl Scope {
     fn indices<'a>(&self, state: &'a ClusterState) -> Vec<&'a Arc<IndexMetadata>> {
         match self {
             Scope::All => state.indices.values().collect(),
-            Scope::Indices(uuids) => {
-                uuids.iter().filter(|uuid| state.routing.contains_key(uuid)).filter_map(|uuid| state.index_by_uuid(uuid)).collect()
-            }
+            Scope::Indices(uuids) => uuids
+                .iter()
+                .filter(|uuid| state.routing.contains_key(uuid))
+                .filter_map(|uuid| state.index_by_uuid(uuid))
+                .collect(),
         }
     }
 }
@@ -81,16 +90,32 @@ pub fn start(indices: &Arc<IndicesService>, tasks: &Tasks) {
         }
         loop {
             let state = states.borrow_and_update().clone();
-            let present = Some((state.version, *changes.borrow_and_update(), indices.events().failures()));
+            let present = Some((
+                state.version,
+                *changes.borrow_and_update(),
+                indices.events().failures(),
+            ));
             let mut touched = std::mem::take(&mut *indices.touched.lock());
-            if let Some(before) = before.as_ref().filter(|before| !Arc::ptr_eq(&state, before)) {
+            if let Some(before) = before
+                .as_ref()
+                .filter(|before| !Arc::ptr_eq(&state, before))
+            {
                 let changed = state.changed_since(before);
-                deleted.extend(changed.iter().filter(|uuid| !state.routing.contains_key(uuid)).cloned());
+                deleted.extend(
+                    changed
+                        .iter()
+                        .filter(|uuid| !state.routing.contains_key(uuid))
+                        .cloned(),
+                );
                 touched.extend(changed);
                 touched.extend(delay::changed_since(&state, before));
             }
             let now = clock::now();
-            let interval = if present == seen { IDLE_LOOK_INTERVAL } else { LOOK_INTERVAL };
+            let interval = if present == seen {
+                IDLE_LOOK_INTERVAL
+            } else {
+                LOOK_INTERVAL
+            };
             let scope = if before.is_some() && now.saturating_duration_since(looked) < interval {
                 Scope::Indices(touched)
             } else {
@@ -119,47 +144,87 @@ pub fn start(indices: &Arc<IndicesService>, tasks: &Tasks) {
     });
 }
 
-/// Removes the folder of a deleted index once none of its stores is open. No step does this for closed or failed copies. Returns whether
-/// the removal has started.
+/// Removes the folder of a deleted index once none of its stores is open. No step does this for
+/// closed or failed copies. Returns whether the removal has started.
 fn remove_deleted(indices: &IndicesService, uuid: &IndexUuid) -> bool {
-    if indices.slots.lock().range((uuid.clone(), 0)..=(uuid.clone(), u32::MAX)).next().is_some() {
+    if indices
+        .slots
+        .lock()
+        .range((uuid.clone(), 0)..=(uuid.clone(), u32::MAX))
+        .next()
+        .is_some()
+    {
         return false;
     }
     let folder = indices.folder.join(uuid.as_str());
     indices.tasks.spawn("remove-index", async move {
-        if let Err(error) = blocking::run_in(Lane::Stores, move || Ok(fs::remove_folder(&folder)?)).await {
+        if let Err(error) =
+            blocking::run_in(Lane::Stores, move || Ok(fs::remove_folder(&folder)?)).await
+        {
             log::warn!(%error, "the data of a deleted index was not removed");
         }
     });
     true
 }
 
-fn desired_copies(indices: &IndicesService, cluster: &ClusterState, scope: &Scope) -> BTreeMap<ShardKey, Desired> {
+fn desired_copies(
+    indices: &IndicesService,
+    cluster: &ClusterState,
+    scope: &Scope,
+) -> BTreeMap<ShardKey, Desired> {
     let me = &indices.cluster.local_node().id;
     let mut desired = BTreeMap::new();
     for index in scope.indices(cluster) {
-        let Some(routing) = cluster.routing.get(&index.uuid) else { continue };
-        let follows = cluster.replications.get(&index.name).is_some_and(|entry| entry.follows(index));
+        let Some(routing) = cluster.routing.get(&index.uuid) else {
+            continue;
+        };
+        let follows = cluster
+            .replications
+            .get(&index.name)
+            .is_some_and(|entry| entry.follows(index));
         for (shard, copies) in (0u32..).zip(&routing.shards) {
-            let mine = copies.iter().find(|copy| copy.node.as_ref() == Some(me) && copy.state != CopyState::Unassigned);
+            let mine = copies
+                .iter()
+                .find(|copy| copy.node.as_ref() == Some(me) && copy.state != CopyState::Unassigned);
             let Some(mine) = mine else { continue };
             if !cluster.needs_open_stores(index, shard) {
                 continue;
             }
-            let Some(id) = mine.allocation_id.clone() else { continue };
+            let Some(id) = mine.allocation_id.clone() else {
+                continue;
+            };
             let role = match (mine.primary, follows) {
                 (false, _) => Role::Replica,
                 (true, true) => Role::Follower,
                 (true, false) => Role::Primary,
             };
-            let mut others_in_sync = index.shards.get(shard as usize).map(|shard| shard.in_sync.clone()).unwrap_or_default();
+            let mut others_in_sync = index
+                .shards
+                .get(shard as usize)
+                .map(|shard| shard.in_sync.clone())
+                .unwrap_or_default();
             others_in_sync.remove(&id);
             let index = Arc::clone(index);
             let session = mine.session;
-            let forced_empty = mine.unassigned.as_ref().is_some_and(|why| why.reason == UnassignedReason::ForcedEmptyPrimary);
+            let forced_empty = mine
+                .unassigned
+                .as_ref()
+                .is_some_and(|why| why.reason == UnassignedReason::ForcedEmptyPrimary);
             let key = (index.uuid.clone(), shard);
             let limits = Limits::of(cluster, &index, shard);
-            desired.insert(key, Desired { index, shard, allocation_id: id, session, role, others_in_sync, forced_empty, limits });
+            desired.insert(
+                key,
+                Desired {
+                    index,
+                    shard,
+                    allocation_id: id,
+                    session,
+                    role,
+                    others_in_sync,
+                    forced_empty,
+                    limits,
+                },
+            );
         }
     }
     desired
@@ -176,7 +241,8 @@ fn reconcile(indices: &Arc<IndicesService>, cluster: &ClusterState, scope: &Scop
     for key in keys {
         let wanted = desired.get(&key);
         if let Some(slot) = slots.get_mut(&key) {
-            slot.index_was_closed |= wanted.is_some_and(|wanted| wanted.index.state == IndexState::Close);
+            slot.index_was_closed |=
+                wanted.is_some_and(|wanted| wanted.index.state == IndexState::Close);
             apply_metadata(slot, wanted);
             if slot.busy {
                 if wanted.is_none_or(|wanted| wanted.allocation_id != slot.allocation_id) {
@@ -190,9 +256,14 @@ fn reconcile(indices: &Arc<IndicesService>, cluster: &ClusterState, scope: &Scop
             session: slot.session,
             open: slot.shard.is_some(),
             active: slot.active,
-            failed: slot.shard.as_ref().is_some_and(|shard| shard.failure().is_some()),
+            failed: slot
+                .shard
+                .as_ref()
+                .is_some_and(|shard| shard.failure().is_some()),
             // The files of analyzers may have changed while the index was closed.
-            must_reopen: slot.is_outdated || (slot.index_was_closed && wanted.is_some_and(|wanted| wanted.index.state == IndexState::Open)),
+            must_reopen: slot.is_outdated
+                || (slot.index_was_closed
+                    && wanted.is_some_and(|wanted| wanted.index.state == IndexState::Open)),
         });
         let step = next_step(wanted, view.as_ref());
         if step == Step::Nothing {
@@ -206,8 +277,12 @@ fn reconcile(indices: &Arc<IndicesService>, cluster: &ClusterState, scope: &Scop
         slot.busy = true;
         slot.leaving = matches!(step, Step::Close | Step::Fail);
         let replaced = cluster.snapshots.replaced.get(&key.0);
-        let replaced_copy = replaced.and_then(|replaced| replaced.copy_on(&indices.cluster.local_node().id, key.1)).cloned();
-        let is_unwanted = wanted.is_none() && replaced_copy.is_none() && has_moved(cluster, &key, &slot.allocation_id);
+        let replaced_copy = replaced
+            .and_then(|replaced| replaced.copy_on(&indices.cluster.local_node().id, key.1))
+            .cloned();
+        let is_unwanted = wanted.is_none()
+            && replaced_copy.is_none()
+            && has_moved(cluster, &key, &slot.allocation_id);
         let gone = cluster.index_by_uuid(&key.0).is_none() || is_unwanted;
         let job = Job {
             indices: Arc::clone(indices),
@@ -223,13 +298,18 @@ fn reconcile(indices: &Arc<IndicesService>, cluster: &ClusterState, scope: &Scop
     }
 }
 
-/// Returns whether a copy's data can be deleted: the copy is no longer in sync, and all required copies have started elsewhere.
+/// Returns whether a copy's data can be deleted: the copy is no longer in sync, and all required
+/// copies have started elsewhere.
 fn has_moved(cluster: &ClusterState, key: &ShardKey, id: &AllocationId) -> bool {
     let index = cluster.index_by_uuid(&key.0);
     let shard = index.and_then(|index| index.shards.get(key.1 as usize));
     let copies = cluster.copies(&key.0, key.1);
     let counts = shard.is_none_or(|shard| shard.in_sync.contains(id));
-    !counts && !copies.is_empty() && copies.iter().all(|copy| copy.is_started() || copy.is_target())
+    !counts
+        && !copies.is_empty()
+        && copies
+            .iter()
+            .all(|copy| copy.is_started() || copy.is_target())
 }
 
 fn new_slot(desired: &Desired) -> Slot {
@@ -252,13 +332,23 @@ fn new_slot(desired: &Desired) -> Slot {
     }
 }
 
-/// Applies a new mapping and new settings to an open shard, and then the ceiling of its global checkpoint. The order matters, because the
-/// operations that a higher ceiling releases may need the new mapping.
+/// Applies a new mapping and new settings to an open shard, and then the ceiling of its global
+/// checkpoint. The order matters, because the operations that a higher ceiling releases may need
+/// the new mapping.
 fn apply_metadata(slot: &mut Slot, desired: Option<&Desired>) {
-    let (Some(shard), Some(desired)) = (&slot.shard, desired) else { return };
-    let same = slot.given.as_ref().is_some_and(|given| Arc::ptr_eq(given, &desired.index));
+    let (Some(shard), Some(desired)) = (&slot.shard, desired) else {
+        return;
+    };
+    let same = slot
+        .given
+        .as_ref()
+        .is_some_and(|given| Arc::ptr_eq(given, &desired.index));
     if !same {
-        if slot.given.as_ref().is_some_and(|given| delay::needs_reopening(given, &desired.index)) {
+        if slot
+            .given
+            .as_ref()
+            .is_some_and(|given| delay::needs_reopening(given, &desired.index))
+        {
             slot.is_outdated = true;
             return;
         }

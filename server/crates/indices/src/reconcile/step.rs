@@ -80,10 +80,18 @@ pub(super) fn next_step(desired: Option<&Desired>, slot: Option<&SlotView<'_>>) 
     if role.is_primary() && desired.session != Some(slot.session) {
         return Step::Report;
     }
-    let Some(shard) = desired.index.shards.get(desired.shard as usize) else { return Step::Nothing };
+    let Some(shard) = desired.index.shards.get(desired.shard as usize) else {
+        return Step::Nothing;
+    };
     match slot.active {
-        Some((primary_term, active)) if primary_term >= shard.primary_term && active == role => Step::Nothing,
-        _ => Step::Activate { primary_term: shard.primary_term, role, history: shard.history.clone() },
+        Some((primary_term, active)) if primary_term >= shard.primary_term && active == role => {
+            Step::Nothing
+        }
+        _ => Step::Activate {
+            primary_term: shard.primary_term,
+            role,
+            history: shard.history.clone(),
+        },
     }
 }
 
@@ -95,7 +103,11 @@ mod tests {
     use tandem_state::{IndexOrigin, IndexState, ShardMetadata};
 
     fn desired(primary_term: u64, session: Option<u64>, role: Role) -> Desired {
-        let shard = ShardMetadata { primary_term: PrimaryTerm(primary_term), in_sync: BTreeSet::new(), history: HistoryId("h".into()) };
+        let shard = ShardMetadata {
+            primary_term: PrimaryTerm(primary_term),
+            in_sync: BTreeSet::new(),
+            history: HistoryId("h".into()),
+        };
         let index = IndexMetadata {
             name: "i".into(),
             uuid: IndexUuid("u".into()),
@@ -130,45 +142,121 @@ mod tests {
     }
 
     fn activate(primary_term: u64, role: Role) -> Step {
-        Step::Activate { primary_term: PrimaryTerm(primary_term), role, history: HistoryId("h".into()) }
+        Step::Activate {
+            primary_term: PrimaryTerm(primary_term),
+            role,
+            history: HistoryId("h".into()),
+        }
     }
 
     #[test]
     fn a_copy_goes_from_open_to_reported_to_active_and_never_skips_a_step() {
         let id = AllocationId("a".into());
-        let slot = |open, active| SlotView { allocation_id: &id, session: SessionId(7), open, active, failed: false, must_reopen: false };
+        let slot = |open, active| SlotView {
+            allocation_id: &id,
+            session: SessionId(7),
+            open,
+            active,
+            failed: false,
+            must_reopen: false,
+        };
         let primary = |primary_term| Some((PrimaryTerm(primary_term), Role::Primary));
         let cases = [
             (Some(desired(1, None, Role::Primary)), None, Step::Open),
-            (Some(desired(1, None, Role::Primary)), Some(slot(false, None)), Step::Open),
-            (Some(desired(1, None, Role::Primary)), Some(slot(true, None)), Step::Report),
-            (Some(desired(1, Some(6), Role::Primary)), Some(slot(true, None)), Step::Report),
-            (Some(desired(1, Some(7), Role::Primary)), Some(slot(true, None)), activate(1, Role::Primary)),
-            (Some(desired(1, Some(7), Role::Primary)), Some(slot(true, primary(1))), Step::Nothing),
-            (Some(desired(2, Some(7), Role::Primary)), Some(slot(true, primary(1))), activate(2, Role::Primary)),
-            (Some(desired(1, Some(7), Role::Follower)), Some(slot(true, None)), activate(1, Role::Follower)),
+            (
+                Some(desired(1, None, Role::Primary)),
+                Some(slot(false, None)),
+                Step::Open,
+            ),
+            (
+                Some(desired(1, None, Role::Primary)),
+                Some(slot(true, None)),
+                Step::Report,
+            ),
+            (
+                Some(desired(1, Some(6), Role::Primary)),
+                Some(slot(true, None)),
+                Step::Report,
+            ),
+            (
+                Some(desired(1, Some(7), Role::Primary)),
+                Some(slot(true, None)),
+                activate(1, Role::Primary),
+            ),
+            (
+                Some(desired(1, Some(7), Role::Primary)),
+                Some(slot(true, primary(1))),
+                Step::Nothing,
+            ),
+            (
+                Some(desired(2, Some(7), Role::Primary)),
+                Some(slot(true, primary(1))),
+                activate(2, Role::Primary),
+            ),
+            (
+                Some(desired(1, Some(7), Role::Follower)),
+                Some(slot(true, None)),
+                activate(1, Role::Follower),
+            ),
             (
                 Some(desired(9, Some(7), Role::Primary)),
                 Some(slot(true, Some((PrimaryTerm(1), Role::Follower)))),
                 activate(9, Role::Primary),
             ),
-            (Some(desired(3, None, Role::Replica)), Some(slot(true, None)), activate(3, Role::Replica)),
-            (Some(desired(3, Some(7), Role::Replica)), Some(slot(true, Some((PrimaryTerm(3), Role::Replica)))), Step::Nothing),
-            (Some(desired(4, Some(7), Role::Primary)), Some(slot(true, Some((PrimaryTerm(3), Role::Replica)))), activate(4, Role::Primary)),
-            (Some(desired(4, None, Role::Primary)), Some(slot(true, Some((PrimaryTerm(3), Role::Replica)))), Step::Report),
+            (
+                Some(desired(3, None, Role::Replica)),
+                Some(slot(true, None)),
+                activate(3, Role::Replica),
+            ),
+            (
+                Some(desired(3, Some(7), Role::Replica)),
+                Some(slot(true, Some((PrimaryTerm(3), Role::Replica)))),
+                Step::Nothing,
+            ),
+            (
+                Some(desired(4, Some(7), Role::Primary)),
+                Some(slot(true, Some((PrimaryTerm(3), Role::Replica)))),
+                activate(4, Role::Primary),
+            ),
+            (
+                Some(desired(4, None, Role::Primary)),
+                Some(slot(true, Some((PrimaryTerm(3), Role::Replica)))),
+                Step::Report,
+            ),
             (None, Some(slot(true, primary(1))), Step::Close),
-            (Some(desired(1, None, Role::Primary)), Some(SlotView { must_reopen: true, ..slot(true, primary(1)) }), Step::Close),
+            (
+                Some(desired(1, None, Role::Primary)),
+                Some(SlotView {
+                    must_reopen: true,
+                    ..slot(true, primary(1))
+                }),
+                Step::Close,
+            ),
             (None, None, Step::Nothing),
         ];
         for (number, (desired, slot, expected)) in cases.into_iter().enumerate() {
-            assert_eq!(next_step(desired.as_ref(), slot.as_ref()), expected, "case {number}");
+            assert_eq!(
+                next_step(desired.as_ref(), slot.as_ref()),
+                expected,
+                "case {number}"
+            );
         }
     }
 
     #[test]
     fn the_data_of_another_copy_is_closed_first() {
         let other = AllocationId("b".into());
-        let slot = SlotView { allocation_id: &other, session: SessionId(7), open: true, active: None, failed: false, must_reopen: false };
-        assert_eq!(next_step(Some(&desired(1, Some(7), Role::Primary)), Some(&slot)), Step::Close);
+        let slot = SlotView {
+            allocation_id: &other,
+            session: SessionId(7),
+            open: true,
+            active: None,
+            failed: false,
+            must_reopen: false,
+        };
+        assert_eq!(
+            next_step(Some(&desired(1, Some(7), Role::Primary)), Some(&slot)),
+            Step::Close
+        );
     }
 }

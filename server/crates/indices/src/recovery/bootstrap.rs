@@ -1,4 +1,5 @@
-//! Bootstraps a follower shard: takes a retention lease on the leader, copies the files of a pinned commit, and opens the shard.
+//! Bootstraps a follower shard: takes a retention lease on the leader, copies the files of a pinned
+//! commit, and opens the shard.
 
 use super::copy::{Copying, EarlierAttempts};
 use super::pace::RecoveryThrottle;
@@ -21,7 +22,8 @@ const RETRY_FIRST: Duration = Duration::from_millis(500);
 const RETRY_MAX: Duration = Duration::from_secs(10);
 /// The maximum jitter added to each backoff.
 const RETRY_SPREAD: Duration = Duration::from_millis(250);
-/// A new index is followed as soon as it exists, so for this long it is no surprise that its primary has not started.
+/// A new index is followed as soon as it exists, so for this long it is no surprise that its
+/// primary has not started.
 const START_GRACE: Duration = Duration::from_secs(10);
 /// The bootstrap fails after this many attempts have received corrupt data.
 const DAMAGED_MAX: usize = 3;
@@ -46,15 +48,24 @@ pub struct Source<'a> {
 impl Source<'_> {
     /// The `leader_cluster_role` of the replication; empty if it has none.
     fn role(&self, state: &ClusterState) -> String {
-        let roles = state.replications.get(&self.follower.name).and_then(|entry| entry.roles.as_ref());
+        let roles = state
+            .replications
+            .get(&self.follower.name)
+            .and_then(|entry| entry.roles.as_ref());
         roles.map(|roles| roles.leader.clone()).unwrap_or_default()
     }
 }
 
-/// Returns the id of a follower shard's retention lease on its leader. The id includes the follower's cluster and index UUIDs, so that
-/// followers with the same names do not share a lease.
+/// Returns the id of a follower shard's retention lease on its leader. The id includes the
+/// follower's cluster and index UUIDs, so that followers with the same names do not share a lease.
 pub fn lease_id(state: &ClusterState, follower: &IndexMetadata, shard: u32) -> String {
-    format!("replication:{}:{}:[{}/{}][{shard}]", state.cluster_name, state.cluster_uuid, final_name(follower.wanted_name()), follower.uuid)
+    format!(
+        "replication:{}:{}:[{}/{}][{shard}]",
+        state.cluster_name,
+        state.cluster_uuid,
+        final_name(follower.wanted_name()),
+        follower.uuid
+    )
 }
 
 /// Returns the `source` of a follower's retention leases.
@@ -62,8 +73,9 @@ pub fn lease_source(state: &ClusterState) -> String {
     format!("replication:{}:{}", state.cluster_name, state.cluster_uuid)
 }
 
-/// Copies a shard from its leader and opens it. Retries transient errors. On any other error, marks the replication as failed, which
-/// deletes the follower index, and waits to be cancelled. Fails only if the disk has no room, so that another node is tried.
+/// Copies a shard from its leader and opens it. Retries transient errors. On any other error, marks
+/// the replication as failed, which deletes the follower index, and waits to be cancelled. Fails
+/// only if the disk has no room, so that another node is tried.
 #[tandem_common::boxed]
 pub async fn copy(
     cluster: &ClusterService,
@@ -77,7 +89,8 @@ pub async fn copy(
     let mut damaged = 0;
     let earlier = EarlierAttempts::default();
     loop {
-        let error = match attempt(cluster, remotes, source, open, (progress, pace), &earlier).await {
+        let error = match attempt(cluster, remotes, source, open, (progress, pace), &earlier).await
+        {
             Ok(shard) => return Ok(shard),
             Err(error) if progress.shortage().is_some() => return Err(error),
             Err(error) => error,
@@ -88,15 +101,27 @@ pub async fn copy(
             log::warn!(index = source.follower.name, shard = source.shard, %error, "copying a shard from its leader failed");
         }
         let state = cluster.state();
-        let entry = state.replications.get(&source.follower.name).filter(|entry| entry.follows(source.follower));
+        let entry = state
+            .replications
+            .get(&source.follower.name)
+            .filter(|entry| entry.follows(source.follower));
         damaged += usize::from(matches!(error, Error::Corrupt { .. }));
         // A group removes the follower of a deleted index itself.
-        let is_for_group =
-            matches!(error, Error::IndexNotFound { .. } | Error::IndexClosed { .. }) && entry.is_some_and(|entry| entry.is_in_group());
-        let may_pass = is_for_group || error.is_retryable() || (matches!(error, Error::Corrupt { .. }) && damaged < DAMAGED_MAX);
+        let is_for_group = matches!(
+            error,
+            Error::IndexNotFound { .. } | Error::IndexClosed { .. }
+        ) && entry.is_some_and(|entry| entry.is_in_group());
+        let may_pass = is_for_group
+            || error.is_retryable()
+            || (matches!(error, Error::Corrupt { .. }) && damaged < DAMAGED_MAX);
         if !may_pass && let Some(entry) = entry {
-            let error =
-                if leader_is_gone(&state, remotes, source).await { Error::IndexNotFound { index: source.index.to_owned() } } else { error };
+            let error = if leader_is_gone(&state, remotes, source).await {
+                Error::IndexNotFound {
+                    index: source.index.to_owned(),
+                }
+            } else {
+                error
+            };
             let pause = PauseReplication {
                 follower_index: source.follower.name.clone(),
                 state: ReplicationState::Failed,
@@ -104,25 +129,43 @@ pub async fn copy(
                 cause: None,
                 epoch: Some(entry.epoch),
             };
-            match cluster.submit(&Context::background(ACTION), Command::PauseReplication(pause)).await {
+            match cluster
+                .submit(
+                    &Context::background(ACTION),
+                    Command::PauseReplication(pause),
+                )
+                .await
+            {
                 Ok(_) => std::future::pending().await,
-                Err(refused) => log::warn!(index = source.follower.name, %refused, "the failure could not be recorded"),
+                Err(refused) => {
+                    log::warn!(index = source.follower.name, %refused, "the failure could not be recorded")
+                }
             }
         }
         clock::sleep(backoff.step()).await;
     }
 }
 
-/// Returns whether the leader reports the index as missing. Deleting an index removes its files, so reads can fail with any error.
-async fn leader_is_gone(state: &ClusterState, remotes: &RemoteClusters, source: &Source<'_>) -> bool {
-    let Ok(remote) = remotes.get(state, source.alias) else { return false };
+/// Returns whether the leader reports the index as missing. Deleting an index removes its files, so
+/// reads can fail with any error.
+async fn leader_is_gone(
+    state: &ClusterState,
+    remotes: &RemoteClusters,
+    source: &Source<'_>,
+) -> bool {
+    let Ok(remote) = remotes.get(state, source.alias) else {
+        return false;
+    };
     let request = wire::DescribeIndexRequest {
         index: source.index.to_owned(),
         role: source.role(state),
         feature_level: state.feature_level,
         ..Default::default()
     };
-    matches!(remote.describe_index(request, DESCRIBE_LIMIT).await, Err(Error::IndexNotFound { .. }))
+    matches!(
+        remote.describe_index(request, DESCRIBE_LIMIT).await,
+        Err(Error::IndexNotFound { .. })
+    )
 }
 
 async fn attempt(
@@ -142,8 +185,22 @@ async fn attempt(
         role: source.role(&state),
     };
     let calls = remote.calls().await?;
-    let copying = Copying { earlier, calls: &calls, shard, open, progress, pace, feature_level: state.feature_level };
+    let copying = Copying {
+        earlier,
+        calls: &calls,
+        shard,
+        open,
+        progress,
+        pace,
+        feature_level: state.feature_level,
+    };
     progress.comes_from_leader();
-    let copied = copying.run(lease_id(&state, source.follower, source.shard), lease_source(&state), false).await;
+    let copied = copying
+        .run(
+            lease_id(&state, source.follower, source.shard),
+            lease_source(&state),
+            false,
+        )
+        .await;
     remote.noted(&calls, copied).await
 }

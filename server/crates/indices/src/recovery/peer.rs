@@ -1,5 +1,6 @@
-//! The replica's side of peer recovery. The replica reuses its local store if it can catch up by operations or differs little from the
-//! primary. Otherwise it copies the primary's files and translog.
+//! The replica's side of peer recovery. The replica reuses its local store if it can catch up by
+//! operations or differs little from the primary. Otherwise it copies the primary's files and
+//! translog.
 //!
 //! ```text
 //!                   ┌─ its translog can continue ───────────────────┐
@@ -47,7 +48,9 @@ pub fn lease_id(copy: &AllocationId) -> String {
 
 /// Returns the allocation id in a peer recovery lease id; `None` for other leases.
 pub fn copy_of(lease_id: &str) -> Option<AllocationId> {
-    lease_id.strip_prefix("peer_recovery/").map(|copy| AllocationId(copy.to_owned()))
+    lease_id
+        .strip_prefix("peer_recovery/")
+        .map(|copy| AllocationId(copy.to_owned()))
 }
 
 /// A replica to recover.
@@ -77,7 +80,8 @@ struct ExistingStore {
     deltas: u32,
 }
 
-/// Recovers a replica, retrying transient errors. The returned shard is ready for the primary's replication stream.
+/// Recovers a replica, retrying transient errors. The returned shard is ready for the primary's
+/// replication stream.
 ///
 /// # Errors
 /// Repeated non-transient errors; the disk has no room.
@@ -105,7 +109,8 @@ pub async fn recover(cluster: &ClusterService, replica: &Replica<'_>) -> Result<
 async fn open_own(replica: &Replica<'_>) -> Result<Option<ExistingStore>> {
     let open = (replica.open)()?;
     let folder = open.path.clone();
-    // The folder may hold only the files of an interrupted recovery. If that cannot be told, the opening says why.
+    // The folder may hold only the files of an interrupted recovery. If that cannot be told, the
+    // opening says why.
     if !blocking::run(move || Ok(has_store(&folder).unwrap_or(true))).await? {
         return Ok(None);
     }
@@ -124,14 +129,18 @@ async fn open_own(replica: &Replica<'_>) -> Result<Option<ExistingStore>> {
     }
 }
 
-/// Returns whether a store is older than the snapshot restore of its index. Such a store may have fields that the restored mapping lacks.
+/// Returns whether a store is older than the snapshot restore of its index. Such a store may have
+/// fields that the restored mapping lacks.
 fn predates_restore(replica: &Replica<'_>, store: &IndexShard) -> bool {
     let index = replica.index;
     // The store of a follower has its leader's history.
     let follows = matches!(index.origin, IndexOrigin::Leader { .. });
     index.is_restored()
         && !follows
-        && index.shards.get(replica.shard as usize).is_some_and(|shard| shard.history != store.history().history)
+        && index
+            .shards
+            .get(replica.shard as usize)
+            .is_some_and(|shard| shard.history != store.history().history)
 }
 
 async fn attempt(
@@ -142,9 +151,19 @@ async fn attempt(
 ) -> Result<Arc<IndexShard>> {
     let state = cluster.state();
     let primary = state.primary(&replica.index.uuid, replica.shard);
-    let node = primary.filter(|copy| copy.is_started()).and_then(|copy| copy.node.as_ref()).and_then(|node| state.nodes.get(node));
-    let not_yet = || Error::ShardNotReady { reason: format!("[{}][{}] primary shard is not active", replica.index.name, replica.shard) };
-    let address = node.map(|node| node.transport_address.clone()).ok_or_else(not_yet)?;
+    let node = primary
+        .filter(|copy| copy.is_started())
+        .and_then(|copy| copy.node.as_ref())
+        .and_then(|node| state.nodes.get(node));
+    let not_yet = || Error::ShardNotReady {
+        reason: format!(
+            "[{}][{}] primary shard is not active",
+            replica.index.name, replica.shard
+        ),
+    };
+    let address = node
+        .map(|node| node.transport_address.clone())
+        .ok_or_else(not_yet)?;
     let calls = cluster.peers().history(&address)?;
     let shard = ShardRef {
         index: replica.index.name.clone(),
@@ -153,9 +172,14 @@ async fn attempt(
         role: String::new(),
     };
     if let Some(left) = own {
-        // Truncate the operations after the fork. Otherwise they would count as acknowledged, and be applied.
-        if let Some(seq_no) = Limits::of(&state, replica.index, replica.shard).pending_cut(&left.shard) {
-            left.shard.cut_back(seq_no, replica.cut_file.clone()).await?;
+        // Truncate the operations after the fork. Otherwise they would count as acknowledged, and
+        // be applied.
+        if let Some(seq_no) =
+            Limits::of(&state, replica.index, replica.shard).pending_cut(&left.shard)
+        {
+            left.shard
+                .cut_back(seq_no, replica.cut_file.clone())
+                .await?;
         }
         let history = left.shard.history();
         let request = wire::PlanRecoveryRequest {
@@ -167,17 +191,34 @@ async fn attempt(
             global_checkpoint: history.global_checkpoint.0,
             lowest_retained: history.lowest_retained.0,
         };
-        let plan = cluster.peers().shards(&address).plan_recovery(request, PLAN_LIMIT).await?;
+        let plan = cluster
+            .peers()
+            .shards(&address)
+            .plan_recovery(request, PLAN_LIMIT)
+            .await?;
         if plan.by_operations {
             return own.take().map(|left| left.shard).ok_or_else(not_yet);
         }
         // A delta does not carry the origins of its documents.
-        if plan.by_delta && left.deltas < DELTAS_MAX && !state.follows_with_own_history(&replica.index.name) {
+        if plan.by_delta
+            && left.deltas < DELTAS_MAX
+            && !state.follows_with_own_history(&replica.index.name)
+        {
             left.deltas += 1;
-            match Box::pin(by_delta::resync(cluster, replica, (&calls, &shard), &left.shard, plan.all_committed)).await {
+            match Box::pin(by_delta::resync(
+                cluster,
+                replica,
+                (&calls, &shard),
+                &left.shard,
+                plan.all_committed,
+            ))
+            .await
+            {
                 Ok(switched) => return Ok(switched),
                 Err(error) if error.is_retryable() && !left.shard.is_closed() => return Err(error),
-                Err(error) => log::info!(index = shard.index, shard = shard.shard, %error, "delta resync is not possible"),
+                Err(error) => {
+                    log::info!(index = shard.index, shard = shard.shard, %error, "delta resync is not possible")
+                }
             }
         }
         left.shard.close().await?;
@@ -192,5 +233,11 @@ async fn attempt(
         pace: replica.pace,
         feature_level: state.feature_level,
     };
-    copying.run(lease_id(replica.allocation_id), LEASE_SOURCE.to_owned(), true).await
+    copying
+        .run(
+            lease_id(replica.allocation_id),
+            LEASE_SOURCE.to_owned(),
+            true,
+        )
+        .await
 }

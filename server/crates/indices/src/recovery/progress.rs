@@ -16,9 +16,11 @@ use tandem_state::command::DiskShortage;
 #[derive(Default)]
 pub struct RecoveryProgress {
     inner: Mutex<RecoveryCounters>,
-    /// The snapshot or index that the copy recovers from. The cluster state drops it once the index has fully recovered.
+    /// The snapshot or index that the copy recovers from. The cluster state drops it once the index
+    /// has fully recovered.
     origin: Mutex<Option<IndexOrigin>>,
-    /// The disk that it must fit on. A copy that the cluster has not allocated, such as that of a check, has none.
+    /// The disk that it must fit on. A copy that the cluster has not allocated, such as that of a
+    /// check, has none.
     room: OnceLock<Arc<DiskRoom>>,
     /// Why it does not fit. The recovery ends then.
     shortage: Mutex<Option<DiskShortage>>,
@@ -61,31 +63,54 @@ pub struct RecoveryCounters {
 impl RecoveryCounters {
     /// Returns the average rate in bytes per second; 0 before any time has passed.
     pub fn bytes_per_second(&self) -> u64 {
-        let end = if self.end_time == 0 { clock::wall_millis() } else { self.end_time };
-        rate(self.bytes_recovered.saturating_sub(self.bytes_reused), end.saturating_sub(self.start_time))
+        let end = if self.end_time == 0 {
+            clock::wall_millis()
+        } else {
+            self.end_time
+        };
+        rate(
+            self.bytes_recovered.saturating_sub(self.bytes_reused),
+            end.saturating_sub(self.start_time),
+        )
     }
 
     /// Returns the estimated remaining time at that rate; `None` until data has arrived.
     pub fn time_left(&self) -> Option<Duration> {
-        time_left(self.bytes_total.saturating_sub(self.bytes_recovered), self.bytes_per_second())
+        time_left(
+            self.bytes_total.saturating_sub(self.bytes_recovered),
+            self.bytes_per_second(),
+        )
     }
 }
 
 /// Returns the rate in bytes per second; 0 before any time has passed. Pure.
 pub fn rate(bytes: u64, millis: i64) -> u64 {
-    bytes.saturating_mul(1_000).checked_div(u64::try_from(millis).unwrap_or(0)).unwrap_or(0)
+    bytes
+        .saturating_mul(1_000)
+        .checked_div(u64::try_from(millis).unwrap_or(0))
+        .unwrap_or(0)
 }
 
 /// Returns how long `bytes` take at a rate in bytes per second. Pure.
 pub fn time_left(bytes: u64, rate: u64) -> Option<Duration> {
-    if bytes == 0 { Some(Duration::ZERO) } else { bytes.saturating_mul(1_000).checked_div(rate).map(Duration::from_millis) }
+    if bytes == 0 {
+        Some(Duration::ZERO)
+    } else {
+        bytes
+            .saturating_mul(1_000)
+            .checked_div(rate)
+            .map(Duration::from_millis)
+    }
 }
 
 impl RecoveryProgress {
     /// Returns the current counters.
     pub fn get(&self) -> RecoveryCounters {
         let has_origin = self.origin.lock().is_some();
-        RecoveryCounters { has_origin, ..*self.inner.lock() }
+        RecoveryCounters {
+            has_origin,
+            ..*self.inner.lock()
+        }
     }
 
     /// Returns the snapshot or index that the copy recovers from.
@@ -106,12 +131,20 @@ impl RecoveryProgress {
     /// Reserves the room for `folder` to grow to `bytes`, until the result is dropped.
     ///
     /// # Errors
-    /// [`Error::DiskFull`] if there is none. No retry may follow once there is a [`Self::shortage`].
+    /// [`Error::DiskFull`] if there is none. No retry may follow once there is a
+    /// [`Self::shortage`].
     pub(crate) async fn reserve(&self, folder: &Path, bytes: u64) -> Result<Option<Reservation>> {
-        let Some(room) = self.room.get() else { return Ok(None) };
+        let Some(room) = self.room.get() else {
+            return Ok(None);
+        };
         room.reserve(folder, bytes).await?.map_err(|shortage| {
             self.set_shortage(shortage);
-            Error::DiskFull { reason: format!("the disk has no room for a shard of {}", format_bytes(bytes)) }
+            Error::DiskFull {
+                reason: format!(
+                    "the disk has no room for a shard of {}",
+                    format_bytes(bytes)
+                ),
+            }
         })
     }
 
@@ -201,9 +234,18 @@ mod tests {
             end_time: 7_000,
             ..RecoveryCounters::default()
         };
-        assert_eq!((numbers.bytes_per_second(), numbers.time_left()), (500, Some(Duration::from_secs(4))));
-        let not_yet = RecoveryCounters { bytes_recovered: 0, ..numbers };
+        assert_eq!(
+            (numbers.bytes_per_second(), numbers.time_left()),
+            (500, Some(Duration::from_secs(4)))
+        );
+        let not_yet = RecoveryCounters {
+            bytes_recovered: 0,
+            ..numbers
+        };
         assert_eq!((not_yet.bytes_per_second(), not_yet.time_left()), (0, None));
-        assert_eq!(RecoveryCounters::default().time_left(), Some(Duration::ZERO));
+        assert_eq!(
+            RecoveryCounters::default().time_left(),
+            Some(Duration::ZERO)
+        );
     }
 }

@@ -1,7 +1,8 @@
 //! Keeps the copies of files that arrive on this node from filling its disk.
 //!
-//! Allocation goes by sizes that may be a poll old, and knows none for a restore or a bootstrap. Here both the size of the copy and the
-//! free space are exact. The rule is the decider's, so a cluster that has learnt these figures does not send the copy here again.
+//! Allocation goes by sizes that may be a poll old, and knows none for a restore or a bootstrap.
+//! Here both the size of the copy and the free space are exact. The rule is the decider's, so a
+//! cluster that has learnt these figures does not send the copy here again.
 
 use crate::disk_usage::bytes_under;
 use parking_lot::Mutex;
@@ -40,7 +41,11 @@ impl ArrivingCopy {
 
 impl DiskRoom {
     pub(crate) fn new(cluster: ClusterService) -> Self {
-        Self { cluster, turn: tokio::sync::Mutex::default(), arriving: Mutex::default() }
+        Self {
+            cluster,
+            turn: tokio::sync::Mutex::default(),
+            arriving: Mutex::default(),
+        }
     }
 
     /// Returns the copies that are under way.
@@ -50,32 +55,53 @@ impl DiskRoom {
         arriving.iter().filter_map(Weak::upgrade).collect()
     }
 
-    /// Reserves the room for `folder` to grow to `bytes`, or says why there is none. A small copy needs no reservation.
+    /// Reserves the room for `folder` to grow to `bytes`, or says why there is none. A small copy
+    /// needs no reservation.
     ///
     /// # Errors
     /// The free space cannot be read.
     #[tandem_common::boxed]
-    pub(super) async fn reserve(&self, folder: &Path, bytes: u64) -> Result<Result<Option<Reservation>, DiskShortage>> {
+    pub(super) async fn reserve(
+        &self,
+        folder: &Path,
+        bytes: u64,
+    ) -> Result<Result<Option<Reservation>, DiskShortage>> {
         if bytes < COUNTED_BYTES_MIN {
             return Ok(Ok(None));
         }
         let _turn = self.turn.lock().await;
-        let copy = Arc::new(ArrivingCopy { folder: folder.to_owned(), bytes });
+        let copy = Arc::new(ArrivingCopy {
+            folder: folder.to_owned(),
+            bytes,
+        });
         let others = self.arriving();
         let folder = folder.to_owned();
         let (present_bytes, arriving, space) = blocking::run(move || {
             // An earlier attempt of the same copy may still be referred to.
             let others = others.iter().filter(|other| other.folder != folder);
-            let arriving = others.map(|other| other.missing_bytes()).fold(0, u64::saturating_add);
-            // The free space comes last, so that bytes that arrive meanwhile count twice rather than not at all.
+            let arriving = others
+                .map(|other| other.missing_bytes())
+                .fold(0, u64::saturating_add);
+            // The free space comes last, so that bytes that arrive meanwhile count twice rather
+            // than not at all.
             Ok((bytes_under(&folder), arriving, fs::disk_space(&folder)?))
         })
         .await?;
 
         let state = self.cluster.state();
-        let disk = DiskUsage { arriving, ..state.disk_usage_with(&self.cluster.local_node().id, space.total, space.available) };
-        if state.room_for_copies(&disk).is_some_and(|room| bytes.saturating_sub(present_bytes) > room) {
-            return Ok(Err(DiskShortage { shard_bytes: bytes, present_bytes, disk }));
+        let disk = DiskUsage {
+            arriving,
+            ..state.disk_usage_with(&self.cluster.local_node().id, space.total, space.available)
+        };
+        if state
+            .room_for_copies(&disk)
+            .is_some_and(|room| bytes.saturating_sub(present_bytes) > room)
+        {
+            return Ok(Err(DiskShortage {
+                shard_bytes: bytes,
+                present_bytes,
+                disk,
+            }));
         }
         self.arriving.lock().push(Arc::downgrade(&copy));
         Ok(Ok(Some(copy)))

@@ -18,19 +18,38 @@ pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
     }
     let target = config.text_or("target_field", "fingerprint")?;
     let method = config.text_or("hash_method", "SHA-1@2.16.0")?;
-    let hash: fn(&[u8]) -> Vec<u8> = match method.to_uppercase().as_str() {
-        "MD5@2.16.0" => |bytes| Md5::digest(bytes).to_vec(),
-        "SHA-1@2.16.0" => |bytes| sha1_smol::Sha1::from(bytes).digest().bytes().to_vec(),
-        "SHA-256@2.16.0" => |bytes| ring::digest::digest(&ring::digest::SHA256, bytes).as_ref().to_vec(),
-        "SHA3-256@2.16.0" => |bytes| Sha3_256::digest(bytes).to_vec(),
-        _ => return Err(config.refuse("hash_method", "hash method must be MD5@2.16.0, SHA-1@2.16.0, SHA-256@2.16.0 or SHA3-256@2.16.0")),
-    };
+    let hash: fn(&[u8]) -> Vec<u8> =
+        match method.to_uppercase().as_str() {
+            "MD5@2.16.0" => |bytes| Md5::digest(bytes).to_vec(),
+            "SHA-1@2.16.0" => |bytes| sha1_smol::Sha1::from(bytes).digest().bytes().to_vec(),
+            "SHA-256@2.16.0" => |bytes| {
+                ring::digest::digest(&ring::digest::SHA256, bytes)
+                    .as_ref()
+                    .to_vec()
+            },
+            "SHA3-256@2.16.0" => |bytes| Sha3_256::digest(bytes).to_vec(),
+            _ => return Err(config.refuse(
+                "hash_method",
+                "hash method must be MD5@2.16.0, SHA-1@2.16.0, SHA-256@2.16.0 or SHA3-256@2.16.0",
+            )),
+        };
     let ignore_missing = config.flag("ignore_missing")?;
     change(move |document| {
-        let names = if fields.is_empty() { &BTreeSet::from_iter(document.fields.keys()) - &excluded } else { fields.clone() };
+        let names = if fields.is_empty() {
+            &BTreeSet::from_iter(document.fields.keys()) - &excluded
+        } else {
+            fields.clone()
+        };
         let mut text = String::new();
-        for name in names.into_iter().filter(|name| !METADATA.contains(&name.as_str())) {
-            let top_level = if fields.is_empty() { document.fields.get(&name) } else { None };
+        for name in names
+            .into_iter()
+            .filter(|name| !METADATA.contains(&name.as_str()))
+        {
+            let top_level = if fields.is_empty() {
+                document.fields.get(&name)
+            } else {
+                None
+            };
             let value = match top_level.or_else(|| document.find(&name)) {
                 Some(value) => value,
                 None if ignore_missing => continue,
@@ -50,13 +69,20 @@ pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
                     pending.push((format!("{path}.{key}"), value.get(&key).unwrap_or_default()));
                 }
             }
-            text.extend(leaves.into_iter().map(|(path, shown)| format!("|{path}|{}:{shown}", shown.encode_utf16().count())));
+            text.extend(
+                leaves.into_iter().map(|(path, shown)| {
+                    format!("|{path}|{}:{shown}", shown.encode_utf16().count())
+                }),
+            );
         }
         if text.is_empty() {
             return Ok(());
         }
         text.push('|');
-        document.set(&target, format!("{method}:{}", BASE64_STANDARD.encode(hash(text.as_bytes()))).into())
+        document.set(
+            &target,
+            format!("{method}:{}", BASE64_STANDARD.encode(hash(text.as_bytes()))).into(),
+        )
     })
 }
 

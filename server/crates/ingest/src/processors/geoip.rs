@@ -1,7 +1,8 @@
-//! `geoip`: the place or the network of an IP address, from a MaxMind database in the folder `ingest-geoip` of the configuration.
+//! `geoip`: the place or the network of an IP address, from a MaxMind database in the folder
+//! `ingest-geoip` of the configuration.
 //!
-//! A database is looked up when a document needs it, so that a file can be added or replaced while the node runs. While
-//! its file hangs, the version in memory stays in use.
+//! A database is looked up when a document needs it, so that a file can be added or replaced while
+//! the node runs. While its file hangs, the version in memory stays in use.
 
 use super::{Change, Field, change, fail};
 use crate::config::Config;
@@ -21,8 +22,13 @@ use tandem_common::outside::bounded_fs;
 use tandem_common::{Error, Result, budget, log};
 use tandem_script::Value;
 
-/// The databases that OpenSearch comes with. Pipelines take them for granted, so they may be named before they are installed.
-const USUAL_DATABASES: [&str; 3] = ["GeoLite2-City.mmdb", "GeoLite2-Country.mmdb", "GeoLite2-ASN.mmdb"];
+/// The databases that OpenSearch comes with. Pipelines take them for granted, so they may be named
+/// before they are installed.
+const USUAL_DATABASES: [&str; 3] = [
+    "GeoLite2-City.mmdb",
+    "GeoLite2-Country.mmdb",
+    "GeoLite2-ASN.mmdb",
+];
 /// How often the file of a database in use is checked for a new version.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -49,8 +55,14 @@ enum Kind {
 impl Kind {
     /// Reads the type of a database, or the name of a usual one.
     fn of(name: &str) -> Result<Kind> {
-        let known = [("-City", Kind::City), ("-Country", Kind::Country), ("-ASN", Kind::Asn)];
-        let kind = known.into_iter().find_map(|(word, kind)| name.contains(word).then_some(kind));
+        let known = [
+            ("-City", Kind::City),
+            ("-Country", Kind::Country),
+            ("-ASN", Kind::Asn),
+        ];
+        let kind = known
+            .into_iter()
+            .find_map(|(word, kind)| name.contains(word).then_some(kind));
         kind.ok_or_else(|| Error::parse(format!("Unsupported database type [{name}]")))
     }
 
@@ -119,29 +131,51 @@ pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
         validate(config, &name, wanted.as_deref().unwrap_or_default())?;
     }
     if let Some(wanted) = &mut wanted {
-        wanted.iter_mut().for_each(|property| property.make_ascii_lowercase());
+        wanted
+            .iter_mut()
+            .for_each(|property| property.make_ascii_lowercase());
         wanted.sort_unstable();
         wanted.dedup();
     }
     change(move |document| {
-        let Some(value) = field.value(document, "extract geoip information")? else { return Ok(()) };
+        let Some(value) = field.value(document, "extract geoip information")? else {
+            return Ok(());
+        };
         let is_list = value.list_length().is_some();
-        let addresses = if is_list { value.items().unwrap_or_default() } else { vec![value] };
+        let addresses = if is_list {
+            value.items().unwrap_or_default()
+        } else {
+            vec![value]
+        };
         let database = database(&name)?;
         let mut places = Vec::new();
         for address in &addresses {
             budget::spend(8);
             let place = match address.as_str() {
                 Some(address) => look_up(&database, address, wanted.as_deref())?,
-                None if is_list => return fail(format!("array in field [{}] should only contain strings", field.path)),
-                None => return fail(format!("field [{}] should contain only string or array of strings", field.path)),
+                None if is_list => {
+                    return fail(format!(
+                        "array in field [{}] should only contain strings",
+                        field.path
+                    ));
+                }
+                None => {
+                    return fail(format!(
+                        "field [{}] should contain only string or array of strings",
+                        field.path
+                    ));
+                }
             };
             if !place.is_null() && (first_only || !is_list) {
                 return document.set(&target, Value::from_json(&place));
             }
             places.push(place);
         }
-        if places.iter().all(Json::is_null) { Ok(()) } else { document.set(&target, Value::from_json(&Json::Array(places))) }
+        if places.iter().all(Json::is_null) {
+            Ok(())
+        } else {
+            document.set(&target, Value::from_json(&Json::Array(places)))
+        }
     })
 }
 
@@ -151,11 +185,23 @@ fn validate(config: &Config<'_>, name: &str, wanted: &[String]) -> Result<()> {
         Err(_) if USUAL_DATABASES.contains(&name) => Kind::of(name),
         Err(error) => Err(error),
     };
-    let valid = kind.map_err(|error| config.refuse("database_file", &error.to_string()))?.properties();
-    wanted.iter().find(|property| !valid.iter().any(|valid| valid.eq_ignore_ascii_case(property))).map_or(Ok(()), |unknown| {
-        let valid = valid.join(", ").to_uppercase();
-        Err(config.refuse("properties", &format!("illegal property value [{unknown}]. valid values are [{valid}]")))
-    })
+    let valid = kind
+        .map_err(|error| config.refuse("database_file", &error.to_string()))?
+        .properties();
+    wanted
+        .iter()
+        .find(|property| {
+            !valid
+                .iter()
+                .any(|valid| valid.eq_ignore_ascii_case(property))
+        })
+        .map_or(Ok(()), |unknown| {
+            let valid = valid.join(", ").to_uppercase();
+            Err(config.refuse(
+                "properties",
+                &format!("illegal property value [{unknown}]. valid values are [{valid}]"),
+            ))
+        })
 }
 
 /// Says why the database of a processor with these options cannot be used on this node.
@@ -165,7 +211,9 @@ pub(crate) fn missing_database(options: &Json) -> Option<Error> {
 
 /// Returns the name of the database of a processor with these options.
 pub(crate) fn database_file(options: &Json) -> &str {
-    options["database_file"].as_str().unwrap_or(USUAL_DATABASES[0])
+    options["database_file"]
+        .as_str()
+        .unwrap_or(USUAL_DATABASES[0])
 }
 
 /// Checks that a database can be used on this node.
@@ -177,27 +225,50 @@ pub(crate) fn require_database(name: &str) -> Result<()> {
 fn database(name: &str) -> Result<Arc<Database>> {
     let mut databases = DATABASES.lock();
     let now = clock::now();
-    if let Some(loaded) = databases.get(name).filter(|loaded| now < loaded.checked + RELOAD_INTERVAL) {
+    if let Some(loaded) = databases
+        .get(name)
+        .filter(|loaded| now < loaded.checked + RELOAD_INTERVAL)
+    {
         return Ok(Arc::clone(&loaded.database));
     }
-    let known = databases.remove(name).map(|loaded| (loaded.database, loaded.version));
+    let known = databases
+        .remove(name)
+        .map(|loaded| (loaded.database, loaded.version));
     let (database, version) = refreshed(name, known)?;
-    databases.insert(name.to_owned(), Loaded { database: Arc::clone(&database), version, checked: now });
+    databases.insert(
+        name.to_owned(),
+        Loaded {
+            database: Arc::clone(&database),
+            version,
+            checked: now,
+        },
+    );
     Ok(database)
 }
 
-/// Returns the database that is in its file now, or the `known` one if the file is the same, is damaged or hangs.
-fn refreshed(name: &str, known: Option<(Arc<Database>, Version)>) -> Result<(Arc<Database>, Version)> {
-    let missing =
-        || fail(format!("database file [{name}] doesn't exist; put it into the folder [ingest-geoip] of each node's configuration"));
-    let hangs = |error: std::io::Error| Error::FileHangs { reason: format!("database file [{name}] cannot be read: {error}") };
+/// Returns the database that is in its file now, or the `known` one if the file is the same, is
+/// damaged or hangs.
+fn refreshed(
+    name: &str,
+    known: Option<(Arc<Database>, Version)>,
+) -> Result<(Arc<Database>, Version)> {
+    let missing = || {
+        fail(format!(
+            "database file [{name}] doesn't exist; put it into the folder [ingest-geoip] of each node's configuration"
+        ))
+    };
+    let hangs = |error: std::io::Error| Error::FileHangs {
+        reason: format!("database file [{name}] cannot be read: {error}"),
+    };
     if !name.ends_with(".mmdb") || name.contains('/') {
         return missing();
     }
     let Some(file) = config_file(&format!("ingest-geoip/{name}")) else {
         return missing();
     };
-    let version = match bounded_fs::inspect(&file, |file| Ok((fs::file_len(file)?, fs::modified_millis(file)?))) {
+    let version = match bounded_fs::inspect(&file, |file| {
+        Ok((fs::file_len(file)?, fs::modified_millis(file)?))
+    }) {
         Ok(version) => version,
         Err(error) if bounded_fs::is_hang(&error) => return known.ok_or_else(|| hangs(error)),
         Err(_) => return missing(),
@@ -212,7 +283,9 @@ fn refreshed(name: &str, known: Option<(Arc<Database>, Version)>) -> Result<(Arc
         Err(error) if bounded_fs::is_hang(&error) => return known.ok_or_else(|| hangs(error)),
         Err(error) => error.to_string(),
     };
-    let Some((previous, _)) = known else { return fail(format!("database file [{name}] cannot be read: {why}")) };
+    let Some((previous, _)) = known else {
+        return fail(format!("database file [{name}] cannot be read: {why}"));
+    };
     log::warn!(name, error = %why, "keeping the previous version of a geoip database");
     Ok((previous, version))
 }
@@ -225,26 +298,50 @@ fn look_up(database: &Database, text: &str, wanted: Option<&[String]>) -> Result
     if address.is_ipv6() && database.metadata().ip_version == 4 {
         return Ok(Json::Null);
     }
-    let damaged = |error: maxminddb::MaxMindDbError| Error::illegal_argument(format!("the geoip database is damaged: {error}"));
+    let damaged = |error: maxminddb::MaxMindDbError| {
+        Error::illegal_argument(format!("the geoip database is damaged: {error}"))
+    };
     let kind = Kind::of(&database.metadata().database_type)?;
     let found = database.lookup(address).map_err(damaged)?;
-    let Some(record) = found.decode::<Record>().map_err(damaged)? else { return Ok(Json::Null) };
+    let Some(record) = found.decode::<Record>().map_err(damaged)? else {
+        return Ok(Json::Null);
+    };
     let region = record.subdivisions.last();
     let mut place = Map::new();
-    let is_wanted = |property: &str| wanted.map_or_else(|| kind.is_default(property), |wanted| wanted.iter().any(|name| name == property));
-    for property in kind.properties().iter().copied().filter(|property| is_wanted(property)) {
+    let is_wanted = |property: &str| {
+        wanted.map_or_else(
+            || kind.is_default(property),
+            |wanted| wanted.iter().any(|name| name == property),
+        )
+    };
+    for property in kind
+        .properties()
+        .iter()
+        .copied()
+        .filter(|property| is_wanted(property))
+    {
         let value = match property {
             "ip" => json!(address.to_string()),
             "country_iso_code" => json!(record.country.iso_code),
             "country_name" => json!(record.country.names.en),
             "continent_name" => json!(record.continent.names.en),
             "region_iso_code" => {
-                json!(region.and_then(|region| Some(format!("{}-{}", record.country.iso_code.as_ref()?, region.iso_code.as_ref()?))))
+                json!(region.and_then(|region| Some(format!(
+                    "{}-{}",
+                    record.country.iso_code.as_ref()?,
+                    region.iso_code.as_ref()?
+                ))))
             }
             "region_name" => json!(region.and_then(|region| region.names.en.as_ref())),
             "city_name" => json!(record.city.names.en),
             "timezone" => json!(record.location.time_zone),
-            "location" => json!(record.location.latitude.zip(record.location.longitude).map(|(lat, lon)| json!({"lon": lon, "lat": lat}))),
+            "location" => json!(
+                record
+                    .location
+                    .latitude
+                    .zip(record.location.longitude)
+                    .map(|(lat, lon)| json!({"lon": lon, "lat": lat}))
+            ),
             "asn" => json!(record.autonomous_system_number),
             "organization_name" => json!(record.autonomous_system_organization),
             _ => json!(found.network().map_err(damaged)?.to_string()),
@@ -253,5 +350,9 @@ fn look_up(database: &Database, text: &str, wanted: Option<&[String]>) -> Result
             place.insert(property.to_owned(), value);
         }
     }
-    Ok(if place.is_empty() { Json::Null } else { Json::Object(place) })
+    Ok(if place.is_empty() {
+        Json::Null
+    } else {
+        Json::Object(place)
+    })
 }

@@ -1,4 +1,5 @@
-//! The catalogue of processors that change a document. `drop`, `foreach` and `pipeline` are control flow, so they are in `execution`.
+//! The catalogue of processors that change a document. `drop`, `foreach` and `pipeline` are control
+//! flow, so they are in `execution`.
 
 mod attachment;
 mod community_id;
@@ -71,9 +72,15 @@ pub(crate) const CATALOGUE: &[(&str, Build)] = &[
 
 /// Returns the section `ingest` of a node's information.
 pub fn processor_info() -> IngestInfoJson {
-    let mut names: Vec<&str> = CATALOGUE.iter().map(|(name, _)| *name).chain(["drop", "foreach", "pipeline"]).collect();
+    let mut names: Vec<&str> = CATALOGUE
+        .iter()
+        .map(|(name, _)| *name)
+        .chain(["drop", "foreach", "pipeline"])
+        .collect();
     names.sort_unstable();
-    IngestInfoJson { processors: types(names) }
+    IngestInfoJson {
+        processors: types(names),
+    }
 }
 
 /// The options `field` and `ignore_missing`.
@@ -84,12 +91,18 @@ pub(crate) struct Field {
 
 impl Field {
     pub(crate) fn read(config: &mut Config<'_>) -> Result<Field> {
-        Ok(Field { path: config.text("field")?, ignore_missing: config.flag("ignore_missing")? })
+        Ok(Field {
+            path: config.text("field")?,
+            ignore_missing: config.flag("ignore_missing")?,
+        })
     }
 
     /// For a processor without `ignore_missing`.
     fn required(config: &mut Config<'_>) -> Result<Field> {
-        Ok(Field { path: config.text("field")?, ignore_missing: false })
+        Ok(Field {
+            path: config.text("field")?,
+            ignore_missing: false,
+        })
     }
 
     /// The option `target_field`, which is this field by default.
@@ -97,14 +110,17 @@ impl Field {
         config.text_or("target_field", &self.path)
     }
 
-    /// Returns the value; with `ignore_missing`, `None` if it is missing or null. `purpose` completes the error message "… is null,
-    /// cannot".
+    /// Returns the value; with `ignore_missing`, `None` if it is missing or null. `purpose`
+    /// completes the error message "… is null, cannot".
     fn value(&self, document: &Document, purpose: &str) -> Result<Option<Value>> {
         if self.ignore_missing {
             return Ok(document.find(&self.path).filter(|value| !value.is_null()));
         }
         match document.get(&self.path)? {
-            Value::Null => Err(Error::illegal_argument(format!("field [{}] is null, cannot {purpose}.", self.path))),
+            Value::Null => Err(Error::illegal_argument(format!(
+                "field [{}] is null, cannot {purpose}.",
+                self.path
+            ))),
             value => Ok(Some(value)),
         }
     }
@@ -119,7 +135,9 @@ impl Field {
 
     pub(crate) fn list(&self, document: &Document, purpose: &str) -> Result<Option<Value>> {
         match self.value(document, purpose)? {
-            Some(other) if other.list_length().is_none() => Err(cannot_cast(&self.path, &other, "java.util.List")),
+            Some(other) if other.list_length().is_none() => {
+                Err(cannot_cast(&self.path, &other, "java.util.List"))
+            }
             list => Ok(list),
         }
     }
@@ -134,5 +152,8 @@ fn fail<T>(reason: String) -> Result<T> {
 }
 
 fn because(reason: String, cause: Error) -> Error {
-    Error::IllegalArgument { reason, cause: Some(Box::new(cause)) }
+    Error::IllegalArgument {
+        reason,
+        cause: Some(Box::new(cause)),
+    }
 }

@@ -1,4 +1,5 @@
-//! Scripts in pipelines: the `script` processor and conditions. `fail` is here too, because it is only useful with a condition.
+//! Scripts in pipelines: the `script` processor and conditions. `fail` is here too, because it is
+//! only useful with a condition.
 
 use super::{Change, change};
 use crate::Document;
@@ -7,7 +8,8 @@ use tandem_common::script::StoredScripts;
 use tandem_common::{Error, Result};
 use tandem_script::{Compiled, NoDocument, Runner, Script, ScriptContext, contexts};
 
-/// An inline script, or a stored one, which is looked up for each document so that a change takes effect at once.
+/// An inline script, or a stored one, which is looked up for each document so that a change takes
+/// effect at once.
 pub(crate) struct IngestScript {
     script: Script,
     context: &'static ScriptContext,
@@ -16,18 +18,30 @@ pub(crate) struct IngestScript {
 
 impl IngestScript {
     /// A stored script is checked if `stored` is given.
-    pub(crate) fn new(script: Script, context: &'static ScriptContext, stored: Option<&StoredScripts>) -> Result<Self> {
+    pub(crate) fn new(
+        script: Script,
+        context: &'static ScriptContext,
+        stored: Option<&StoredScripts>,
+    ) -> Result<Self> {
         let inline = match (&script.id, stored) {
             (None, _) => Some(script.compile(context, &StoredScripts::new())?),
             (Some(_), Some(stored)) => script.compile(context, stored).map(|_| None)?,
             (Some(_), None) => None,
         };
-        Ok(Self { script, context, inline })
+        Ok(Self {
+            script,
+            context,
+            inline,
+        })
     }
 
     /// Its source or its id.
     pub(crate) fn name(&self) -> &str {
-        self.script.id.as_deref().or(self.script.source.as_deref()).unwrap_or_default()
+        self.script
+            .id
+            .as_deref()
+            .or(self.script.source.as_deref())
+            .unwrap_or_default()
     }
 
     /// Each run gets its own parameters, so no state leaks from one document to the next.
@@ -47,7 +61,11 @@ impl IngestScript {
 }
 
 pub(super) fn script(config: &mut Config<'_>) -> Result<Change> {
-    let script = IngestScript::new(Script::from_json(&config.rest().into())?, &contexts::INGEST, config.scripts)?;
+    let script = IngestScript::new(
+        Script::from_json(&config.rest().into())?,
+        &contexts::INGEST,
+        config.scripts,
+    )?;
     change(move |document| {
         let mut runner = script.runner(&document.scripts)?;
         runner.set(0, document.fields.clone());
@@ -59,5 +77,11 @@ pub(super) fn script(config: &mut Config<'_>) -> Result<Change> {
 
 pub(super) fn fail(config: &mut Config<'_>) -> Result<Change> {
     let message = config.template("message")?;
-    change(move |document| Err(Error::named("fail_processor_exception", 500, message.render(document)?)))
+    change(move |document| {
+        Err(Error::named(
+            "fail_processor_exception",
+            500,
+            message.render(document)?,
+        ))
+    })
 }

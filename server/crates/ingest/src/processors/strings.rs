@@ -15,9 +15,13 @@ fn each(config: &mut Config<'_>, transform: Transform) -> Result<Change> {
     let field = Field::read(config)?;
     let target = field.target(config)?;
     change(move |document| {
-        let Some(value) = field.value(document, "process it")? else { return Ok(()) };
+        let Some(value) = field.value(document, "process it")? else {
+            return Ok(());
+        };
         let Some(mut items) = value.items() else {
-            let text = value.as_str().ok_or_else(|| cannot_cast(&field.path, &value, STRING))?;
+            let text = value
+                .as_str()
+                .ok_or_else(|| cannot_cast(&field.path, &value, STRING))?;
             return document.set(&target, transform(text)?);
         };
         for item in &mut items {
@@ -25,7 +29,9 @@ fn each(config: &mut Config<'_>, transform: Transform) -> Result<Change> {
                 let shown = item.to_text()?;
                 let class = class_of(item);
                 let path = &field.path;
-                return fail(format!("value [{shown}] of type [{class}] in list field [{path}] cannot be cast to [{STRING}]"));
+                return fail(format!(
+                    "value [{shown}] of type [{class}] in list field [{path}] cannot be cast to [{STRING}]"
+                ));
             };
             *item = transform(text)?;
             document.charge(item.estimated_bytes()?)?;
@@ -43,17 +49,32 @@ pub(super) fn uppercase(config: &mut Config<'_>) -> Result<Change> {
 }
 
 pub(super) fn trim(config: &mut Config<'_>) -> Result<Change> {
-    each(config, Box::new(|text| Ok(text.trim_matches(|letter| letter <= ' ').into())))
+    each(
+        config,
+        Box::new(|text| Ok(text.trim_matches(|letter| letter <= ' ').into())),
+    )
 }
 
 pub(super) fn html_strip(config: &mut Config<'_>) -> Result<Change> {
-    each(config, Box::new(|text| Ok(if text.contains('<') && text.contains('>') { strip_html(text).into() } else { text.into() })))
+    each(
+        config,
+        Box::new(|text| {
+            Ok(if text.contains('<') && text.contains('>') {
+                strip_html(text).into()
+            } else {
+                text.into()
+            })
+        }),
+    )
 }
 
 pub(super) fn gsub(config: &mut Config<'_>) -> Result<Change> {
     let pattern = config.pattern("pattern")?;
     let replacement = config.text("replacement")?;
-    each(config, Box::new(move |text| pattern.replace_all(text, &replacement).map(Value::from)))
+    each(
+        config,
+        Box::new(move |text| pattern.replace_all(text, &replacement).map(Value::from)),
+    )
 }
 
 pub(super) fn bytes(config: &mut Config<'_>) -> Result<Change> {
@@ -62,16 +83,23 @@ pub(super) fn bytes(config: &mut Config<'_>) -> Result<Change> {
 
 fn size(text: &str) -> Result<Value> {
     let bytes = units::parse_bytes(text, "Ingest Field")?;
-    let number = text.trim().trim_end_matches(|letter: char| letter.is_ascii_alphabetic()).trim_end();
+    let number = text
+        .trim()
+        .trim_end_matches(|letter: char| letter.is_ascii_alphabetic())
+        .trim_end();
     match number.parse::<i64>() {
         Ok(-1..) => Ok(bytes.into()),
-        Ok(_) => Err(Error::parse(format!("failed to parse setting [Ingest Field] with value [{text}] as a size in bytes"))),
+        Ok(_) => Err(Error::parse(format!(
+            "failed to parse setting [Ingest Field] with value [{text}] as a size in bytes"
+        ))),
         Err(_) => Err(Error::Parse {
             reason: format!(
                 "Failed to parse bytes value [{text}]. Fractional bytes values have been deprecated since Legacy 6.2. Use non-fractional \
                  bytes values instead: found for setting [Ingest Field]"
             ),
-            cause: Some(Box::new(Error::NumberFormat { input: number.to_owned() })),
+            cause: Some(Box::new(Error::NumberFormat {
+                input: number.to_owned(),
+            })),
         }),
     }
 }
@@ -94,17 +122,35 @@ fn decoded(text: &str) -> Result<Value> {
         }
     }
     let spaced = text.replace('+', " ");
-    Ok(percent_encoding::percent_decode_str(&spaced).decode_utf8_lossy().into_owned().into())
+    Ok(percent_encoding::percent_decode_str(&spaced)
+        .decode_utf8_lossy()
+        .into_owned()
+        .into())
 }
 
 pub(super) fn split(config: &mut Config<'_>) -> Result<Change> {
     let field = Field::read(config)?;
     let target = field.target(config)?;
     let separator = config.pattern("separator")?;
-    let limit = if config.flag("preserve_trailing")? { -1 } else { 0 };
+    let limit = if config.flag("preserve_trailing")? {
+        -1
+    } else {
+        0
+    };
     change(move |document| {
-        let Some(text) = field.text(document, "split")? else { return Ok(()) };
-        document.set(&target, Value::list(separator.split(&text, limit)?.into_iter().map(Value::from).collect())?)
+        let Some(text) = field.text(document, "split")? else {
+            return Ok(());
+        };
+        document.set(
+            &target,
+            Value::list(
+                separator
+                    .split(&text, limit)?
+                    .into_iter()
+                    .map(Value::from)
+                    .collect(),
+            )?,
+        )
     })
 }
 
@@ -114,7 +160,11 @@ pub(super) fn join(config: &mut Config<'_>) -> Result<Change> {
     let separator = config.text("separator")?;
     change(move |document| {
         let mut parts = Vec::new();
-        for item in field.list(document, "join")?.and_then(|list| list.items()).unwrap_or_default() {
+        for item in field
+            .list(document, "join")?
+            .and_then(|list| list.items())
+            .unwrap_or_default()
+        {
             let part = item.to_hashed_text()?;
             document.charge(part.len() + separator.len())?;
             parts.push(part);

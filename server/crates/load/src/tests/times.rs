@@ -22,8 +22,17 @@ fn what_follows_a_time_is_an_offset_only_if_it_can_be_nothing_else() {
         ("2024-03-25 08:00 GMT-9", Some("17:00")),
         ("2024-03-25 08:00+05:45", Some("02:15")),
     ] {
-        let expected = instant.map_or_else(|| cell.to_owned(), |time| format!("2024-03-25T{time}:00Z"));
-        assert_eq!(second_column(&Value::Null, &format!("a,slot\nx,\"{cell}\""), "--header-line 1 --delimiter ,").0[0], expected);
+        let expected =
+            instant.map_or_else(|| cell.to_owned(), |time| format!("2024-03-25T{time}:00Z"));
+        assert_eq!(
+            second_column(
+                &Value::Null,
+                &format!("a,slot\nx,\"{cell}\""),
+                "--header-line 1 --delimiter ,"
+            )
+            .0[0],
+            expected
+        );
     }
 }
 
@@ -44,8 +53,16 @@ fn numbers_with_an_unusual_year_stay_text_unless_they_stand_for_always_or_never(
         let found = load(&file).unwrap();
         let option = format!("--type {name}=date");
         assert_eq!(found["types"][0], field_type, "{file}");
-        assert_eq!(found["warnings"].to_string().contains(&option), field_type == "text", "{file}");
-        assert_eq!(load_with(&file, &option).unwrap()["types"][0], "date", "{file}");
+        assert_eq!(
+            found["warnings"].to_string().contains(&option),
+            field_type == "text",
+            "{file}"
+        );
+        assert_eq!(
+            load_with(&file, &option).unwrap()["types"][0],
+            "date",
+            "{file}"
+        );
     }
 }
 
@@ -62,9 +79,18 @@ fn only_a_date_that_is_written_alike_settles_the_order_of_another() {
         (",04/05/2024\n,25/3/2024", true),
         (",04/05/2024\n,25.03.2024", false),
     ] {
-        match load_with(format!("created,due\n{rows}"), "--header-line 1 --delimiter ,") {
-            Ok(found) => assert!(is_settled && found["documents"][0]["due"] == "2024-05-04", "{rows:?}: {found}"),
-            Err(question) => assert!(!is_settled && question.contains("[due] has the ambiguous date"), "{rows:?}: {question}"),
+        match load_with(
+            format!("created,due\n{rows}"),
+            "--header-line 1 --delimiter ,",
+        ) {
+            Ok(found) => assert!(
+                is_settled && found["documents"][0]["due"] == "2024-05-04",
+                "{rows:?}: {found}"
+            ),
+            Err(question) => assert!(
+                !is_settled && question.contains("[due] has the ambiguous date"),
+                "{rows:?}: {question}"
+            ),
         }
     }
 }
@@ -72,16 +98,46 @@ fn only_a_date_that_is_written_alike_settles_the_order_of_another() {
 #[test]
 fn times_that_a_zone_has_twice_or_never_are_counted() {
     for (cells, format) in [
-        (["2024-03-31 02:30", "2024-10-27 02:30", "2024-10-27T02:30+01:00"], ""),
-        (["202403310230", "202410270230", "202410270430"], "--date-format ts=yyyyMMddHHmm"),
-        (["45382.1041667", "45592.1041667", "45592.5"], "--date-format ts=serial"),
+        (
+            [
+                "2024-03-31 02:30",
+                "2024-10-27 02:30",
+                "2024-10-27T02:30+01:00",
+            ],
+            "",
+        ),
+        (
+            ["202403310230", "202410270230", "202410270430"],
+            "--date-format ts=yyyyMMddHHmm",
+        ),
+        (
+            ["45382.1041667", "45592.1041667", "45592.5"],
+            "--date-format ts=serial",
+        ),
     ] {
         let file = format!("a,ts\nx,{}", cells.join("\nx,"));
-        let (values, warnings) = second_column(&Value::Null, &file, &format!("--header-line 1 --time-zone Europe/Berlin {format}"));
-        assert!(values[0] == "2024-03-31T01:30:00Z" && values[1] == "2024-10-27T00:30:00Z", "{values}");
-        assert!(warnings.contains(&format!("2 in all, the first [{}] in line 2", cells[0])), "{warnings}");
+        let (values, warnings) = second_column(
+            &Value::Null,
+            &file,
+            &format!("--header-line 1 --time-zone Europe/Berlin {format}"),
+        );
+        assert!(
+            values[0] == "2024-03-31T01:30:00Z" && values[1] == "2024-10-27T00:30:00Z",
+            "{values}"
+        );
+        assert!(
+            warnings.contains(&format!("2 in all, the first [{}] in line 2", cells[0])),
+            "{warnings}"
+        );
     }
-    let plan =
-        plan_for(&json!({"ts": {"type": "date", "format": "yyyy/MM/dd HH:mm"}}), r#"{"ts":"2024/03/25 10:00"}"#, "--time-zone Europe/Rome");
-    assert!(plan.warnings[0].text.contains("--time-zone does not apply to [ts]"));
+    let plan = plan_for(
+        &json!({"ts": {"type": "date", "format": "yyyy/MM/dd HH:mm"}}),
+        r#"{"ts":"2024/03/25 10:00"}"#,
+        "--time-zone Europe/Rome",
+    );
+    assert!(
+        plan.warnings[0]
+            .text
+            .contains("--time-zone does not apply to [ts]")
+    );
 }

@@ -2,9 +2,10 @@
 
 use super::Reader;
 use crate::field_types::{
-    FieldType, Number, RangeReader, Rounding, ValueError, pack_query, parse_ip, read_base64, read_bool, read_date, read_feature,
-    read_features, read_flat_object, read_geo_point, read_number, read_range, read_scaled, read_text, read_unsigned, round_to_float,
-    shown_range, version_sort_key,
+    FieldType, Number, RangeReader, Rounding, ValueError, pack_query, parse_ip, read_base64,
+    read_bool, read_date, read_feature, read_features, read_flat_object, read_geo_point,
+    read_number, read_range, read_scaled, read_text, read_unsigned, round_to_float, shown_range,
+    version_sort_key,
 };
 use crate::geometry::{Geometry, Shape, Surface};
 use crate::{FieldValue, LeafField, ParseMode};
@@ -15,17 +16,27 @@ use tandem_common::json::{Node as Json, NodeValue, java_double};
 const TERM_BYTES_MAX: usize = 32_766;
 
 impl Reader<'_> {
-    /// Returns the value to show in an error. For a float that is out of range, that is the parsed value.
+    /// Returns the value to show in an error. For a float that is out of range, that is the parsed
+    /// value.
     pub(super) fn as_read<'v>(&self, leaf: &LeafField, value: &Json<'v>) -> Json<'v> {
         let infinite = |text: &str| match leaf.field_type {
-            FieldType::RankFeature | FieldType::Float => text.parse().is_ok_and(|number: f64| round_to_float(number).is_infinite()),
+            FieldType::RankFeature | FieldType::Float => text
+                .parse()
+                .is_ok_and(|number: f64| round_to_float(number).is_infinite()),
             FieldType::Double | FieldType::ScaledFloat => text.parse().is_ok_and(f64::is_infinite),
             _ => false,
         };
         match &value.value {
             NodeValue::Number(text) if infinite(text) => {
-                let shown = if text.starts_with('-') { "-Infinity" } else { "Infinity" };
-                Json { value: NodeValue::Text(shown.into()), ..value.clone() }
+                let shown = if text.starts_with('-') {
+                    "-Infinity"
+                } else {
+                    "Infinity"
+                };
+                Json {
+                    value: NodeValue::Text(shown.into()),
+                    ..value.clone()
+                }
             }
             _ => value.clone(),
         }
@@ -34,12 +45,17 @@ impl Reader<'_> {
     fn xy_point(&self, value: &Json<'_>, leaf: &LeafField) -> Result<FieldValue> {
         let point = Geometry::read_xy_point(&value.to_value()?, leaf.options().geometry)?;
         Ok(match self.mode {
-            ParseMode::Stored => FieldValue::Text(format!("Point({},{})", java_double(point.x), java_double(point.y))),
+            ParseMode::Stored => FieldValue::Text(format!(
+                "Point({},{})",
+                java_double(point.x),
+                java_double(point.y)
+            )),
             _ => FieldValue::Unsigned(Surface::Plane.encode(point)),
         })
     }
 
-    /// Parses a value. If it yields several values, they are added to the document directly instead of being returned.
+    /// Parses a value. If it yields several values, they are added to the document directly instead
+    /// of being returned.
     pub(super) fn read(
         &mut self,
         number: u32,
@@ -53,7 +69,11 @@ impl Reader<'_> {
         if value.is_absent()
             && !matches!(
                 leaf.field_type,
-                FieldType::Alias | FieldType::ConstantKeyword | FieldType::Join | FieldType::RankFeatures | FieldType::Percolator
+                FieldType::Alias
+                    | FieldType::ConstantKeyword
+                    | FieldType::Join
+                    | FieldType::RankFeatures
+                    | FieldType::Percolator
             )
         {
             if leaf.field_type == FieldType::GeoPoint && array_depth > 0 {
@@ -70,11 +90,17 @@ impl Reader<'_> {
             | FieldType::SearchAsYouType
             | FieldType::Shingle
             | FieldType::Prefix
-            | FieldType::TokenCount => Some(FieldValue::Text(read_text(value, source)?.into_owned())),
+            | FieldType::TokenCount => {
+                Some(FieldValue::Text(read_text(value, source)?.into_owned()))
+            }
             FieldType::Keyword | FieldType::Wildcard => {
                 let text = read_text(value, source)?;
-                // Java counts UTF-16 units. A text never has fewer bytes than units, so the cheap check comes first.
-                if options.ignore_above.is_some_and(|limit| text.len() > limit && text.encode_utf16().count() > limit) {
+                // Java counts UTF-16 units. A text never has fewer bytes than units, so the cheap
+                // check comes first.
+                if options
+                    .ignore_above
+                    .is_some_and(|limit| text.len() > limit && text.encode_utf16().count() > limit)
+                {
                     return Ok(None);
                 }
                 Some(FieldValue::Text(text.into_owned()))
@@ -88,10 +114,19 @@ impl Reader<'_> {
                 Some(FieldValue::Text(text.into_owned()))
             }
             FieldType::Boolean => Some(FieldValue::Bool(read_bool(value, source)?)),
-            FieldType::Date => Some(FieldValue::Long(read_date(value, &options.date_format, source)?)),
+            FieldType::Date => Some(FieldValue::Long(read_date(
+                value,
+                &options.date_format,
+                source,
+            )?)),
             FieldType::DateNanos => {
                 let text = read_text(value, source)?;
-                Some(FieldValue::Long(options.date_format.parse_moment(&text, Rounding::Down, None)?.to_nanos()?))
+                Some(FieldValue::Long(
+                    options
+                        .date_format
+                        .parse_moment(&text, Rounding::Down, None)?
+                        .to_nanos()?,
+                ))
             }
             FieldType::Long
             | FieldType::Integer
@@ -101,20 +136,33 @@ impl Reader<'_> {
             | FieldType::Float
             | FieldType::HalfFloat => {
                 // Half floats are only rounded for the index.
-                let is_kept_whole = leaf.field_type == FieldType::HalfFloat && self.mode == ParseMode::Stored;
-                let read_as = if is_kept_whole { FieldType::Float } else { leaf.field_type };
+                let is_kept_whole =
+                    leaf.field_type == FieldType::HalfFloat && self.mode == ParseMode::Stored;
+                let read_as = if is_kept_whole {
+                    FieldType::Float
+                } else {
+                    leaf.field_type
+                };
                 // An empty string is treated like null.
-                read_number(value, read_as, coerce, source)?.map(number_value).or_else(|| options.null_value.clone())
+                read_number(value, read_as, coerce, source)?
+                    .map(number_value)
+                    .or_else(|| options.null_value.clone())
             }
-            FieldType::UnsignedLong => {
-                read_unsigned(value, coerce, source)?.map(FieldValue::Unsigned).or_else(|| options.null_value.clone())
-            }
-            FieldType::ScaledFloat => {
-                read_scaled(value, options.scaling_factor, coerce, source)?.map(FieldValue::Long).or_else(|| options.null_value.clone())
-            }
+            FieldType::UnsignedLong => read_unsigned(value, coerce, source)?
+                .map(FieldValue::Unsigned)
+                .or_else(|| options.null_value.clone()),
+            FieldType::ScaledFloat => read_scaled(value, options.scaling_factor, coerce, source)?
+                .map(FieldValue::Long)
+                .or_else(|| options.null_value.clone()),
             FieldType::Ip => Some(FieldValue::Ip(parse_ip(&read_text(value, source)?)?)),
             // A value that is neither stored nor has doc values is not validated.
-            FieldType::Binary if !options.store && !options.doc_values && !matches!(value.value, NodeValue::Object(_)) => None,
+            FieldType::Binary
+                if !options.store
+                    && !options.doc_values
+                    && !matches!(value.value, NodeValue::Object(_)) =>
+            {
+                None
+            }
             FieldType::Binary => Some(FieldValue::Text(read_base64(value, source)?)),
             FieldType::GeoPoint => {
                 let point = read_geo_point(value, options.ignore_z, source)?;
@@ -138,7 +186,13 @@ impl Reader<'_> {
             | FieldType::IpRange => {
                 let bound = leaf.field_type.bound_type().unwrap_or(leaf.field_type);
                 let field = leaf.path.rsplit('.').next().unwrap_or_default();
-                let reader = RangeReader { bound, field, coerce, format: &options.date_format, source };
+                let reader = RangeReader {
+                    bound,
+                    field,
+                    coerce,
+                    format: &options.date_format,
+                    source,
+                };
                 let bounds = read_range(value, reader)?;
                 Some(if self.mode == ParseMode::Stored {
                     FieldValue::Text(shown_range(value, bounds, bound))
@@ -148,16 +202,25 @@ impl Reader<'_> {
             }
             FieldType::FlatObject => {
                 let entries = read_flat_object(value, &leaf.path)?;
-                self.out.values.extend(entries.into_iter().map(|entry| (number, FieldValue::Flat(entry))));
+                self.out.values.extend(
+                    entries
+                        .into_iter()
+                        .map(|entry| (number, FieldValue::Flat(entry))),
+                );
                 None
             }
             FieldType::Completion => {
-                self.completion(number, leaf, value, array_depth).map_err(ValueError::grave)?;
+                self.completion(number, leaf, value, array_depth)
+                    .map_err(ValueError::grave)?;
                 None
             }
-            FieldType::KnnVector => self.vector(leaf, value).map_err(|cause| ValueError::grave(cause).showing("null"))?,
+            FieldType::KnnVector => self
+                .vector(leaf, value)
+                .map_err(|cause| ValueError::grave(cause).showing("null"))?,
             FieldType::Join => Some(self.relation(leaf, value)?),
-            FieldType::RankFeature => Some(FieldValue::Unsigned(read_feature(value, &leaf.path, leaf, source)?.into())),
+            FieldType::RankFeature => Some(FieldValue::Unsigned(
+                read_feature(value, &leaf.path, leaf, source)?.into(),
+            )),
             FieldType::RankFeatures => Some(FieldValue::Words(read_features(value, leaf, source)?)),
             FieldType::Percolator => Some(FieldValue::Packed(pack_query(value)?)),
             FieldType::GeoShape => Some(read_shape(value, leaf, Surface::Earth)?),
@@ -165,8 +228,12 @@ impl Reader<'_> {
             FieldType::XyPoint => Some(self.xy_point(value, leaf)?),
             FieldType::ConstantKeyword => {
                 let constant = options.constant.as_deref().unwrap_or_default();
-                let refused =
-                    |what: String| ValueError::grave(Error::illegal_argument(format!("constant keyword field [{}] {what}", leaf.path)));
+                let refused = |what: String| {
+                    ValueError::grave(Error::illegal_argument(format!(
+                        "constant keyword field [{}] {what}",
+                        leaf.path
+                    )))
+                };
                 if value.is_absent() {
                     return Err(refused("must have a value".to_owned()));
                 }
@@ -176,7 +243,10 @@ impl Reader<'_> {
                 None
             }
             FieldType::Alias => {
-                return Err(ValueError::grave(Error::illegal_argument(format!("Cannot write to a field alias [{}].", leaf.path))));
+                return Err(ValueError::grave(Error::illegal_argument(format!(
+                    "Cannot write to a field alias [{}].",
+                    leaf.path
+                ))));
             }
         })
     }
@@ -194,8 +264,15 @@ pub(super) fn is_immense(leaf: &LeafField, text: &str) -> bool {
 }
 
 pub(super) fn immense_term(path: &str, text: &str) -> Error {
-    let prefix: Vec<String> = text.bytes().take(30).map(|byte| byte.cast_signed().to_string()).collect();
-    let original = format!("bytes can be at most {TERM_BYTES_MAX} in length; got {}", text.len());
+    let prefix: Vec<String> = text
+        .bytes()
+        .take(30)
+        .map(|byte| byte.cast_signed().to_string())
+        .collect();
+    let original = format!(
+        "bytes can be at most {TERM_BYTES_MAX} in length; got {}",
+        text.len()
+    );
     let reason = format!(
         "Document contains at least one immense term in field=\"{path}\" (whose UTF8 encoding is longer than the max length {TERM_BYTES_MAX}), all of which were skipped.  \
          Please correct the analyzer to not produce such terms.  The prefix of the first immense term is: '[{}]...', original message: {original}",

@@ -31,12 +31,18 @@ impl Reader<'_> {
 
     fn check_document_count(&mut self, value: &Json<'_>) -> Result<()> {
         let cause = match &value.value {
-            NodeValue::Array(items) => return items.iter().try_for_each(|item| self.check_document_count(item)),
-            NodeValue::Number(text) if !is_whole(text) => {
-                Error::illegal_argument(format!("{text} cannot be converted to Long without data loss"))
+            NodeValue::Array(items) => {
+                return items
+                    .iter()
+                    .try_for_each(|item| self.check_document_count(item));
             }
+            NodeValue::Number(text) if !is_whole(text) => Error::illegal_argument(format!(
+                "{text} cannot be converted to Long without data loss"
+            )),
             NodeValue::Number(text) if text.starts_with('-') || text.parse::<i64>() == Ok(0) => {
-                Error::illegal_argument(format!("Field [{DOCUMENT_COUNT}] must be a positive integer."))
+                Error::illegal_argument(format!(
+                    "Field [{DOCUMENT_COUNT}] must be a positive integer."
+                ))
             }
             NodeValue::Number(text) => {
                 self.out.doc_count = text.parse().ok();
@@ -44,8 +50,14 @@ impl Reader<'_> {
             }
             _ => {
                 let found = value.kind_name();
-                let reason = format!("Failed to parse object: expecting token of type [VALUE_NUMBER] but found [{found}]");
-                Error::Parsing { reason, position: Some(value.location), cause: None }
+                let reason = format!(
+                    "Failed to parse object: expecting token of type [VALUE_NUMBER] but found [{found}]"
+                );
+                Error::Parsing {
+                    reason,
+                    position: Some(value.location),
+                    cause: None,
+                }
             }
         };
         self.refuse(|| self.does_not_fit(DOCUMENT_COUNT, DOCUMENT_COUNT, value, cause))

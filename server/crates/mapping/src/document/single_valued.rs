@@ -1,4 +1,5 @@
-//! The field types of which a document has at most one value: vectors, relations, rank features and stored queries.
+//! The field types of which a document has at most one value: vectors, relations, rank features and
+//! stored queries.
 
 use super::{Reader, failed_to_parse};
 use crate::field_types::{pack_vector, parent_id_path, read_join, read_vector};
@@ -13,7 +14,9 @@ impl ParsedDocument {
     /// The routing value is missing.
     pub fn check_routing(&self, routing: Option<&str>) -> Result<()> {
         match (&self.child_in, routing) {
-            (Some(field), None) => Err(failed_to_parse(Error::illegal_argument(format!("[routing] is missing for join field [{field}]")))),
+            (Some(field), None) => Err(failed_to_parse(Error::illegal_argument(format!(
+                "[routing] is missing for join field [{field}]"
+            )))),
             _ => Ok(()),
         }
     }
@@ -29,12 +32,16 @@ impl Reader<'_> {
         let path = &leaf.path;
         Err(Error::illegal_argument(match leaf.field_type {
             FieldType::Percolator => "a document can only contain one percolator query".to_owned(),
-            _ => format!("[{name}] fields do not support indexing multiple values for the same field [{path}] in the same document"),
+            _ => format!(
+                "[{name}] fields do not support indexing multiple values for the same field [{path}] in the same document"
+            ),
         }))
     }
 
     pub(super) fn vector(&self, leaf: &LeafField, value: &Json<'_>) -> Result<Option<FieldValue>> {
-        let Some(options) = &leaf.options().vector else { return Ok(None) };
+        let Some(options) = &leaf.options().vector else {
+            return Ok(None);
+        };
         let vector = read_vector(value, self.source)?;
         if self.mapping.value_defaults.knn {
             options.check(&vector)?;
@@ -44,17 +51,22 @@ impl Reader<'_> {
         Ok(Some(FieldValue::Packed(pack_vector(&vector))))
     }
 
-    /// Adds the ids that join the document with its parent and its children, and returns the name of its relation.
+    /// Adds the ids that join the document with its parent and its children, and returns the name
+    /// of its relation.
     pub(super) fn relation(&mut self, leaf: &LeafField, value: &Json<'_>) -> Result<FieldValue> {
         let path = &leaf.path;
         let relations = &leaf.options().relations;
         let (name, parent_id) = read_join(value, path)?;
         if let Some(parent) = relations.parent_of(&name) {
-            let id = parent_id.ok_or_else(|| Error::illegal_argument(format!("[parent] is missing for join field [{path}]")))?;
+            let id = parent_id.ok_or_else(|| {
+                Error::illegal_argument(format!("[parent] is missing for join field [{path}]"))
+            })?;
             self.add_parent_id(leaf, parent, id);
             self.out.child_in = Some(path.clone());
         } else if !relations.is_parent(&name) {
-            return Err(Error::illegal_argument(format!("unknown join name [{name}] for field [{path}]")));
+            return Err(Error::illegal_argument(format!(
+                "unknown join name [{name}] for field [{path}]"
+            )));
         }
         if relations.is_parent(&name) {
             self.add_parent_id(leaf, &name, self.id.to_owned());

@@ -1,4 +1,5 @@
-//! The base64 values of `binary` fields. They are validated but never decoded, because hits return the base64 text.
+//! The base64 values of `binary` fields. They are validated but never decoded, because hits return
+//! the base64 text.
 
 use tandem_common::error::{Error, Result};
 use tandem_common::json::{Node, NodeValue, location};
@@ -9,10 +10,14 @@ const NO_PADDING: &str = "Unexpected end of base64-encoded String: base64 varian
 
 /// Reads bytes, in base64 without padding.
 pub(crate) fn read_base64(node: &Node<'_>, source: &[u8]) -> Result<String> {
-    let failed = |what: String, at: usize| Error::JsonParse { reason: format!("{what}\n at {}", location(source, at)) };
+    let failed = |what: String, at: usize| Error::JsonParse {
+        reason: format!("{what}\n at {}", location(source, at)),
+    };
     let NodeValue::Text(text) = &node.value else {
         let token = node.token_name();
-        let what = format!("Current token ({token}) not VALUE_STRING or VALUE_EMBEDDED_OBJECT, can not access as binary");
+        let what = format!(
+            "Current token ({token}) not VALUE_STRING or VALUE_EMBEDDED_OBJECT, can not access as binary"
+        );
         return Err(failed(what, node.end));
     };
     // Whitespace between groups of four characters is ignored.
@@ -52,7 +57,10 @@ mod tests {
                 "Failed to decode VALUE_STRING as base64 (MIME-NO-LINEFEEDS): Illegal character '!' (code 0x21) in base64 content\n at ",
             ),
             (r#""abc""#, "Unexpected end of base64-encoded String: "),
-            ("5", "Current token (VALUE_NUMBER_INT) not VALUE_STRING or VALUE_EMBEDDED_OBJECT, can not access as binary\n at "),
+            (
+                "5",
+                "Current token (VALUE_NUMBER_INT) not VALUE_STRING or VALUE_EMBEDDED_OBJECT, can not access as binary\n at ",
+            ),
         ] {
             let reason = read(source).unwrap_err().to_string();
             assert!(reason.starts_with(start), "{reason}");

@@ -1,4 +1,5 @@
-//! `icu_collation_keyword`: a keyword whose normalizer makes a sort key. The name of that normalizer holds the options of the field.
+//! `icu_collation_keyword`: a keyword whose normalizer makes a sort key. The name of that
+//! normalizer holds the options of the field.
 
 use super::parameters::COLLATION_OPTIONS;
 use serde_json::{Map, Value};
@@ -16,8 +17,11 @@ pub(crate) fn is_collated(parameters: &Map<String, Value>) -> bool {
 
 /// Returns the name of the normalizer of such a field.
 pub(crate) fn collation_normalizer(parameters: &Map<String, Value>) -> Option<String> {
-    let options = COLLATION_OPTIONS.iter().filter_map(|name| Some(((*name).to_owned(), parameters.get(*name)?.clone())));
-    is_collated(parameters).then(|| format!("{NORMALIZER_PREFIX}{}", Value::Object(options.collect())))
+    let options = COLLATION_OPTIONS
+        .iter()
+        .filter_map(|name| Some(((*name).to_owned(), parameters.get(*name)?.clone())));
+    is_collated(parameters)
+        .then(|| format!("{NORMALIZER_PREFIX}{}", Value::Object(options.collect())))
 }
 
 /// Returns the options in the name of such a normalizer.

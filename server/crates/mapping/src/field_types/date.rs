@@ -1,8 +1,9 @@
 //! Date formats: text to epoch milliseconds, and back.
 //!
-//! A format is a list of alternatives (`strict_date_optional_time||epoch_millis`), each a named format or a Java pattern. A missing month
-//! or day is the first. Missing time fields take their lowest value, or their highest when rounding up. So `lte: 2024-01-31` includes the
-//! whole day, and `lte: 2024-01` includes only 1 January.
+//! A format is a list of alternatives (`strict_date_optional_time||epoch_millis`), each a named
+//! format or a Java pattern. A missing month or day is the first. Missing time fields take their
+//! lowest value, or their highest when rounding up. So `lte: 2024-01-31` includes the whole day,
+//! and `lte: 2024-01` includes only 1 January.
 
 use super::date_parts::{InvalidDate, Parts};
 use super::date_pattern::Pattern;
@@ -48,9 +49,9 @@ pub enum Rounding {
     Up,
 }
 
-/// The named formats: the name, its pattern, and the pattern of its `strict_` form if there is one. The patterns add letters to Java's: `f`
-/// and `g` are fractions of up to nine and three digits; `R`, `I` and `i` are the ISO week-based year, week and weekday; `W` is an offset
-/// with a colon.
+/// The named formats: the name, its pattern, and the pattern of its `strict_` form if there is one.
+/// The patterns add letters to Java's: `f` and `g` are fractions of up to nine and three digits;
+/// `R`, `I` and `i` are the ISO week-based year, week and weekday; `W` is an offset with a colon.
 const NAMED: &[(&str, &str, &str)] = &[
     ("basic_date", "yyyyMMdd", ""),
     ("basic_date_time", "yyyyMMdd'T'HHmmss.fX", ""),
@@ -63,32 +64,80 @@ const NAMED: &[(&str, &str, &str)] = &[
     ("basic_t_time", "'T'HHmmss.fX", ""),
     ("basic_t_time_no_millis", "'T'HHmmssX", ""),
     ("basic_week_date", "R'W'Ii", "R'W'Ii"),
-    ("basic_week_date_time", "R'W'Ii'T'HHmmss.fX", "R'W'Ii'T'HHmmss.fX"),
-    ("basic_week_date_time_no_millis", "R'W'Ii'T'HHmmssX", "R'W'Ii'T'HHmmssX"),
+    (
+        "basic_week_date_time",
+        "R'W'Ii'T'HHmmss.fX",
+        "R'W'Ii'T'HHmmss.fX",
+    ),
+    (
+        "basic_week_date_time_no_millis",
+        "R'W'Ii'T'HHmmssX",
+        "R'W'Ii'T'HHmmssX",
+    ),
     ("date", "yyyy[-MM[-dd]]", "yyyy-MM-dd"),
     ("date_hour", "yyyy-MM-dd'T'HH", "yyyy-MM-dd'T'HH"),
-    ("date_hour_minute", "yyyy-MM-dd'T'HH:mm", "yyyy-MM-dd'T'HH:mm"),
-    ("date_hour_minute_second", "yyyy-MM-dd'T'HH:mm:ss", "yyyy-MM-dd'T'HH:mm:ss"),
-    ("date_hour_minute_second_fraction", "yyyy-MM-dd'T'HH:mm:ss.f", "yyyy-MM-dd'T'HH:mm:ss.f"),
-    ("date_hour_minute_second_millis", "yyyy-MM-dd'T'HH:mm:ss.g", "yyyy-MM-dd'T'HH:mm:ss.f"),
-    ("date_time", "yyyy-MM-dd'T'HH:mm:ss.fX", "yyyy-MM-dd'T'HH:mm:ss[.f]X"),
-    ("date_time_no_millis", "yyyy-MM-dd'T'HH:mm[:ss][X]", "yyyy-MM-dd'T'HH:mm:ssX"),
+    (
+        "date_hour_minute",
+        "yyyy-MM-dd'T'HH:mm",
+        "yyyy-MM-dd'T'HH:mm",
+    ),
+    (
+        "date_hour_minute_second",
+        "yyyy-MM-dd'T'HH:mm:ss",
+        "yyyy-MM-dd'T'HH:mm:ss",
+    ),
+    (
+        "date_hour_minute_second_fraction",
+        "yyyy-MM-dd'T'HH:mm:ss.f",
+        "yyyy-MM-dd'T'HH:mm:ss.f",
+    ),
+    (
+        "date_hour_minute_second_millis",
+        "yyyy-MM-dd'T'HH:mm:ss.g",
+        "yyyy-MM-dd'T'HH:mm:ss.f",
+    ),
+    (
+        "date_time",
+        "yyyy-MM-dd'T'HH:mm:ss.fX",
+        "yyyy-MM-dd'T'HH:mm:ss[.f]X",
+    ),
+    (
+        "date_time_no_millis",
+        "yyyy-MM-dd'T'HH:mm[:ss][X]",
+        "yyyy-MM-dd'T'HH:mm:ssX",
+    ),
     ("hour", "HH", "HH"),
     ("hour_minute", "HH:mm", "HH:mm"),
     ("hour_minute_second", "HH:mm:ss", "HH:mm:ss"),
     ("hour_minute_second_fraction", "HH:mm:ss.f", "HH:mm:ss.f"),
     ("hour_minute_second_millis", "HH:mm:ss.g", "HH:mm:ss.f"),
     ("ordinal_date", "yyyy-DDD", "yyyy-DDD"),
-    ("ordinal_date_time", "yyyy-DDD'T'HH:mm:ss.fX", "yyyy-DDD'T'HH:mm:ss.fX"),
-    ("ordinal_date_time_no_millis", "yyyy-DDD'T'HH:mm:ssX", "yyyy-DDD'T'HH:mm:ssX"),
+    (
+        "ordinal_date_time",
+        "yyyy-DDD'T'HH:mm:ss.fX",
+        "yyyy-DDD'T'HH:mm:ss.fX",
+    ),
+    (
+        "ordinal_date_time_no_millis",
+        "yyyy-DDD'T'HH:mm:ssX",
+        "yyyy-DDD'T'HH:mm:ssX",
+    ),
     ("rfc3339_lenient", "yyyy[-MM[-dd['T'HH:mm[:ss[.f]]W]]]", ""),
     ("time", "HH:mm:ss.fX", "HH:mm:ss.fX"),
     ("time_no_millis", "HH:mm:ssX", "HH:mm:ssX"),
     ("t_time", "'T'HH:mm:ss.fX", "'T'HH:mm:ss.fX"),
     ("t_time_no_millis", "'T'HH:mm:ssX", "'T'HH:mm:ssX"),
     ("week_date", "R-'W'I-i", "R-'W'I-i"),
-    ("week_date_time", "R-'W'I-i'T'HH:mm:ss.fX", "R-'W'I-i'T'HH:mm:ss.fX"),
-    ("week_date_time_no_millis", "R-'W'I-i'T'HH:mm:ssX", "R-'W'I-i'T'HH:mm:ssX"),
+    (
+        "week_date_time",
+        "R-'W'I-i'T'HH:mm:ss.fX",
+        "R-'W'I-i'T'HH:mm:ss.fX",
+    ),
+    (
+        "week_date_time_no_millis",
+        "R-'W'I-i'T'HH:mm:ssX",
+        "R-'W'I-i'T'HH:mm:ssX",
+    ),
     ("weekyear", "R", "R"),
     ("weekyear_week", "R-'W'I", "R-'W'I"),
     ("weekyear_week_day", "R-'W'I-i", "R-'W'I-i"),
@@ -101,7 +150,13 @@ impl Default for DateFormat {
     fn default() -> Self {
         DateFormat {
             name: DATE_FORMAT_DEFAULT.to_owned(),
-            alternatives: vec![Alternative::OptionalTime { strict: true, nanos: false }, Alternative::EpochMillis],
+            alternatives: vec![
+                Alternative::OptionalTime {
+                    strict: true,
+                    nanos: false,
+                },
+                Alternative::EpochMillis,
+            ],
             locale: Locale::default(),
         }
     }
@@ -111,7 +166,8 @@ impl DateFormat {
     /// Reads a format.
     ///
     /// # Errors
-    /// The format is neither a known name nor a valid pattern: `Invalid format: [x]: Unknown pattern letter: o`.
+    /// The format is neither a known name nor a valid pattern:
+    /// `Invalid format: [x]: Unknown pattern letter: o`.
     pub fn new(format: &str) -> Result<Self> {
         let mut alternatives = Vec::new();
         for name in format.split("||") {
@@ -125,9 +181,18 @@ impl DateFormat {
             let named = |bare: &str| NAMED.iter().find(|(known, ..)| *known == bare);
             alternatives.push(match name {
                 "" => return Err(Error::illegal_argument("No date pattern provided")),
-                "date_optional_time" => Alternative::OptionalTime { strict: false, nanos: false },
-                "strict_date_optional_time" | "iso8601" => Alternative::OptionalTime { strict: true, nanos: false },
-                "strict_date_optional_time_nanos" => Alternative::OptionalTime { strict: true, nanos: true },
+                "date_optional_time" => Alternative::OptionalTime {
+                    strict: false,
+                    nanos: false,
+                },
+                "strict_date_optional_time" | "iso8601" => Alternative::OptionalTime {
+                    strict: true,
+                    nanos: false,
+                },
+                "strict_date_optional_time_nanos" => Alternative::OptionalTime {
+                    strict: true,
+                    nanos: true,
+                },
                 "epoch_millis" => Alternative::EpochMillis,
                 "epoch_second" => Alternative::EpochSecond,
                 _ => match (named(name), name.strip_prefix("strict_").and_then(named)) {
@@ -143,23 +208,37 @@ impl DateFormat {
                 },
             });
         }
-        Ok(DateFormat { name: format.to_owned(), alternatives, locale: Locale::default() })
+        Ok(DateFormat {
+            name: format.to_owned(),
+            alternatives,
+            locale: Locale::default(),
+        })
     }
 
     /// The same format with the names and the weeks of a locale.
     #[must_use]
     pub fn in_locale(self, locale: &Locale) -> Self {
         let localized = |alternative| match alternative {
-            Alternative::Pattern(pattern) => Alternative::Pattern(Pattern::in_locale(pattern, locale)),
+            Alternative::Pattern(pattern) => {
+                Alternative::Pattern(Pattern::in_locale(pattern, locale))
+            }
             other => other,
         };
-        DateFormat { name: self.name, alternatives: self.alternatives.into_iter().map(localized).collect(), locale: locale.clone() }
+        DateFormat {
+            name: self.name,
+            alternatives: self.alternatives.into_iter().map(localized).collect(),
+            locale: locale.clone(),
+        }
     }
 
-    /// The format and its locale in one text, for another node. The locale is a last alternative of literal text, which a node that knows
-    /// no locales accepts and never prints.
+    /// The format and its locale in one text, for another node. The locale is a last alternative of
+    /// literal text, which a node that knows no locales accepts and never prints.
     pub fn name_with_locale(&self) -> String {
-        if self.locale.is_root() { self.name.clone() } else { format!("{}{LOCALE_MARK}{}'", self.name, self.locale.tag()) }
+        if self.locale.is_root() {
+            self.name.clone()
+        } else {
+            format!("{}{LOCALE_MARK}{}'", self.name, self.locale.tag())
+        }
     }
 
     /// Reads the text of [`DateFormat::name_with_locale`].
@@ -191,20 +270,29 @@ impl DateFormat {
     /// # Errors
     /// The text matches no alternative.
     pub fn parse(&self, text: &str, rounding: Rounding, zone: Option<&TimeZone>) -> Result<i64> {
-        self.parse_moment(text, rounding, zone).map(|moment| moment.millis)
+        self.parse_moment(text, rounding, zone)
+            .map(|moment| moment.millis)
     }
 
     /// As [`DateFormat::parse`], to the nanosecond.
     ///
     /// # Errors
     /// The text matches no alternative.
-    pub fn parse_moment(&self, text: &str, rounding: Rounding, zone: Option<&TimeZone>) -> Result<Moment> {
+    pub fn parse_moment(
+        &self,
+        text: &str,
+        rounding: Rounding,
+        zone: Option<&TimeZone>,
+    ) -> Result<Moment> {
         if text.is_empty() {
             return Err(Error::illegal_argument("cannot parse empty date"));
         }
         let mut last = None;
         for alternative in &self.alternatives {
-            match alternative.parse(text, zone).map(|parts| parts.resolve(rounding, zone)) {
+            match alternative
+                .parse(text, zone)
+                .map(|parts| parts.resolve(rounding, zone))
+            {
                 Some(Ok(moment)) => return Ok(moment),
                 Some(Err(InvalidDate::Late(reason))) => return Err(Error::DateTime { reason }),
                 Some(Err(InvalidDate::Early(reason))) => last = Some(reason),
@@ -214,38 +302,74 @@ impl DateFormat {
         let detail = match (self.alternatives.as_slice(), &last) {
             ([_], Some(reason)) => format!("Text '{text}' could not be parsed: {reason}"),
             ([Alternative::Pattern(pattern)], None) => pattern.refusal(text),
-            ([Alternative::OptionalTime { .. }], None) => format!("Text '{text}' could not be parsed at index 0"),
+            ([Alternative::OptionalTime { .. }], None) => {
+                format!("Text '{text}' could not be parsed at index 0")
+            }
             _ => "Failed to parse with all enclosed parsers".to_owned(),
         };
-        let behind = if self.alternatives.len() == 1 { last.map(|reason| Box::new(Error::DateTime { reason })) } else { None };
+        let behind = if self.alternatives.len() == 1 {
+            last.map(|reason| Box::new(Error::DateTime { reason }))
+        } else {
+            None
+        };
         Err(Error::IllegalArgument {
-            reason: format!("failed to parse date field [{text}] with format [{}]", self.name),
-            cause: Some(Box::new(Error::DateTimeParse { reason: detail, cause: behind })),
+            reason: format!(
+                "failed to parse date field [{text}] with format [{}]",
+                self.name
+            ),
+            cause: Some(Box::new(Error::DateTimeParse {
+                reason: detail,
+                cause: behind,
+            })),
         })
     }
 
-    /// Returns the zone or offset in a text. An abbreviation that the `given` zone uses names that zone.
+    /// Returns the zone or offset in a text. An abbreviation that the `given` zone uses names that
+    /// zone.
     pub fn zone_in(&self, text: &str, given: Option<&TimeZone>) -> Option<TimeZone> {
-        self.alternatives.iter().find_map(|alternative| alternative.parse(text, given))?.zone
+        self.alternatives
+            .iter()
+            .find_map(|alternative| alternative.parse(text, given))?
+            .zone
     }
 
     /// As [`DateFormat::print_in`], but a pattern prints nanoseconds too.
     pub fn print_moment_in(&self, moment: Moment, zone: &TimeZone) -> String {
-        let Some(Alternative::Pattern(pattern)) = self.alternatives.first() else { return self.print_in(moment.millis, zone) };
+        let Some(Alternative::Pattern(pattern)) = self.alternatives.first() else {
+            return self.print_in(moment.millis, zone);
+        };
         let info = zone.to_offset_info(with_same_rules(moment.millis));
         let id = zone.iana_name().filter(|name| *name != "UTC");
-        let abbreviation = id.map(|_| info.abbreviation()).filter(|name| !name.starts_with(['+', '-']));
-        pattern.print(moment.millis, moment.nanos, &Zone { offset_seconds: info.offset().seconds(), id, abbreviation })
+        let abbreviation = id
+            .map(|_| info.abbreviation())
+            .filter(|name| !name.starts_with(['+', '-']));
+        pattern.print(
+            moment.millis,
+            moment.nanos,
+            &Zone {
+                offset_seconds: info.offset().seconds(),
+                id,
+                abbreviation,
+            },
+        )
     }
 
     /// Formats a [`Moment`] with the first alternative, in UTC.
     pub fn print_moment(&self, moment: Moment) -> String {
         match self.alternatives.first() {
-            Some(Alternative::OptionalTime { nanos: true, .. }) if moment.nanos != 0 => print_instant(moment),
-            Some(Alternative::EpochMillis) if moment.nanos != 0 => {
-                format!("{}.{}", moment.millis, format!("{:06}", moment.nanos).trim_end_matches('0'))
+            Some(Alternative::OptionalTime { nanos: true, .. }) if moment.nanos != 0 => {
+                print_instant(moment)
             }
-            Some(Alternative::Pattern(pattern)) => pattern.print(moment.millis, moment.nanos, &Zone::UTC),
+            Some(Alternative::EpochMillis) if moment.nanos != 0 => {
+                format!(
+                    "{}.{}",
+                    moment.millis,
+                    format!("{:06}", moment.nanos).trim_end_matches('0')
+                )
+            }
+            Some(Alternative::Pattern(pattern)) => {
+                pattern.print(moment.millis, moment.nanos, &Zone::UTC)
+            }
             _ => self.print(moment.millis),
         }
     }
@@ -258,7 +382,11 @@ impl DateFormat {
                 let sign = if millis < 0 { "-" } else { "" };
                 let size = millis.unsigned_abs();
                 let fraction = format!(".{:03}", size % 1_000);
-                format!("{sign}{}{}", size / 1_000, fraction.trim_end_matches('0').trim_end_matches('.'))
+                format!(
+                    "{sign}{}{}",
+                    size / 1_000,
+                    fraction.trim_end_matches('0').trim_end_matches('.')
+                )
             }
             Some(Alternative::Pattern(pattern)) => pattern.print(millis, 0, &Zone::UTC),
             Some(Alternative::OptionalTime { .. }) | None => print_optional_time(millis),
@@ -271,8 +399,17 @@ impl DateFormat {
         match self.alternatives.first() {
             Some(Alternative::Pattern(_)) => self.print_moment_in(Moment::of_millis(millis), zone),
             Some(Alternative::OptionalTime { .. }) | None if offset_seconds != 0 => {
-                let local = print_optional_time(millis.saturating_add(i64::from(offset_seconds) * 1_000));
-                format!("{}{}", local.trim_end_matches('Z'), Zone { offset_seconds, ..Zone::UTC }.offset(5))
+                let local =
+                    print_optional_time(millis.saturating_add(i64::from(offset_seconds) * 1_000));
+                format!(
+                    "{}{}",
+                    local.trim_end_matches('Z'),
+                    Zone {
+                        offset_seconds,
+                        ..Zone::UTC
+                    }
+                    .offset(5)
+                )
             }
             _ => self.print(millis),
         }
@@ -281,7 +418,9 @@ impl DateFormat {
 
 /// Returns the current name for an old camel-case one such as `dateOptionalTime`.
 fn current_format_name(name: &str) -> Option<String> {
-    if !name.starts_with(|letter: char| letter.is_ascii_lowercase()) || !name.contains(|letter: char| letter.is_ascii_uppercase()) {
+    if !name.starts_with(|letter: char| letter.is_ascii_lowercase())
+        || !name.contains(|letter: char| letter.is_ascii_uppercase())
+    {
         return None;
     }
     let mut snake = String::with_capacity(name.len() + 4);
@@ -292,7 +431,12 @@ fn current_format_name(name: &str) -> Option<String> {
         snake.push(letter.to_ascii_lowercase());
     }
     let bare = snake.strip_prefix("strict_").unwrap_or(&snake);
-    let apart = ["date_optional_time", "date_optional_time_nanos", "epoch_millis", "epoch_second"];
+    let apart = [
+        "date_optional_time",
+        "date_optional_time_nanos",
+        "epoch_millis",
+        "epoch_second",
+    ];
     (apart.contains(&bare) || NAMED.iter().any(|(known, ..)| *known == bare)).then_some(snake)
 }
 
@@ -307,9 +451,19 @@ pub(super) fn print_optional_time(millis: i64) -> String {
     match year {
         0..=9_999 => push_digits(&mut text, year, 4),
         // Other years have a sign, and as many digits as they need.
-        _ => text.push_str(&format!("{}{:04}", if year < 0 { '-' } else { '+' }, year.abs())),
+        _ => text.push_str(&format!(
+            "{}{:04}",
+            if year < 0 { '-' } else { '+' },
+            year.abs()
+        )),
     }
-    for (mark, number) in [('-', month), ('-', day), ('T', hour), (':', minute), (':', second)] {
+    for (mark, number) in [
+        ('-', month),
+        ('-', day),
+        ('T', hour),
+        (':', minute),
+        (':', second),
+    ] {
         text.push(mark);
         push_digits(&mut text, number, 2);
     }
@@ -319,9 +473,12 @@ pub(super) fn print_optional_time(millis: i64) -> String {
     text
 }
 
-/// Appends the last `digits` digits of a number one by one, because a response can have many dates and `format!` is slow.
+/// Appends the last `digits` digits of a number one by one, because a response can have many dates
+/// and `format!` is slow.
 fn push_digits(text: &mut String, number: i64, digits: u32) {
-    (0..digits).rev().for_each(|place| text.push(char::from(b'0' + (number / 10_i64.pow(place) % 10) as u8)));
+    (0..digits)
+        .rev()
+        .for_each(|place| text.push(char::from(b'0' + (number / 10_i64.pow(place) % 10) as u8)));
 }
 
 impl Alternative {
@@ -329,7 +486,8 @@ impl Alternative {
         match self {
             Alternative::OptionalTime { strict, nanos } => {
                 // In the format with nanoseconds, a time must include seconds.
-                parse_optional_time(text, *strict).filter(|parts| !nanos || parts.hour.is_none() || parts.second.is_some())
+                parse_optional_time(text, *strict)
+                    .filter(|parts| !nanos || parts.hour.is_none() || parts.second.is_some())
             }
             Alternative::EpochMillis => parse_epoch(text, 1),
             Alternative::EpochSecond => parse_epoch(text, 1_000),
@@ -346,17 +504,32 @@ fn parse_epoch(text: &str, scale: i64) -> Option<Parts> {
     let digits = whole.strip_prefix('-').unwrap_or(whole);
     let plain = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
     // Java rejects more than nineteen digits, and they would not fit the integer type either.
-    if digits.is_empty() || digits.len() > 19 || !plain(digits) || !plain(fraction) || fraction.len() > 9 {
+    if digits.is_empty()
+        || digits.len() > 19
+        || !plain(digits)
+        || !plain(fraction)
+        || fraction.len() > 9
+    {
         return None;
     }
     let whole_millis = whole.parse::<i64>().ok()?.checked_mul(scale)?;
     // The fraction, in nanoseconds.
     let digits = if scale == 1_000 { 9 } else { 6 };
-    let part = if fraction.is_empty() { 0 } else { format!("{fraction:0<digits$}").get(..digits)?.parse::<i64>().ok()? };
+    let part = if fraction.is_empty() {
+        0
+    } else {
+        format!("{fraction:0<digits$}")
+            .get(..digits)?
+            .parse::<i64>()
+            .ok()?
+    };
     let part = if whole.starts_with('-') { -part } else { part };
     let millis = whole_millis.checked_add(part.div_euclid(1_000_000))?;
     let nanos = u32::try_from(part.rem_euclid(1_000_000)).ok()?;
-    Some(Parts { epoch: Some(Moment { millis, nanos }), ..Parts::default() })
+    Some(Parts {
+        epoch: Some(Moment { millis, nanos }),
+        ..Parts::default()
+    })
 }
 
 /// The maximum number of year digits in a lenient format.
@@ -405,7 +578,9 @@ impl Scanner<'_> {
         let start = self.at;
         let value = self.number(min, max)?;
         let digits = u32::try_from(self.at - start).ok()?;
-        10_i64.checked_pow(9_u32.checked_sub(digits)?)?.checked_mul(value)
+        10_i64
+            .checked_pow(9_u32.checked_sub(digits)?)?
+            .checked_mul(value)
     }
 
     /// Parses `Z`, `+02`, `+0200`, `+02:00`, or a region id such as `Europe/Paris`.
@@ -422,7 +597,8 @@ impl Scanner<'_> {
         let hours = self.number(2, 2)?;
         let has_minutes = self.take(b':') || self.peek().is_some_and(|byte| byte.is_ascii_digit());
         let minutes = if has_minutes { self.number(2, 2)? } else { 0 };
-        let has_seconds = matches!(self.rest().as_bytes(), [b':', b'0'..=b'5', b'0'..=b'9', ..]) && self.take(b':');
+        let has_seconds = matches!(self.rest().as_bytes(), [b':', b'0'..=b'5', b'0'..=b'9', ..])
+            && self.take(b':');
         let seconds = if has_seconds { self.number(2, 2)? } else { 0 };
         if hours > 18 || minutes > 59 {
             return None;
@@ -432,16 +608,28 @@ impl Scanner<'_> {
     }
 
     fn zone_name(&mut self) -> Option<TimeZone> {
-        let precedes_offset =
-            |prefix: &&str| self.rest().strip_prefix(*prefix).is_some_and(|rest| rest.len() > 2 && rest.starts_with(['+', '-']));
+        let precedes_offset = |prefix: &&str| {
+            self.rest()
+                .strip_prefix(*prefix)
+                .is_some_and(|rest| rest.len() > 2 && rest.starts_with(['+', '-']))
+        };
         if let Some(prefix) = ["UTC", "GMT", "UT"].into_iter().find(precedes_offset) {
             self.at += prefix.len();
             return self.offset();
         }
-        let length =
-            self.rest().bytes().take_while(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'/' | b'_' | b'-' | b'+')).count();
+        let length = self
+            .rest()
+            .bytes()
+            .take_while(|byte| {
+                byte.is_ascii_alphanumeric() || matches!(byte, b'/' | b'_' | b'-' | b'+')
+            })
+            .count();
         let name = self.rest().get(..length).filter(|name| !name.is_empty())?;
-        let zone = if matches!(name, "UTC" | "GMT" | "UT") { TimeZone::UTC } else { TimeZone::get(name).ok()? };
+        let zone = if matches!(name, "UTC" | "GMT" | "UT") {
+            TimeZone::UTC
+        } else {
+            TimeZone::get(name).ok()?
+        };
         self.at += length;
         Some(zone)
     }
@@ -455,9 +643,14 @@ fn parse_optional_time(text: &str, strict: bool) -> Option<Parts> {
     let negative = scanner.take(b'-');
     let plus = !negative && scanner.take(b'+');
     let start = scanner.at;
-    let year = if strict { scanner.number(4, 9)? } else { scanner.number(1, LENIENT_YEAR_DIGITS_MAX)? };
+    let year = if strict {
+        scanner.number(4, 9)?
+    } else {
+        scanner.number(1, LENIENT_YEAR_DIGITS_MAX)?
+    };
     // In a strict format, a year of more than four digits needs a sign.
-    if (plus && scanner.at - start <= 4) || (strict && !plus && !negative && scanner.at - start > 4) {
+    if (plus && scanner.at - start <= 4) || (strict && !plus && !negative && scanner.at - start > 4)
+    {
         return None;
     }
     parts.year = Some(if negative { -year } else { year });
@@ -495,16 +688,22 @@ fn parse_optional_time(text: &str, strict: bool) -> Option<Parts> {
     scanner.done().then_some(parts)
 }
 
-/// Converts a local time in a zone to an instant, by Java's rules. A time in a gap moves forward by the length of the gap. A time in an
-/// overlap keeps the offset of the instant `from` that it was computed from, if that is one of the two, and otherwise takes the earlier
-/// instant.
+/// Converts a local time in a zone to an instant, by Java's rules. A time in a gap moves forward by
+/// the length of the gap. A time in an overlap keeps the offset of the instant `from` that it was
+/// computed from, if that is one of the two, and otherwise takes the earlier instant.
 pub(super) fn to_utc(local_millis: i64, zone: Option<&TimeZone>, from: Option<i64>) -> i64 {
-    let Some(zone) = zone else { return local_millis };
+    let Some(zone) = zone else {
+        return local_millis;
+    };
     let millis = |offset: Offset| i64::from(offset.seconds()) * 1_000;
     let local = Offset::UTC.to_datetime(with_same_rules(local_millis));
     let offset = match zone.to_ambiguous_timestamp(local).offset() {
         AmbiguousOffset::Unambiguous { offset } => offset,
-        AmbiguousOffset::Fold { after, .. } if from.is_some_and(|from| offset_millis(from, zone) == millis(after)) => after,
+        AmbiguousOffset::Fold { after, .. }
+            if from.is_some_and(|from| offset_millis(from, zone) == millis(after)) =>
+        {
+            after
+        }
         AmbiguousOffset::Fold { before, .. } | AmbiguousOffset::Gap { before, .. } => before,
     };
     local_millis.saturating_sub(millis(offset))
@@ -515,11 +714,18 @@ pub(super) fn offset_millis(utc_millis: i64, zone: &TimeZone) -> i64 {
     i64::from(zone.to_offset(with_same_rules(utc_millis)).seconds()) * 1_000
 }
 
-/// Returns an instant at which zones have the same offset. jiff ends with the year 9999, and the calendar repeats every 400 years.
+/// Returns an instant at which zones have the same offset. jiff ends with the year 9999, and the
+/// calendar repeats every 400 years.
 pub(super) fn with_same_rules(millis: i64) -> jiff::Timestamp {
     const CYCLE_MILLIS: i64 = 146_097 * DAY_MILLIS;
-    let folded = || jiff::Timestamp::from_millisecond(millis % CYCLE_MILLIS + 10 * CYCLE_MILLIS * millis.signum());
-    jiff::Timestamp::from_millisecond(millis).or_else(|_| folded()).unwrap_or(jiff::Timestamp::UNIX_EPOCH)
+    let folded = || {
+        jiff::Timestamp::from_millisecond(
+            millis % CYCLE_MILLIS + 10 * CYCLE_MILLIS * millis.signum(),
+        )
+    };
+    jiff::Timestamp::from_millisecond(millis)
+        .or_else(|_| folded())
+        .unwrap_or(jiff::Timestamp::UNIX_EPOCH)
 }
 
 /// Parses the time zone of a query: `+01:00`, `+1`, `GMT+1`, `Z`, `Europe/Paris`.
@@ -528,13 +734,21 @@ pub(super) fn with_same_rules(millis: i64) -> jiff::Timestamp {
 /// The zone is unknown.
 pub fn parse_zone(text: &str) -> Result<TimeZone> {
     let padded = match text.split_at_checked(text.len().saturating_sub(1)) {
-        Some((start, hour)) if start.ends_with(['+', '-']) && !start.contains('/') => format!("{start}0{hour}"),
+        Some((start, hour)) if start.ends_with(['+', '-']) && !start.contains('/') => {
+            format!("{start}0{hour}")
+        }
         _ => text.to_owned(),
     };
-    let mut scanner = Scanner { text: &padded, at: 0 };
+    let mut scanner = Scanner {
+        text: &padded,
+        at: 0,
+    };
     match scanner.offset() {
         Some(zone) if scanner.done() => Ok(zone),
-        _ => Err(Error::IllegalArgument { reason: format!("Unknown time-zone ID: {text}"), cause: None }),
+        _ => Err(Error::IllegalArgument {
+            reason: format!("Unknown time-zone ID: {text}"),
+            cause: None,
+        }),
     }
 }
 

@@ -1,4 +1,5 @@
-//! The subset of Java's date patterns that field formats use: `yyyy-MM-dd HH:mm:ss`, `dd MMM yyyy`, `[.SSS]XXX`.
+//! The subset of Java's date patterns that field formats use: `yyyy-MM-dd HH:mm:ss`, `dd MMM yyyy`,
+//! `[.SSS]XXX`.
 
 use super::date::{LENIENT_YEAR_DIGITS_MAX, Rounding, Scanner};
 use super::date_lenient;
@@ -61,7 +62,8 @@ impl Pattern {
         Self::read(pattern, true, LETTERS)
     }
 
-    /// As [`Pattern::new`], for a `DateTimeFormatterBuilder`: `{39` is a fraction of three to nine digits.
+    /// As [`Pattern::new`], for a `DateTimeFormatterBuilder`: `{39` is a fraction of three to nine
+    /// digits.
     ///
     /// # Errors
     /// The bare reason why the pattern is invalid.
@@ -69,7 +71,8 @@ impl Pattern {
         Self::read(pattern, true, &format!("{LETTERS}{OWN_LETTERS}{{"))
     }
 
-    /// Parses a pattern of `SimpleDateFormat`, in which `S` counts milliseconds, `u` is the weekday, and brackets are literal.
+    /// Parses a pattern of `SimpleDateFormat`, in which `S` counts milliseconds, `u` is the
+    /// weekday, and brackets are literal.
     ///
     /// # Errors
     /// The bare reason why the pattern is invalid.
@@ -81,7 +84,9 @@ impl Pattern {
             pieces.push(match letter {
                 '\'' => Piece::Literal(quoted(&mut letters).ok_or("Unterminated quote")?),
                 _ if !letter.is_ascii_alphabetic() => Piece::Literal(letter.to_string()),
-                _ if !"GyMdkHmsSEDFwWahKzZYuXL".contains(letter) => return Err(format!("Illegal pattern character '{letter}'")),
+                _ if !"GyMdkHmsSEDFwWahKzZYuXL".contains(letter) => {
+                    return Err(format!("Illegal pattern character '{letter}'"));
+                }
                 _ => match (letter, bounded_run_length(&mut letters, letter)?) {
                     ('S', count) => Piece::Field(b'j', count),
                     ('u', count) => Piece::Field(b'i', count),
@@ -96,25 +101,44 @@ impl Pattern {
 
     fn of(pieces: Vec<Piece>, strict: bool) -> Pattern {
         let is_of_era = has_letter(&pieces, b'y') && !has_letter(&pieces, b'G');
-        Pattern { pieces, strict, has_name: false, is_of_era, ignores_case: false, locale: Locale::default() }
+        Pattern {
+            pieces,
+            strict,
+            has_name: false,
+            is_of_era,
+            ignores_case: false,
+            locale: Locale::default(),
+        }
     }
 
     /// The same pattern with the names and the weeks of a locale. A named format has neither.
     #[must_use]
     pub fn in_locale(self, locale: &Locale) -> Pattern {
-        if self.has_name { self } else { Pattern { locale: locale.clone(), ..self } }
+        if self.has_name {
+            self
+        } else {
+            Pattern {
+                locale: locale.clone(),
+                ..self
+            }
+        }
     }
 
     /// The same pattern, reading names and literals in any case.
     #[must_use]
     pub fn ignoring_case(self) -> Pattern {
-        Pattern { ignores_case: true, ..self }
+        Pattern {
+            ignores_case: true,
+            ..self
+        }
     }
 
     /// The letters outside of optional sections, each with its repeat count.
     pub fn required_fields(&self) -> impl Iterator<Item = (u8, usize)> {
         self.pieces.iter().filter_map(|piece| match piece {
-            Piece::Field(letter, count) | Piece::Padded(_, letter, count) => Some((*letter, *count)),
+            Piece::Field(letter, count) | Piece::Padded(_, letter, count) => {
+                Some((*letter, *count))
+            }
             _ => None,
         })
     }
@@ -124,7 +148,9 @@ impl Pattern {
     pub fn without_optional(mut self, letters: &[u8]) -> Pattern {
         fn prune(pieces: &mut Vec<Piece>, letters: &[u8]) {
             pieces.retain_mut(|piece| {
-                let Piece::Optional(inner) = piece else { return true };
+                let Piece::Optional(inner) = piece else {
+                    return true;
+                };
                 prune(inner, letters);
                 !letters.iter().any(|letter| has_letter(inner, *letter))
             });
@@ -150,7 +176,11 @@ impl Pattern {
     /// Parses the pattern of a named format.
     pub(super) fn named(pattern: &str, strict: bool) -> Result<Pattern, String> {
         let letters = format!("{LETTERS}{OWN_LETTERS}");
-        Self::read(pattern, strict, &letters).map(|read| Pattern { has_name: true, is_of_era: false, ..read })
+        Self::read(pattern, strict, &letters).map(|read| Pattern {
+            has_name: true,
+            is_of_era: false,
+            ..read
+        })
     }
 
     fn read(pattern: &str, strict: bool, known: &str) -> Result<Pattern, String> {
@@ -159,33 +189,59 @@ impl Pattern {
         while let Some(letter) = letters.next() {
             budget::tick();
             let piece = match letter {
-                '\'' => Piece::Literal(
-                    quoted(&mut letters).ok_or_else(|| format!("Pattern ends with an incomplete string literal: {pattern}"))?,
-                ),
+                '\'' => Piece::Literal(quoted(&mut letters).ok_or_else(|| {
+                    format!("Pattern ends with an incomplete string literal: {pattern}")
+                })?),
                 '{' if known.contains('{') => {
-                    let mut digit = || letters.next().and_then(|digit| digit.to_digit(10)).unwrap_or(0) as usize;
+                    let mut digit = || {
+                        letters
+                            .next()
+                            .and_then(|digit| digit.to_digit(10))
+                            .unwrap_or(0) as usize
+                    };
                     Piece::Fraction(digit(), digit())
                 }
                 '[' => {
                     if open.len() > SECTIONS_MAX {
-                        return Err(format!("Pattern has more than {SECTIONS_MAX} nested optional sections"));
+                        return Err(format!(
+                            "Pattern has more than {SECTIONS_MAX} nested optional sections"
+                        ));
                     }
                     open.push(Vec::new());
                     continue;
                 }
                 ']' => match (open.pop(), open.is_empty()) {
                     (Some(inner), false) => Piece::Optional(inner),
-                    _ => return Err("Pattern invalid as it contains ] without previous [".to_owned()),
+                    _ => {
+                        return Err(
+                            "Pattern invalid as it contains ] without previous [".to_owned()
+                        );
+                    }
                 },
                 letter if letter.is_ascii_alphabetic() && known.contains(letter) => {
                     let count = bounded_run_length(&mut letters, letter)?;
-                    match letters.next_if(|next| letter == 'p' && next.is_ascii_alphabetic() && known.contains(*next)) {
-                        Some(padded) => Piece::Padded(count, padded as u8, run_length(&mut letters, padded).min(RUN_MAX)),
-                        None if letter == 'p' => return Err(format!("Pad letter 'p' must be followed by valid pad pattern: {pattern}")),
+                    match letters.next_if(|next| {
+                        letter == 'p' && next.is_ascii_alphabetic() && known.contains(*next)
+                    }) {
+                        Some(padded) => Piece::Padded(
+                            count,
+                            padded as u8,
+                            run_length(&mut letters, padded).min(RUN_MAX),
+                        ),
+                        None if letter == 'p' => {
+                            return Err(format!(
+                                "Pad letter 'p' must be followed by valid pad pattern: {pattern}"
+                            ));
+                        }
                         None => Piece::Field(letter as u8, count),
                     }
                 }
-                'A'..='Z' | 'a'..='z' => return Err(format!("Unknown pattern letter: {}", first_unknown(pattern).unwrap_or(letter))),
+                'A'..='Z' | 'a'..='z' => {
+                    return Err(format!(
+                        "Unknown pattern letter: {}",
+                        first_unknown(pattern).unwrap_or(letter)
+                    ));
+                }
                 other => Piece::Literal(other.to_string()),
             };
             if let Some(pieces) = open.last_mut() {
@@ -205,15 +261,27 @@ impl Pattern {
         self.parse_into(text, Parts::default())
     }
 
-    /// As [`Self::parse`], but an abbreviation that `zone` uses has its meaning there: `CST` is Chinese time in Shanghai.
+    /// As [`Self::parse`], but an abbreviation that `zone` uses has its meaning there: `CST` is
+    /// Chinese time in Shanghai.
     pub(super) fn parse_in(&self, text: &str, zone: &TimeZone) -> Option<Parts> {
-        let mut parts = self.parse_into(text, Parts { defers_abbreviation: true, ..Parts::default() })?;
-        let Some(abbreviation) = parts.abbreviation.take() else { return Some(parts) };
+        let mut parts = self.parse_into(
+            text,
+            Parts {
+                defers_abbreviation: true,
+                ..Parts::default()
+            },
+        )?;
+        let Some(abbreviation) = parts.abbreviation.take() else {
+            return Some(parts);
+        };
 
         // An offset in the text decides by itself.
         let (offset_in_text, _) = parts.take_zone();
         let local = parts.resolve(Rounding::Down, None).ok();
-        let Some(offset) = local.and_then(|local| own_offset(zone, &abbreviation, local.millis)) else { return self.parse(text) };
+        let Some(offset) = local.and_then(|local| own_offset(zone, &abbreviation, local.millis))
+        else {
+            return self.parse(text);
+        };
         parts.offset = offset_in_text.or(Some(offset));
         parts.zone = Some(zone.clone());
         Some(parts)
@@ -229,7 +297,8 @@ impl Pattern {
         scanner.done().then_some(parts)
     }
 
-    /// Parses the start of a text as `SimpleDateFormat` does. The fields may be out of their ranges.
+    /// Parses the start of a text as `SimpleDateFormat` does. The fields may be out of their
+    /// ranges.
     pub fn parse_leniently(&self, text: &str) -> Option<Parts> {
         date_lenient::parse(&self.pieces, &self.locale, text)
     }
@@ -241,10 +310,15 @@ impl Pattern {
         let digits = text.bytes().take_while(u8::is_ascii_digit).count();
         match self.pieces.first() {
             // A year of more digits than the pattern has needs a sign.
-            Some(Piece::Field(b'y' | b'u', count)) if digits > *count && !matches!(self.pieces.get(1), Some(Piece::Field(..))) => {
+            Some(Piece::Field(b'y' | b'u', count))
+                if digits > *count && !matches!(self.pieces.get(1), Some(Piece::Field(..))) =>
+            {
                 format!("Text '{text}' could not be parsed at index 0")
             }
-            _ if fits && !scanner.done() => format!("Text '{text}' could not be parsed, unparsed text found at index {}", scanner.at),
+            _ if fits && !scanner.done() => format!(
+                "Text '{text}' could not be parsed, unparsed text found at index {}",
+                scanner.at
+            ),
             _ if fits => format!("Text '{text}' could not be parsed at index 0"),
             _ => format!("Text '{text}' could not be parsed at index {}", scanner.at),
         }
@@ -254,10 +328,28 @@ impl Pattern {
         a == b || (self.ignores_case && a.to_lowercase() == b.to_lowercase())
     }
 
-    /// Parses a name, and returns its position from 1. The root locale's names are read in every locale: stored documents may have them.
-    fn name(&self, list: Names, (letter, count): (u8, usize), scanner: &mut Scanner<'_>) -> Option<i64> {
-        let style = TextStyle { letters: count, is_standalone: matches!(letter, b'L' | b'c') };
-        let lists = [self.locale.names(list, style), Locale::default().names(list, TextStyle { letters: 3, ..style })];
+    /// Parses a name, and returns its position from 1. The root locale's names are read in every
+    /// locale: stored documents may have them.
+    fn name(
+        &self,
+        list: Names,
+        (letter, count): (u8, usize),
+        scanner: &mut Scanner<'_>,
+    ) -> Option<i64> {
+        let style = TextStyle {
+            letters: count,
+            is_standalone: matches!(letter, b'L' | b'c'),
+        };
+        let lists = [
+            self.locale.names(list, style),
+            Locale::default().names(
+                list,
+                TextStyle {
+                    letters: 3,
+                    ..style
+                },
+            ),
+        ];
         longest_name(&lists, scanner, |a, b| self.is_same_text(a, b))
     }
 }
@@ -267,8 +359,13 @@ fn run_length(letters: &mut std::iter::Peekable<std::str::Chars<'_>>, letter: ch
     1 + std::iter::from_fn(|| letters.next_if_eq(&letter)).count()
 }
 
-fn bounded_run_length(letters: &mut std::iter::Peekable<std::str::Chars<'_>>, letter: char) -> Result<usize, String> {
-    Some(run_length(letters, letter)).filter(|count| *count <= RUN_MAX).ok_or_else(|| format!("Too many pattern letters: {letter}"))
+fn bounded_run_length(
+    letters: &mut std::iter::Peekable<std::str::Chars<'_>>,
+    letter: char,
+) -> Result<usize, String> {
+    Some(run_length(letters, letter))
+        .filter(|count| *count <= RUN_MAX)
+        .ok_or_else(|| format!("Too many pattern letters: {letter}"))
 }
 
 fn has_letter(pieces: &[Piece], wanted: u8) -> bool {
@@ -296,19 +393,32 @@ fn quoted(letters: &mut std::iter::Peekable<std::str::Chars<'_>>) -> Option<Stri
 
 /// Java reports the first unknown pattern letter.
 fn first_unknown(pattern: &str) -> Option<char> {
-    pattern.chars().find(|letter| letter.is_ascii_alphabetic() && !LETTERS.contains(*letter))
+    pattern
+        .chars()
+        .find(|letter| letter.is_ascii_alphabetic() && !LETTERS.contains(*letter))
 }
 
-fn read(pieces: &[Piece], scanner: &mut Scanner<'_>, parts: &mut Parts, pattern: &Pattern) -> Option<()> {
+fn read(
+    pieces: &[Piece],
+    scanner: &mut Scanner<'_>,
+    parts: &mut Parts,
+    pattern: &Pattern,
+) -> Option<()> {
     for (position, piece) in pieces.iter().enumerate() {
         match piece {
             Piece::Literal(text) => {
-                if !scanner.rest().get(..text.len()).is_some_and(|start| pattern.is_same_text(start, text)) {
+                if !scanner
+                    .rest()
+                    .get(..text.len())
+                    .is_some_and(|start| pattern.is_same_text(start, text))
+                {
                     return None;
                 }
                 scanner.at += text.len();
             }
-            Piece::Fraction(least, most) => parts.nanos = Some(scanner.fraction((*least).max(1), *most)?),
+            Piece::Fraction(least, most) => {
+                parts.nanos = Some(scanner.fraction((*least).max(1), *most)?)
+            }
             Piece::Optional(inner) => {
                 let at = scanner.at;
                 let before = parts.clone();
@@ -319,15 +429,27 @@ fn read(pieces: &[Piece], scanner: &mut Scanner<'_>, parts: &mut Parts, pattern:
             }
             Piece::Padded(width, letter, count) => {
                 let end = scanner.at + width;
-                let mut padded = Scanner { text: scanner.text.get(..end)?, at: scanner.at };
+                let mut padded = Scanner {
+                    text: scanner.text.get(..end)?,
+                    at: scanner.at,
+                };
                 while padded.take(b' ') {}
-                read_field(*letter, *count, &mut padded, parts, (pattern.strict, pattern)).filter(|()| padded.done())?;
+                read_field(
+                    *letter,
+                    *count,
+                    &mut padded,
+                    parts,
+                    (pattern.strict, pattern),
+                )
+                .filter(|()| padded.done())?;
                 scanner.at = end;
             }
             Piece::Field(letter, count) => {
-                // A field that is directly followed by another has exactly the width in the pattern.
+                // A field that is directly followed by another has exactly the width in the
+                // pattern.
                 let adjacent = matches!(pieces.get(position + 1), Some(Piece::Field(..)));
-                // A number of variable width leaves their digits to the numbers that follow it, as in `Hmm`.
+                // A number of variable width leaves their digits to the numbers that follow it, as
+                // in `Hmm`.
                 let mut end = scanner.text.len();
                 let has_sign = b"yuY".contains(letter) && scanner.rest().starts_with(['+', '-']);
                 if (*count == 1 || has_sign) && adjacent && piece.is_number() {
@@ -335,11 +457,25 @@ fn read(pieces: &[Piece], scanner: &mut Scanner<'_>, parts: &mut Parts, pattern:
                         Piece::Field(_, count @ 2..) if next.is_number() => Some(*count),
                         _ => None,
                     });
-                    let digits = scanner.rest().bytes().skip(has_sign.into()).take_while(u8::is_ascii_digit).count();
+                    let digits = scanner
+                        .rest()
+                        .bytes()
+                        .skip(has_sign.into())
+                        .take_while(u8::is_ascii_digit)
+                        .count();
                     end = scanner.at + usize::from(has_sign) + digits.saturating_sub(widths.sum());
                 }
-                let mut field = Scanner { text: scanner.text.get(..end)?, at: scanner.at };
-                read_field(*letter, *count, &mut field, parts, (pattern.strict || adjacent, pattern))?;
+                let mut field = Scanner {
+                    text: scanner.text.get(..end)?,
+                    at: scanner.at,
+                };
+                read_field(
+                    *letter,
+                    *count,
+                    &mut field,
+                    parts,
+                    (pattern.strict || adjacent, pattern),
+                )?;
                 scanner.at = field.at;
             }
         }
@@ -347,7 +483,13 @@ fn read(pieces: &[Piece], scanner: &mut Scanner<'_>, parts: &mut Parts, pattern:
     Some(())
 }
 
-fn read_field(letter: u8, count: usize, scanner: &mut Scanner<'_>, parts: &mut Parts, (strict, pattern): (bool, &Pattern)) -> Option<()> {
+fn read_field(
+    letter: u8,
+    count: usize,
+    scanner: &mut Scanner<'_>,
+    parts: &mut Parts,
+    (strict, pattern): (bool, &Pattern),
+) -> Option<()> {
     let has_name = pattern.has_name;
     let field = (letter, count);
     let low = if strict { count } else { 1 };
@@ -359,7 +501,9 @@ fn read_field(letter: u8, count: usize, scanner: &mut Scanner<'_>, parts: &mut P
             let year = match count {
                 2 => 2000 + scanner.number(2, 2)?,
                 // A year of more digits than the pattern has needs a sign.
-                4.. if !has_name && !negative && scanner.take(b'+') => scanner.number(count + 1, 9)?,
+                4.. if !has_name && !negative && scanner.take(b'+') => {
+                    scanner.number(count + 1, 9)?
+                }
                 4.. if is_signed && negative => scanner.number(count, 9)?,
                 4 if strict => scanner.number(4, 4)?,
                 4 if has_name => scanner.number(1, LENIENT_YEAR_DIGITS_MAX)?,
@@ -381,7 +525,11 @@ fn read_field(letter: u8, count: usize, scanner: &mut Scanner<'_>, parts: &mut P
             if !scanner.take(b'Q') {
                 return None;
             }
-            parts.quarter = Some(scanner.number(1, 1).filter(|quarter| (1..=4).contains(quarter))?);
+            parts.quarter = Some(
+                scanner
+                    .number(1, 1)
+                    .filter(|quarter| (1..=4).contains(quarter))?,
+            );
         }
         b'Q' | b'q' => parts.quarter = Some(two(scanner)?),
         b'G' => {
@@ -389,24 +537,41 @@ fn read_field(letter: u8, count: usize, scanner: &mut Scanner<'_>, parts: &mut P
                 parts.year = parts.year.map(|year| 1 - year);
             }
         }
-        b'M' | b'L' if count >= 3 => parts.month = Some(pattern.name(Names::Months, field, scanner)?),
+        b'M' | b'L' if count >= 3 => {
+            parts.month = Some(pattern.name(Names::Months, field, scanner)?)
+        }
         b'M' | b'L' => parts.month = Some(two(scanner)?),
         b'd' => parts.day = Some(two(scanner)?),
         b'D' => parts.day_of_year = Some(scanner.number(low.min(3), 3)?),
         b'H' => parts.hour = Some(two(scanner)?),
         // `k` and `h` count from 1, so midnight is 24 or 12 instead of 0.
         b'k' => parts.hour = Some(two(scanner).filter(|hour| (1..=24).contains(hour))? % 24),
-        b'K' => parts.hour_of_half = Some(two(scanner).filter(|hour| *hour < 12).map(|hour| if hour == 0 { 12 } else { hour })?),
+        b'K' => {
+            parts.hour_of_half = Some(
+                two(scanner)
+                    .filter(|hour| *hour < 12)
+                    .map(|hour| if hour == 0 { 12 } else { hour })?,
+            )
+        }
         b'h' => parts.hour_of_half = Some(two(scanner)?),
         b'm' => parts.minute = Some(two(scanner)?),
         b's' => parts.second = Some(two(scanner)?),
-        b'S' => parts.nanos = Some(scanner.fraction(if strict { count.min(9) } else { 1 }, if strict { count.min(9) } else { 9 })?),
+        b'S' => {
+            parts.nanos = Some(scanner.fraction(
+                if strict { count.min(9) } else { 1 },
+                if strict { count.min(9) } else { 9 },
+            )?)
+        }
         b'f' => parts.nanos = Some(scanner.fraction(1, 9)?),
         b'g' => parts.nanos = Some(scanner.fraction(1, 3)?),
         b'n' => parts.nanos = Some(scanner.number(1, 9)?),
         b'A' | b'N' => {
             let whole = scanner.number(1, 18)?;
-            let nanos = if letter == b'A' { whole.checked_mul(1_000_000)? } else { whole };
+            let nanos = if letter == b'A' {
+                whole.checked_mul(1_000_000)?
+            } else {
+                whole
+            };
             parts.hour = Some(nanos / 3_600_000_000_000);
             parts.minute = Some(nanos / 60_000_000_000 % 60);
             parts.second = Some(nanos / 1_000_000_000 % 60);
@@ -414,19 +579,31 @@ fn read_field(letter: u8, count: usize, scanner: &mut Scanner<'_>, parts: &mut P
         }
         b'a' | b'B' => {
             let half = pattern.name(Names::HalfDays, field, scanner);
-            parts.afternoon = Some(half.or_else(|| longest_name(&[Cow::Borrowed(&["am", "pm"][..])], scanner, |a, b| a == b))? == 2);
+            parts.afternoon = Some(
+                half.or_else(|| {
+                    longest_name(&[Cow::Borrowed(&["am", "pm"][..])], scanner, |a, b| a == b)
+                })? == 2,
+            );
         }
-        b'E' | b'e' | b'c' => parts.weekday = Some(pattern.name(Names::Weekdays, field, scanner)?),
+        b'E' | b'e' | b'c' => {
+            parts.weekday = Some(pattern.name(Names::Weekdays, field, scanner)?)
+        }
         b'W' if has_name => parts.zone = Some(offset(b'X', 3, scanner)?),
-        b'O' if count == 1 => parts.zone = Some(short_offset(scanner).or_else(|| scanner.offset())?),
-        b'Z' if count == 4 && scanner.rest().starts_with("GMT") => parts.zone = Some(scanner.offset()?),
+        b'O' if count == 1 => {
+            parts.zone = Some(short_offset(scanner).or_else(|| scanner.offset())?)
+        }
+        b'Z' if count == 4 && scanner.rest().starts_with("GMT") => {
+            parts.zone = Some(scanner.offset()?)
+        }
         b'X' | b'x' | b'Z' if !has_name => parts.zone = Some(offset(letter, count, scanner)?),
         b'z' => {
             if parts.defers_abbreviation {
                 parts.abbreviation = abbreviation(scanner);
             }
             if parts.abbreviation.is_none() {
-                parts.offset = parts.zone.replace(zone_name(scanner).or_else(|| scanner.offset())?);
+                parts.offset = parts
+                    .zone
+                    .replace(zone_name(scanner).or_else(|| scanner.offset())?);
             }
         }
         b'V' => parts.offset = parts.zone.replace(scanner.offset()?),
@@ -463,7 +640,12 @@ pub(super) fn longest_name(
     is_same: impl Fn(&str, &str) -> bool,
 ) -> Option<i64> {
     let names = lists.iter().flat_map(|names| names.iter().zip(1_i64..));
-    let found = names.filter(|(name, _)| scanner.rest().get(..name.len()).is_some_and(|start| is_same(start, name)));
+    let found = names.filter(|(name, _)| {
+        scanner
+            .rest()
+            .get(..name.len())
+            .is_some_and(|start| is_same(start, name))
+    });
     let (name, position) = found.min_by_key(|(name, _)| std::cmp::Reverse(name.len()))?;
     scanner.at += name.len();
     Some(position)

@@ -18,7 +18,11 @@ pub struct Zone<'z> {
 }
 
 impl Zone<'_> {
-    pub(super) const UTC: Zone<'static> = Zone { offset_seconds: 0, id: None, abbreviation: None };
+    pub(super) const UTC: Zone<'static> = Zone {
+        offset_seconds: 0,
+        id: None,
+        abbreviation: None,
+    };
 
     /// Formats the offset, such as `+01:00`, at the precision of `X`, `XX` or `XXX`.
     pub(super) fn offset(&self, count: usize) -> String {
@@ -69,7 +73,12 @@ impl Pattern {
     }
 }
 
-fn write(pieces: &[Piece], (millis, nanos): (i64, u32), (pattern, zone): (&Pattern, &Zone<'_>), out: &mut String) {
+fn write(
+    pieces: &[Piece],
+    (millis, nanos): (i64, u32),
+    (pattern, zone): (&Pattern, &Zone<'_>),
+    out: &mut String,
+) {
     use std::fmt::Write as _;
     let days = millis.div_euclid(DAY_MILLIS);
     let (year, month, day) = civil_from_days(days);
@@ -78,8 +87,17 @@ fn write(pieces: &[Piece], (millis, nanos): (i64, u32), (pattern, zone): (&Patte
     let has_name = pattern.has_name;
     let weeks = || pattern.locale.week();
     let name = |list: Names, letter: u8, letters: usize, number: i64| {
-        let names = pattern.locale.names(list, TextStyle { letters, is_standalone: matches!(letter, b'L' | b'c') });
-        usize::try_from(number - 1).ok().and_then(|position| names.get(position).copied()).unwrap_or_default()
+        let names = pattern.locale.names(
+            list,
+            TextStyle {
+                letters,
+                is_standalone: matches!(letter, b'L' | b'c'),
+            },
+        );
+        usize::try_from(number - 1)
+            .ok()
+            .and_then(|position| names.get(position).copied())
+            .unwrap_or_default()
     };
     for piece in pieces {
         // Writing to a string cannot fail.
@@ -91,7 +109,10 @@ fn write(pieces: &[Piece], (millis, nanos): (i64, u32), (pattern, zone): (&Patte
             }
             Piece::Fraction(least, most) => {
                 let digits = format!("{:03}{nanos:06}", rest % 1_000);
-                let digits = digits.get(..*most).unwrap_or_default().trim_end_matches('0');
+                let digits = digits
+                    .get(..*most)
+                    .unwrap_or_default()
+                    .trim_end_matches('0');
                 if digits.is_empty() && *least == 0 && out.ends_with('.') {
                     out.pop();
                 }
@@ -99,8 +120,17 @@ fn write(pieces: &[Piece], (millis, nanos): (i64, u32), (pattern, zone): (&Patte
             }
             Piece::Padded(width, letter, count) => {
                 let mut field = String::new();
-                write(&[Piece::Field(*letter, *count)], (millis, nanos), (pattern, zone), &mut field);
-                write!(out, "{}{field}", " ".repeat(width.saturating_sub(field.len())))
+                write(
+                    &[Piece::Field(*letter, *count)],
+                    (millis, nanos),
+                    (pattern, zone),
+                    &mut field,
+                );
+                write!(
+                    out,
+                    "{}{field}",
+                    " ".repeat(width.saturating_sub(field.len()))
+                )
             }
             Piece::Field(letter, count) => match letter {
                 // Years of an era count from 1 in both directions.
@@ -114,12 +144,16 @@ fn write(pieces: &[Piece], (millis, nanos): (i64, u32), (pattern, zone): (&Patte
                 b'I' => write!(out, "{:02}", Week::ISO.of(days).1),
                 b'i' => write!(out, "{:0count$}", weekday(days)),
                 b'e' | b'c' if *count <= 2 => write!(out, "{:0count$}", weeks().of(days).2),
-                b'W' if !has_name => write!(out, "{:0count$}", weeks().within(days, days - day + 1)),
+                b'W' if !has_name => {
+                    write!(out, "{:0count$}", weeks().within(days, days - day + 1))
+                }
                 b'F' => write!(out, "{:0count$}", (day + 6) / 7),
                 b'Q' | b'q' if *count >= 3 => write!(out, "Q{}", (month + 2) / 3),
                 b'Q' | b'q' => write!(out, "{:0count$}", (month + 2) / 3),
                 b'G' => out.write_str(name(Names::Eras, *letter, *count, 1 + i64::from(year > 0))),
-                b'M' | b'L' if *count >= 3 => out.write_str(name(Names::Months, *letter, (*count).min(5), month)),
+                b'M' | b'L' if *count >= 3 => {
+                    out.write_str(name(Names::Months, *letter, (*count).min(5), month))
+                }
                 b'M' | b'L' => write!(out, "{month:0count$}"),
                 b'd' => write!(out, "{day:0count$}"),
                 b'D' => write!(out, "{:0count$}", days - days_from_civil(year, 1, 1) + 1),
@@ -129,7 +163,11 @@ fn write(pieces: &[Piece], (millis, nanos): (i64, u32), (pattern, zone): (&Patte
                 b'K' => write!(out, "{:0count$}", hour % 12),
                 b'm' => write!(out, "{:0count$}", rest / 60_000 % 60),
                 b's' => write!(out, "{:0count$}", rest / 1_000 % 60),
-                b'S' => out.write_str(format!("{:03}{nanos:06}", rest % 1_000).get(..(*count).min(9)).unwrap_or_default()),
+                b'S' => out.write_str(
+                    format!("{:03}{nanos:06}", rest % 1_000)
+                        .get(..(*count).min(9))
+                        .unwrap_or_default(),
+                ),
                 b'f' | b'g' if nanos != 0 => write!(out, "{:03}{nanos:06}", rest % 1_000),
                 b'f' | b'g' => write!(out, "{:03}", rest % 1_000),
                 b'j' => write!(out, "{:0count$}", rest % 1_000),
@@ -137,14 +175,20 @@ fn write(pieces: &[Piece], (millis, nanos): (i64, u32), (pattern, zone): (&Patte
                 b'A' => write!(out, "{rest}"),
                 b'N' => write!(out, "{}", rest * 1_000_000 + i64::from(nanos)),
                 b'a' | b'B' => out.write_str(name(Names::HalfDays, *letter, *count, hour / 12 + 1)),
-                b'E' | b'e' | b'c' => out.write_str(name(Names::Weekdays, *letter, *count, weekday(days))),
+                b'E' | b'e' | b'c' => {
+                    out.write_str(name(Names::Weekdays, *letter, *count, weekday(days)))
+                }
                 b'Z' if *count <= 3 => out.write_str(&zone.offset(2)),
                 b'Z' if *count == 4 => out.write_str(&zone.localized(4)),
                 b'O' => out.write_str(&zone.localized(*count)),
                 b'x' => out.write_str(&zone.offset(*count)),
-                b'z' if *count < 4 && zone.abbreviation.is_some() => out.write_str(zone.abbreviation.unwrap_or_default()),
+                b'z' if *count < 4 && zone.abbreviation.is_some() => {
+                    out.write_str(zone.abbreviation.unwrap_or_default())
+                }
                 b'z' if pattern.locale.language() == "en"
-                    && let Some(name) = zone.abbreviation.and_then(|short| long_name(short, zone.offset_seconds)) =>
+                    && let Some(name) = zone
+                        .abbreviation
+                        .and_then(|short| long_name(short, zone.offset_seconds)) =>
                 {
                     out.write_str(name)
                 }
@@ -158,7 +202,8 @@ fn write(pieces: &[Piece], (millis, nanos): (i64, u32), (pattern, zone): (&Patte
     }
 }
 
-/// Writes a year with at least `count` digits. It has a sign if it is negative, or above 9999 with a `count` of four or more.
+/// Writes a year with at least `count` digits. It has a sign if it is negative, or above 9999 with
+/// a `count` of four or more.
 fn write_year(year: i64, count: usize, out: &mut String) -> std::fmt::Result {
     use std::fmt::Write as _;
     let sign = if year < 0 {

@@ -1,7 +1,9 @@
 use super::*;
 
 fn millis(text: &str) -> i64 {
-    DateFormat::default().parse(text, Rounding::Down, None).unwrap()
+    DateFormat::default()
+        .parse(text, Rounding::Down, None)
+        .unwrap()
 }
 
 #[test]
@@ -38,8 +40,12 @@ fn the_default_format_rejects_invalid_dates() {
         "99999999999999999999",
         "nodate",
     ] {
-        let error = DateFormat::default().parse(text, Rounding::Down, None).unwrap_err();
-        let reason = format!("failed to parse date field [{text}] with format [strict_date_optional_time||epoch_millis]");
+        let error = DateFormat::default()
+            .parse(text, Rounding::Down, None)
+            .unwrap_err();
+        let reason = format!(
+            "failed to parse date field [{text}] with format [strict_date_optional_time||epoch_millis]"
+        );
         assert_eq!(error.to_string(), reason);
     }
 }
@@ -47,21 +53,40 @@ fn the_default_format_rejects_invalid_dates() {
 #[test]
 fn named_formats_and_patterns_are_read_and_printed() {
     let cases = [
-        ("yyyy-MM-dd HH:mm:ss", "2024-01-02 03:04:05", 1_704_164_645_000),
+        (
+            "yyyy-MM-dd HH:mm:ss",
+            "2024-01-02 03:04:05",
+            1_704_164_645_000,
+        ),
         ("yyyy/MM/dd", "2024/01/02", 1_704_153_600_000),
         ("dd/MM/yyyy", "02/01/2024", 1_704_153_600_000),
         ("basic_date", "20240102", 1_704_153_600_000),
         ("epoch_second", "1704153600", 1_704_153_600_000),
-        ("yyyy-MM-dd'T'HH:mm:ss.SSSXXX", "2024-01-02T03:04:05.678Z", 1_704_164_645_678),
+        (
+            "yyyy-MM-dd'T'HH:mm:ss.SSSXXX",
+            "2024-01-02T03:04:05.678Z",
+            1_704_164_645_678,
+        ),
         ("dd MMM yyyy", "02 Jan 2024", 1_704_153_600_000),
-        ("hh:mm a, dd.MM.yyyy", "03:04 PM, 02.01.2024", 1_704_207_840_000),
+        (
+            "hh:mm a, dd.MM.yyyy",
+            "03:04 PM, 02.01.2024",
+            1_704_207_840_000,
+        ),
     ];
     for (format, text, expected) in cases {
         let format = DateFormat::new(format).unwrap();
-        assert_eq!(format.parse(text, Rounding::Down, None).unwrap(), expected, "{text}");
+        assert_eq!(
+            format.parse(text, Rounding::Down, None).unwrap(),
+            expected,
+            "{text}"
+        );
         assert_eq!(format.print(expected), text);
     }
-    assert_eq!(DateFormat::default().print(1_704_164_645_678), "2024-01-02T03:04:05.678Z");
+    assert_eq!(
+        DateFormat::default().print(1_704_164_645_678),
+        "2024-01-02T03:04:05.678Z"
+    );
 }
 
 #[test]
@@ -83,10 +108,26 @@ fn named_formats_parse_as_in_opensearch() {
         ("date", "2024-3", Some(1_709_251_200_000)),
         ("date", "20240305", None),
         ("strict_date", "2024-3-5", None),
-        ("date_time_no_millis", "2024-03-05T10:20", Some(1_709_634_000_000)),
-        ("date_hour_minute_second_millis", "2024-03-05T10:20:30.1234", None),
-        ("strict_date_hour_minute_second_millis", "2024-03-05T10:20:30.123456", Some(noon)),
-        ("strict_date_time", "2024-03-05T10:20:30+01:00", Some(1_709_630_430_000)),
+        (
+            "date_time_no_millis",
+            "2024-03-05T10:20",
+            Some(1_709_634_000_000),
+        ),
+        (
+            "date_hour_minute_second_millis",
+            "2024-03-05T10:20:30.1234",
+            None,
+        ),
+        (
+            "strict_date_hour_minute_second_millis",
+            "2024-03-05T10:20:30.123456",
+            Some(noon),
+        ),
+        (
+            "strict_date_time",
+            "2024-03-05T10:20:30+01:00",
+            Some(1_709_630_430_000),
+        ),
         ("week_date", "2024-W1-2", Some(1_704_153_600_000)),
         ("strict_week_date", "2024-W1-2", None),
         ("weekyear", "2027", Some(1_799_020_800_000)),
@@ -94,7 +135,11 @@ fn named_formats_parse_as_in_opensearch() {
         ("YYYY-MM-dd EEE", "2027-03-04 Thu", Some(1_804_118_400_000)),
         ("uuuu-MM-dd", "-0044-03-15", Some(-63_549_360_000_000)),
         ("MMM ppd yyyy", "Jan 5 2021", None),
-        ("strict_date_optional_time", "2027-01-01T00:00:00GMT+05:00", Some(1_798_743_600_000)),
+        (
+            "strict_date_optional_time",
+            "2027-01-01T00:00:00GMT+05:00",
+            Some(1_798_743_600_000),
+        ),
         ("strict_year_month_day", "2024-03", Some(1_709_251_200_000)),
         ("rfc3339_lenient", "2024-03-05T10:20:30.123+0000", None),
         ("strict_date_optional_time_nanos", "2024-03-05T10:20", None),
@@ -102,9 +147,16 @@ fn named_formats_parse_as_in_opensearch() {
         ("QQQ yyyy", "Q2 2024", Some(1_711_929_600_000)),
         ("k:mm", "24:20", Some(1_200_000)),
         ("yyyy-MM-dd xxx", "2024-03-05 Europe/Paris", None),
-        ("yyyy-MM-dd VV", "2024-03-05 Europe/Paris", Some(1_709_593_200_000)),
+        (
+            "yyyy-MM-dd VV",
+            "2024-03-05 Europe/Paris",
+            Some(1_709_593_200_000),
+        ),
     ] {
-        let found = DateFormat::new(format).unwrap().parse(text, Rounding::Down, None).ok();
+        let found = DateFormat::new(format)
+            .unwrap()
+            .parse(text, Rounding::Down, None)
+            .ok();
         assert_eq!(found, expected, "{format}: {text}");
     }
 }
@@ -122,26 +174,53 @@ fn pattern_letters_print_as_in_java() {
         ("epoch_second", "1709634030.123"),
         ("year", "2024"),
     ] {
-        assert_eq!(DateFormat::new(format).unwrap().print(1_709_634_030_123), text, "{format}");
+        assert_eq!(
+            DateFormat::new(format).unwrap().print(1_709_634_030_123),
+            text,
+            "{format}"
+        );
     }
-    assert_eq!(DateFormat::default().print(1_709_634_030_123_000), "+56146-02-22T21:42:03.000Z");
+    assert_eq!(
+        DateFormat::default().print(1_709_634_030_123_000),
+        "+56146-02-22T21:42:03.000Z"
+    );
 }
 
 #[test]
 fn an_invalid_format_is_rejected() {
     let error = DateFormat::new("nosuch-fmt").unwrap_err();
-    assert_eq!(error.to_string(), "Invalid format: [nosuch-fmt]: Unknown pattern letter: o");
+    assert_eq!(
+        error.to_string(),
+        "Invalid format: [nosuch-fmt]: Unknown pattern letter: o"
+    );
 }
 
 #[test]
 fn zones_shift_local_times() {
     let format = DateFormat::default();
     let zone = parse_zone("+01:00").unwrap();
-    assert_eq!(format.parse("2024-01-01", Rounding::Down, Some(&zone)).unwrap(), millis("2023-12-31T23:00"));
-    let zone = parse_zone("Europe/Paris").unwrap();
-    assert_eq!(format.parse("2024-07-01", Rounding::Down, Some(&zone)).unwrap(), millis("2024-06-30T22:00"));
     assert_eq!(
-        crate::field_types::parse_date_math("2024-07-01||/M", &format, 0, Rounding::Down, Some(&zone)).unwrap(),
+        format
+            .parse("2024-01-01", Rounding::Down, Some(&zone))
+            .unwrap(),
+        millis("2023-12-31T23:00")
+    );
+    let zone = parse_zone("Europe/Paris").unwrap();
+    assert_eq!(
+        format
+            .parse("2024-07-01", Rounding::Down, Some(&zone))
+            .unwrap(),
+        millis("2024-06-30T22:00")
+    );
+    assert_eq!(
+        crate::field_types::parse_date_math(
+            "2024-07-01||/M",
+            &format,
+            0,
+            Rounding::Down,
+            Some(&zone)
+        )
+        .unwrap(),
         millis("2024-06-30T22:00")
     );
 }

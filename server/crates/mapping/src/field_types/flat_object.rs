@@ -1,4 +1,5 @@
-//! The values of `flat_object` fields. Each leaf of the object becomes one keyword entry, which contains its path and its value.
+//! The values of `flat_object` fields. Each leaf of the object becomes one keyword entry, which
+//! contains its path and its value.
 
 use super::ValueError;
 use tandem_common::budget;
@@ -33,25 +34,55 @@ struct Pending<'n, 'a> {
 /// The entries of an object, in no particular order.
 pub(crate) fn read_flat_object(node: &Node<'_>, field: &str) -> Result<Vec<String>, ValueError> {
     if !node.is_object() {
-        let reason = format!("[{field}] unexpected token [{}] in flat_object field value", node.kind_name());
-        return Err(ValueError::grave(Error::Parsing { reason, position: Some(node.location), cause: None }));
+        let reason = format!(
+            "[{field}] unexpected token [{}] in flat_object field value",
+            node.kind_name()
+        );
+        return Err(ValueError::grave(Error::Parsing {
+            reason,
+            position: Some(node.location),
+            cause: None,
+        }));
     }
     let mut entries = Vec::new();
     // An explicit stack is used, because objects may nest too deep for recursion.
-    let mut pending = vec![Pending { path: String::new(), node }];
+    let mut pending = vec![Pending {
+        path: String::new(),
+        node,
+    }];
     while let Some(Pending { path, node }) = pending.pop() {
         budget::tick();
         match &node.value {
             NodeValue::Null | NodeValue::Broken(_) => {}
             NodeValue::Text(text) => entries.push(flat_entry(&path, text)),
             NodeValue::Number(text) => entries.push(flat_entry(&path, text)),
-            NodeValue::Bool(flag) => entries.push(flat_entry(&path, if *flag { "true" } else { "false" })),
-            NodeValue::Array(items) => {
-                pending.extend(items.iter().rev().inspect(|_| budget::tick()).map(|node| Pending { path: path.clone(), node }))
+            NodeValue::Bool(flag) => {
+                entries.push(flat_entry(&path, if *flag { "true" } else { "false" }))
             }
+            NodeValue::Array(items) => pending.extend(
+                items
+                    .iter()
+                    .rev()
+                    .inspect(|_| budget::tick())
+                    .map(|node| Pending {
+                        path: path.clone(),
+                        node,
+                    }),
+            ),
             NodeValue::Object(fields) => {
-                let below = |key: &str| if path.is_empty() { key.to_owned() } else { format!("{path}.{key}") };
-                pending.extend(fields.iter().rev().inspect(|_| budget::tick()).map(|(key, node)| Pending { path: below(key), node }));
+                let below = |key: &str| {
+                    if path.is_empty() {
+                        key.to_owned()
+                    } else {
+                        format!("{path}.{key}")
+                    }
+                };
+                pending.extend(fields.iter().rev().inspect(|_| budget::tick()).map(
+                    |(key, node)| Pending {
+                        path: below(key),
+                        node,
+                    },
+                ));
             }
         }
     }
@@ -67,8 +98,21 @@ mod tests {
     fn leaves_become_entries() {
         let source = br#"{"a":{"b":1,"c":[true,null,"x"]},"d.e":2.50,"f":[{"g":1},{"g":"y"}]}"#;
         let entries = read_flat_object(&parse(source).unwrap(), "o").unwrap();
-        let split: Vec<(&str, &str)> = entries.iter().map(|entry| split_flat_entry(entry)).collect();
-        assert_eq!(split, [("a.b", "1"), ("a.c", "true"), ("a.c", "x"), ("d.e", "2.50"), ("f.g", "1"), ("f.g", "y")]);
+        let split: Vec<(&str, &str)> = entries
+            .iter()
+            .map(|entry| split_flat_entry(entry))
+            .collect();
+        assert_eq!(
+            split,
+            [
+                ("a.b", "1"),
+                ("a.c", "true"),
+                ("a.c", "x"),
+                ("d.e", "2.50"),
+                ("f.g", "1"),
+                ("f.g", "y")
+            ]
+        );
         let (low, high) = flat_path_bounds("a.b");
         assert!(low <= entries[0] && entries[0] < high && entries[1] > high);
     }
@@ -76,6 +120,9 @@ mod tests {
     #[test]
     fn values_other_than_objects_are_rejected() {
         let misfit = read_flat_object(&parse(b"5").unwrap(), "o").unwrap_err();
-        assert_eq!(misfit.cause.to_string(), "[o] unexpected token [VALUE_NUMBER] in flat_object field value");
+        assert_eq!(
+            misfit.cause.to_string(),
+            "[o] unexpected token [VALUE_NUMBER] in flat_object field value"
+        );
     }
 }

@@ -14,9 +14,15 @@ const POLE_TO_POLE_METERS: f64 = PI * 6_356_752.314_245;
 pub fn encode(point: GeoPoint, length: usize) -> String {
     let steps = point.encode();
     // The bits of longitude and latitude are interleaved, longitude first.
-    let bits = (0..32).rev().fold(0, |bits: u64, bit| bits << 2 | (steps >> bit & 1) << 1 | steps >> (32 + bit) & 1);
+    let bits = (0..32).rev().fold(0, |bits: u64, bit| {
+        bits << 2 | (steps >> bit & 1) << 1 | steps >> (32 + bit) & 1
+    });
     (1..=length.min(GEOHASH_LENGTH_MAX))
-        .filter_map(|letter| GEOHASH_LETTERS.chars().nth((bits >> (64 - 5 * letter) & 31) as usize))
+        .filter_map(|letter| {
+            GEOHASH_LETTERS
+                .chars()
+                .nth((bits >> (64 - 5 * letter) & 31) as usize)
+        })
         .collect()
 }
 
@@ -24,8 +30,22 @@ pub fn encode(point: GeoPoint, length: usize) -> String {
 pub fn around(point: GeoPoint, length: usize) -> Vec<String> {
     let (height, width) = geohash_size(&encode(point, length)).unwrap_or_default();
     let latitudes = [-height, 0.0, height].map(|step| (point.latitude + step).clamp(-90.0, 90.0));
-    let longitudes = [-width, 0.0, width].map(|step| (point.longitude + step + 180.0).rem_euclid(360.0) - 180.0);
-    latitudes.into_iter().flat_map(|latitude| longitudes.map(|longitude| encode(GeoPoint { latitude, longitude }, length))).collect()
+    let longitudes =
+        [-width, 0.0, width].map(|step| (point.longitude + step + 180.0).rem_euclid(360.0) - 180.0);
+    latitudes
+        .into_iter()
+        .flat_map(|latitude| {
+            longitudes.map(|longitude| {
+                encode(
+                    GeoPoint {
+                        latitude,
+                        longitude,
+                    },
+                    length,
+                )
+            })
+        })
+        .collect()
 }
 
 /// Returns the length of the geohashes whose cells do not exceed a distance.
@@ -50,9 +70,15 @@ pub fn letters_within(meters: f64) -> i64 {
 /// A length outside 1 to 12.
 pub fn read_precision(value: &Value) -> Result<usize> {
     let length = match value {
-        Value::String(text) => text.parse().or_else(|_| meters(text, 1.0).map(letters_within))?,
-        _ => value.as_i64().unwrap_or_else(|| letters_within(value.as_f64().unwrap_or_default())),
+        Value::String(text) => text
+            .parse()
+            .or_else(|_| meters(text, 1.0).map(letters_within))?,
+        _ => value
+            .as_i64()
+            .unwrap_or_else(|| letters_within(value.as_f64().unwrap_or_default())),
     };
-    let length = usize::try_from(length).ok().filter(|length| (1..=GEOHASH_LENGTH_MAX).contains(length));
+    let length = usize::try_from(length)
+        .ok()
+        .filter(|length| (1..=GEOHASH_LENGTH_MAX).contains(length));
     length.ok_or_else(|| Error::illegal_argument("precision must be between 1 and 12"))
 }

@@ -1,7 +1,8 @@
 //! `join` fields: the relations between parent and child documents.
 //!
-//! The field holds the name of a document's relation. Each parent relation has a keyword leaf of its own outside the mapping tree, at
-//! [`parent_id_path`]. It holds the parent's id, both in the parent and in its children.
+//! The field holds the name of a document's relation. Each parent relation has a keyword leaf of
+//! its own outside the mapping tree, at [`parent_id_path`]. It holds the parent's id, both in the
+//! parent and in its children.
 
 use crate::definition::{java_class, java_value, word_list};
 use serde_json::{Map, Value};
@@ -27,10 +28,19 @@ impl Relations {
     /// Reads them from the validated parameters of a field.
     pub(crate) fn of(parameters: &Map<String, Value>) -> Self {
         let mut relations = Relations::default();
-        for (parent, children) in parameters.get("relations").and_then(Value::as_object).into_iter().flatten() {
+        for (parent, children) in parameters
+            .get("relations")
+            .and_then(Value::as_object)
+            .into_iter()
+            .flatten()
+        {
             let parent = Arc::<str>::from(parent.as_str());
             relations.parents.insert(Arc::clone(&parent));
-            relations.parent_by_child.extend(word_list(children).into_iter().map(|child| (child, Arc::clone(&parent))));
+            relations.parent_by_child.extend(
+                word_list(children)
+                    .into_iter()
+                    .map(|child| (child, Arc::clone(&parent))),
+            );
         }
         relations
     }
@@ -52,26 +62,44 @@ impl Relations {
 
     /// The child relations of a parent relation.
     pub fn children_of<'a>(&'a self, parent: &'a str) -> impl Iterator<Item = &'a str> {
-        self.parent_by_child.iter().filter(move |(_, known)| &***known == parent).map(|(child, _)| child.as_str())
+        self.parent_by_child
+            .iter()
+            .filter(move |(_, known)| &***known == parent)
+            .map(|(child, _)| child.as_str())
     }
 
-    /// Returns the conflicts that forbid updating these relations to `new`. Existing documents would lack the parent ids for such a change.
+    /// Returns the conflicts that forbid updating these relations to `new`. Existing documents
+    /// would lack the parent ids for such a change.
     pub(crate) fn conflicts(&self, new: &Relations, field: &str) -> Vec<String> {
         let mut conflicts = Vec::new();
         for parent in self.parents() {
             if !new.is_parent(parent) {
-                conflicts.push(format!("cannot remove parent [{parent}] in join field [{field}]"));
+                conflicts.push(format!(
+                    "cannot remove parent [{parent}] in join field [{field}]"
+                ));
                 continue;
             }
-            let removed = self.children_of(parent).filter(|child| new.parent_of(child) != Some(parent));
-            conflicts
-                .extend(removed.inspect(|_| budget::tick()).map(|child| format!("cannot remove child [{child}] in join field [{field}]")));
+            let removed = self
+                .children_of(parent)
+                .filter(|child| new.parent_of(child) != Some(parent));
+            conflicts.extend(
+                removed
+                    .inspect(|_| budget::tick())
+                    .map(|child| format!("cannot remove child [{child}] in join field [{field}]")),
+            );
             if self.parent_of(parent).is_none() && new.parent_of(parent).is_some() {
-                conflicts.push(format!("cannot create child [{parent}] from an existing parent"));
+                conflicts.push(format!(
+                    "cannot create child [{parent}] from an existing parent"
+                ));
             }
         }
-        let promoted = new.parents().filter(|parent| !self.is_parent(parent) && self.parent_of(parent).is_some());
-        conflicts.extend(promoted.map(|parent| format!("cannot create parent [{parent}] from an existing child")));
+        let promoted = new
+            .parents()
+            .filter(|parent| !self.is_parent(parent) && self.parent_of(parent).is_some());
+        conflicts.extend(
+            promoted
+                .map(|parent| format!("cannot create parent [{parent}] from an existing child")),
+        );
         conflicts
     }
 }
@@ -79,7 +107,10 @@ impl Relations {
 /// Validates `relations` and returns its printed form.
 pub(crate) fn read_relations(value: &Value, field: &str) -> Result<Value> {
     let Value::Object(relations) = value else {
-        return Err(Error::parse(format!("relations should be a hash but was of type: class java.lang.{}", java_class(value))));
+        return Err(Error::parse(format!(
+            "relations should be a hash but was of type: class java.lang.{}",
+            java_class(value)
+        )));
     };
     let mut printed = Map::new();
     let mut seen = BTreeSet::new();
@@ -90,8 +121,14 @@ pub(crate) fn read_relations(value: &Value, field: &str) -> Result<Value> {
                 "invalid definition for join field [{field}]:\n[[{child}] cannot have multiple parents]"
             )));
         }
-        printed
-            .insert(parent.clone(), if children.len() == 1 { children.into_iter().next().into() } else { children.into_iter().collect() });
+        printed.insert(
+            parent.clone(),
+            if children.len() == 1 {
+                children.into_iter().next().into()
+            } else {
+                children.into_iter().collect()
+            },
+        );
     }
     Ok(printed.into())
 }
@@ -103,7 +140,10 @@ pub(crate) fn read_join(node: &Node<'_>, field: &str) -> Result<(String, Option<
         NodeValue::Object(fields) => fields,
         _ => {
             return Err(Error::IllegalState {
-                reason: format!("[null] expected START_OBJECT or VALUE_STRING but was: {}", node.kind_name()),
+                reason: format!(
+                    "[null] expected START_OBJECT or VALUE_STRING but was: {}",
+                    node.kind_name()
+                ),
             });
         }
     };
@@ -112,12 +152,21 @@ pub(crate) fn read_join(node: &Node<'_>, field: &str) -> Result<(String, Option<
     for (key, value) in fields {
         match (key.as_ref(), &value.value) {
             ("name", NodeValue::Text(text)) => name = Some(text.to_string()),
-            ("parent", NodeValue::Text(_) | NodeValue::Number(_)) => parent = Some(java_value(&value.to_value()?)),
+            ("parent", NodeValue::Text(_) | NodeValue::Number(_)) => {
+                parent = Some(java_value(&value.to_value()?))
+            }
             (_, NodeValue::Text(_) | NodeValue::Number(_)) => {
-                return Err(Error::illegal_argument(format!("unknown field name [{key}] in join field [{field}]")));
+                return Err(Error::illegal_argument(format!(
+                    "unknown field name [{key}] in join field [{field}]"
+                )));
             }
             _ => {}
         }
     }
-    Ok((name.ok_or_else(|| Error::illegal_argument(format!("[name] is missing for join field [{field}]")))?, parent))
+    Ok((
+        name.ok_or_else(|| {
+            Error::illegal_argument(format!("[name] is missing for join field [{field}]"))
+        })?,
+        parent,
+    ))
 }

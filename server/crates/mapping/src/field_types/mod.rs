@@ -1,8 +1,10 @@
 //! The catalogue of field types: their names, their parameters, and how each reads a value.
 //!
-//! *What it is*: one entry per type. · *Types to know*: [`FieldType`], [`Parameter`], [`DateFormat`]. · **Invariants**: a parameter is
-//! listed once per type, in the order in which OpenSearch prints it; how a parameter may be updated is defined only here. · *How it fails*:
-//! the value readers return the cause; the caller adds the field and the document. · *How it is tested*: beside the code.
+//! *What it is*: one entry per type. · *Types to know*: [`FieldType`], [`Parameter`],
+//! [`DateFormat`]. · **Invariants**: a parameter is listed once per type, in the order in which
+//! OpenSearch prints it; how a parameter may be updated is defined only here. · *How it fails*: the
+//! value readers return the cause; the caller adds the field and the document. · *How it is
+//! tested*: beside the code.
 
 mod binary;
 mod collation;
@@ -56,7 +58,8 @@ pub use join::{Relations, parent_id_path};
 pub(crate) use join::{read_join, read_relations};
 pub use moment::{Moment, parse_date_math};
 pub(crate) use parameters::{
-    Kind, Parameter, Update, accepted_and_dropped, declared_parameters, is_strict_about_parameters, parameters, takes_fields,
+    Kind, Parameter, Update, accepted_and_dropped, declared_parameters, is_strict_about_parameters,
+    parameters, takes_fields,
 };
 pub(crate) use percolator::pack_query;
 pub use percolator::unpack_query;
@@ -66,7 +69,9 @@ pub(crate) use rank_feature::{read_feature, read_features};
 pub use unsigned::query_unsigned;
 pub(crate) use unsigned::{read_unsigned, unsigned_from_text};
 pub(crate) use value_error::ValueError;
-pub(crate) use values::{Number, number_from_text, read_bool, read_date, read_number, read_scaled, read_text};
+pub(crate) use values::{
+    Number, number_from_text, read_bool, read_date, read_number, read_scaled, read_text,
+};
 pub use values::{number_of_query, query_number, round_to_float, round_to_half_float, scaled};
 pub use vector::{Quantization, SpaceType, VectorDataType, VectorEngine, VectorOptions};
 pub(crate) use vector::{pack_vector, read_vector};
@@ -234,7 +239,10 @@ impl FieldType {
 
     /// The type with this name, if there is one.
     pub fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.iter().find(|(known, found)| *known == name && !found.is_implied()).map(|(_, found)| *found)
+        Self::ALL
+            .iter()
+            .find(|(known, found)| *known == name && !found.is_implied())
+            .map(|(_, found)| *found)
     }
 
     /// Whether it is an implicit sub-field, which a mapping cannot declare.
@@ -244,28 +252,49 @@ impl FieldType {
 
     /// OpenSearch's name.
     pub fn name(self) -> &'static str {
-        Self::ALL.iter().find(|(_, known)| *known == self).map_or("", |(name, _)| name)
+        Self::ALL
+            .iter()
+            .find(|(_, known)| *known == self)
+            .map_or("", |(name, _)| name)
     }
 
     /// Whether `index.mapping.ignore_malformed` is the default of its `ignore_malformed`.
     pub(crate) fn takes_index_wide_leniency(self) -> bool {
-        let is_number = self.is_number() && !matches!(self, FieldType::ScaledFloat | FieldType::TokenCount);
-        is_number || self.is_range() || matches!(self, FieldType::UnsignedLong | FieldType::Date | FieldType::DateNanos | FieldType::Ip)
+        let is_number =
+            self.is_number() && !matches!(self, FieldType::ScaledFloat | FieldType::TokenCount);
+        is_number
+            || self.is_range()
+            || matches!(
+                self,
+                FieldType::UnsignedLong | FieldType::Date | FieldType::DateNanos | FieldType::Ip
+            )
     }
 
     /// long, integer, short, byte, token_count.
     pub fn is_whole_number(self) -> bool {
-        matches!(self, FieldType::Long | FieldType::Integer | FieldType::Short | FieldType::Byte | FieldType::TokenCount)
+        matches!(
+            self,
+            FieldType::Long
+                | FieldType::Integer
+                | FieldType::Short
+                | FieldType::Byte
+                | FieldType::TokenCount
+        )
     }
 
     /// double, float, half_float.
     pub fn is_float(self) -> bool {
-        matches!(self, FieldType::Double | FieldType::Float | FieldType::HalfFloat)
+        matches!(
+            self,
+            FieldType::Double | FieldType::Float | FieldType::HalfFloat
+        )
     }
 
     /// Any numeric type. Dates and booleans do not count.
     pub fn is_number(self) -> bool {
-        self.is_whole_number() || self.is_float() || matches!(self, FieldType::UnsignedLong | FieldType::ScaledFloat)
+        self.is_whole_number()
+            || self.is_float()
+            || matches!(self, FieldType::UnsignedLong | FieldType::ScaledFloat)
     }
 
     /// date, date_nanos.
@@ -275,33 +304,66 @@ impl FieldType {
 
     /// Whether its values are analyzed into tokens.
     pub fn is_text(self) -> bool {
-        matches!(self, FieldType::Text | FieldType::MatchOnlyText | FieldType::SearchAsYouType) || self.is_implied()
+        matches!(
+            self,
+            FieldType::Text | FieldType::MatchOnlyText | FieldType::SearchAsYouType
+        ) || self.is_implied()
     }
 
     /// Whether each value is indexed as one term.
     pub fn is_keyword(self) -> bool {
-        matches!(self, FieldType::Keyword | FieldType::Wildcard | FieldType::Completion | FieldType::Join | FieldType::Version)
+        matches!(
+            self,
+            FieldType::Keyword
+                | FieldType::Wildcard
+                | FieldType::Completion
+                | FieldType::Join
+                | FieldType::Version
+        )
     }
 
     /// Points and shapes.
     pub fn is_spatial(self) -> bool {
-        matches!(self, FieldType::GeoPoint | FieldType::GeoShape | FieldType::XyPoint | FieldType::XyShape)
+        matches!(
+            self,
+            FieldType::GeoPoint | FieldType::GeoShape | FieldType::XyPoint | FieldType::XyShape
+        )
     }
 
-    /// Whether the type is searched only by a dedicated query, and not by `term`, `match` or `range`.
+    /// Whether the type is searched only by a dedicated query, and not by `term`, `match` or
+    /// `range`.
     pub fn has_dedicated_query(self) -> bool {
-        self.is_spatial() || matches!(self, FieldType::KnnVector | FieldType::RankFeature | FieldType::RankFeatures | FieldType::Percolator)
+        self.is_spatial()
+            || matches!(
+                self,
+                FieldType::KnnVector
+                    | FieldType::RankFeature
+                    | FieldType::RankFeatures
+                    | FieldType::Percolator
+            )
     }
 
     /// Whether a document has at most one value of it.
     pub(crate) fn is_single_valued(self) -> bool {
-        matches!(self, FieldType::KnnVector | FieldType::Join | FieldType::RankFeature | FieldType::RankFeatures | FieldType::Percolator)
+        matches!(
+            self,
+            FieldType::KnnVector
+                | FieldType::Join
+                | FieldType::RankFeature
+                | FieldType::RankFeatures
+                | FieldType::Percolator
+        )
     }
 
     /// Whether a JSON object can be one of its values.
     pub fn takes_objects(self) -> bool {
         use FieldType::{Completion, FlatObject, Join, Percolator, RankFeatures};
-        self.is_spatial() || self.is_range() || matches!(self, Completion | FlatObject | Join | Percolator | RankFeatures)
+        self.is_spatial()
+            || self.is_range()
+            || matches!(
+                self,
+                Completion | FlatObject | Join | Percolator | RankFeatures
+            )
     }
 
     /// Whether it is a range type.
@@ -326,7 +388,9 @@ impl FieldType {
     pub fn whole_range(self) -> Option<(i64, i64)> {
         match self {
             FieldType::Long => Some((i64::MIN, i64::MAX)),
-            FieldType::Integer | FieldType::TokenCount => Some((i64::from(i32::MIN), i64::from(i32::MAX))),
+            FieldType::Integer | FieldType::TokenCount => {
+                Some((i64::from(i32::MIN), i64::from(i32::MAX)))
+            }
             FieldType::Short => Some((i64::from(i16::MIN), i64::from(i16::MAX))),
             FieldType::Byte => Some((i64::from(i8::MIN), i64::from(i8::MAX))),
             _ => None,
@@ -348,7 +412,10 @@ mod tests {
         for (name, field_type) in FieldType::ALL {
             assert_eq!(field_type.name(), name);
             // An implicit type cannot be declared.
-            assert_eq!(FieldType::from_name(name), (!field_type.is_implied()).then_some(field_type));
+            assert_eq!(
+                FieldType::from_name(name),
+                (!field_type.is_implied()).then_some(field_type)
+            );
         }
         assert_eq!(FieldType::from_name("object"), None);
     }

@@ -25,7 +25,10 @@ impl Moment {
 
     /// Converts epoch nanoseconds.
     pub fn of_nanos(nanos: i64) -> Moment {
-        Moment { millis: nanos.div_euclid(1_000_000), nanos: nanos.rem_euclid(1_000_000).try_into().unwrap_or(0) }
+        Moment {
+            millis: nanos.div_euclid(1_000_000),
+            nanos: nanos.rem_euclid(1_000_000).try_into().unwrap_or(0),
+        }
     }
 
     /// Nanoseconds since 1970.
@@ -35,17 +38,23 @@ impl Moment {
     pub fn to_nanos(self) -> Result<i64> {
         let refused = |what: &str| {
             let date = print_instant(self);
-            Err(Error::illegal_argument(format!("date[{date}] is {what} and cannot be stored in nanosecond resolution")))
+            Err(Error::illegal_argument(format!(
+                "date[{date}] is {what} and cannot be stored in nanosecond resolution"
+            )))
         };
         if self.millis < 0 {
             return refused("before the epoch in 1970");
         }
-        let nanos = self.millis.checked_mul(1_000_000).and_then(|nanos| nanos.checked_add(i64::from(self.nanos)));
+        let nanos = self
+            .millis
+            .checked_mul(1_000_000)
+            .and_then(|nanos| nanos.checked_add(i64::from(self.nanos)));
         nanos.map_or_else(|| refused("after 2262-04-11T23:47:16.854775807"), Ok)
     }
 }
 
-/// Formats the instant as Java does, with the fewest groups of three fraction digits that represent it exactly.
+/// Formats the instant as Java does, with the fewest groups of three fraction digits that represent
+/// it exactly.
 pub(super) fn print_instant(moment: Moment) -> String {
     let text = print_optional_time(moment.millis);
     let seconds = text.get(..text.len().saturating_sub(5)).unwrap_or_default();
@@ -60,11 +69,18 @@ pub(super) fn print_instant(moment: Moment) -> String {
 
 /// Reads a date with math: `now-1d/d`, `2024-01-01||+1M/d`, or a plain date.
 ///
-/// `now_millis` is the value of `now`. When rounding up, `/d` gives the last millisecond of the day.
+/// `now_millis` is the value of `now`. When rounding up, `/d` gives the last millisecond of the
+/// day.
 ///
 /// # Errors
 /// `parse_exception` if the date or the date math is invalid.
-pub fn parse_date_math(text: &str, format: &DateFormat, now_millis: i64, rounding: Rounding, zone: Option<&TimeZone>) -> Result<i64> {
+pub fn parse_date_math(
+    text: &str,
+    format: &DateFormat,
+    now_millis: i64,
+    rounding: Rounding,
+    zone: Option<&TimeZone>,
+) -> Result<i64> {
     Moment::parse_math(text, format, now_millis, rounding, zone).map(|moment| moment.millis)
 }
 
@@ -73,17 +89,33 @@ impl Moment {
     ///
     /// # Errors
     /// `parse_exception` if the date or the date math is invalid.
-    pub fn parse_math(text: &str, format: &DateFormat, now_millis: i64, rounding: Rounding, zone: Option<&TimeZone>) -> Result<Moment> {
+    pub fn parse_math(
+        text: &str,
+        format: &DateFormat,
+        now_millis: i64,
+        rounding: Rounding,
+        zone: Option<&TimeZone>,
+    ) -> Result<Moment> {
         let (start, math) = match text.strip_prefix("now") {
             Some(math) => (Moment::of_millis(now_millis), math),
             None => {
                 let (date, math) = text.split_once("||").unwrap_or((text, ""));
                 // With date math, only the math rounds up.
-                let first = if math.is_empty() { rounding } else { Rounding::Down };
-                let moment = format.parse_moment(date, first, zone).map_err(|cause| Error::Parse {
-                    reason: format!("failed to parse date field [{date}] with format [{}]: [{cause}]", format.name()),
-                    cause: Some(Box::new(cause)),
-                })?;
+                let first = if math.is_empty() {
+                    rounding
+                } else {
+                    Rounding::Down
+                };
+                let moment =
+                    format
+                        .parse_moment(date, first, zone)
+                        .map_err(|cause| Error::Parse {
+                            reason: format!(
+                                "failed to parse date field [{date}] with format [{}]: [{cause}]",
+                                format.name()
+                            ),
+                            cause: Some(Box::new(cause)),
+                        })?;
                 (moment, math)
             }
         };
@@ -98,7 +130,12 @@ impl Moment {
     }
 }
 
-fn apply_math(math: &str, mut millis: i64, rounding: Rounding, zone: Option<&TimeZone>) -> Result<i64> {
+fn apply_math(
+    math: &str,
+    mut millis: i64,
+    rounding: Rounding,
+    zone: Option<&TimeZone>,
+) -> Result<i64> {
     let mut scanner = Scanner { text: math, at: 0 };
     while let Some(operator) = scanner.peek() {
         scanner.at += 1;
@@ -106,7 +143,11 @@ fn apply_math(math: &str, mut millis: i64, rounding: Rounding, zone: Option<&Tim
             b'/' => (true, 1),
             b'+' => (false, 1),
             b'-' => (false, -1),
-            _ => return Err(Error::parse(format!("operator not supported for date math [{math}]"))),
+            _ => {
+                return Err(Error::parse(format!(
+                    "operator not supported for date math [{math}]"
+                )));
+            }
         };
         if scanner.done() {
             return Err(Error::parse(format!("truncated date math [{math}]")));
@@ -117,13 +158,26 @@ fn apply_math(math: &str, mut millis: i64, rounding: Rounding, zone: Option<&Tim
         } else {
             1
         };
-        let Some(unit) = scanner.peek() else { return Err(Error::parse(format!("truncated date math [{math}]"))) };
+        let Some(unit) = scanner.peek() else {
+            return Err(Error::parse(format!("truncated date math [{math}]")));
+        };
         scanner.at += 1;
         if round && count != 1 {
-            return Err(Error::parse(format!("rounding `/` can only be used on single unit types [{math}]")));
+            return Err(Error::parse(format!(
+                "rounding `/` can only be used on single unit types [{math}]"
+            )));
         }
-        let moved = if round { round_to(millis, unit, rounding, zone) } else { add(millis, unit, sign * count, zone) };
-        millis = moved.ok_or_else(|| Error::parse(format!("unit [{}] not supported for date math [{math}]", unit as char)))?;
+        let moved = if round {
+            round_to(millis, unit, rounding, zone)
+        } else {
+            add(millis, unit, sign * count, zone)
+        };
+        millis = moved.ok_or_else(|| {
+            Error::parse(format!(
+                "unit [{}] not supported for date math [{math}]",
+                unit as char
+            ))
+        })?;
     }
     Ok(millis)
 }
@@ -136,8 +190,10 @@ fn add(millis: i64, unit: u8, count: i64, zone: Option<&TimeZone>) -> Option<i64
     let days = match unit {
         b'y' | b'M' => {
             let (year, month, day) = civil_from_days(days);
-            let months =
-                year.checked_mul(12)?.checked_add(month - 1)?.checked_add(count.checked_mul(if unit == b'y' { 12 } else { 1 })?)?;
+            let months = year
+                .checked_mul(12)?
+                .checked_add(month - 1)?
+                .checked_add(count.checked_mul(if unit == b'y' { 12 } else { 1 })?)?;
             let year = months.div_euclid(12);
             let month = months.rem_euclid(12) + 1;
             if year.abs() > 200_000_000 {
@@ -152,7 +208,11 @@ fn add(millis: i64, unit: u8, count: i64, zone: Option<&TimeZone>) -> Option<i64
         b's' => return millis.checked_add(count.checked_mul(1_000)?),
         _ => return None,
     };
-    Some(to_utc(days.checked_mul(DAY_MILLIS)?.checked_add(time)?, zone, Some(millis)))
+    Some(to_utc(
+        days.checked_mul(DAY_MILLIS)?.checked_add(time)?,
+        zone,
+        Some(millis),
+    ))
 }
 
 /// The first millisecond of the unit, or the last when rounding up.
@@ -185,7 +245,9 @@ mod tests {
     use super::*;
 
     fn millis(text: &str) -> i64 {
-        DateFormat::default().parse(text, Rounding::Down, None).unwrap()
+        DateFormat::default()
+            .parse(text, Rounding::Down, None)
+            .unwrap()
     }
 
     #[test]
@@ -193,27 +255,78 @@ mod tests {
         let now = millis("2024-01-31T12:34:56.789");
         let format = DateFormat::default();
         let cases = [
-            ("now", "2024-01-31T12:34:56.789Z", "2024-01-31T12:34:56.789Z"),
-            ("now-1d/d", "2024-01-30T00:00:00.000Z", "2024-01-30T23:59:59.999Z"),
-            ("now+1M", "2024-02-29T12:34:56.789Z", "2024-02-29T12:34:56.789Z"),
-            ("now/w", "2024-01-29T00:00:00.000Z", "2024-02-04T23:59:59.999Z"),
-            ("2024-01-01||+1M/M", "2024-02-01T00:00:00.000Z", "2024-02-29T23:59:59.999Z"),
-            ("2024-01-01||+1M/d", "2024-02-01T00:00:00.000Z", "2024-02-01T23:59:59.999Z"),
-            ("2024-01", "2024-01-01T00:00:00.000Z", "2024-01-01T23:59:59.999Z"),
-            ("2024-01-15T10:20", "2024-01-15T10:20:00.000Z", "2024-01-15T10:20:59.999Z"),
-            ("now/y", "2024-01-01T00:00:00.000Z", "2024-12-31T23:59:59.999Z"),
+            (
+                "now",
+                "2024-01-31T12:34:56.789Z",
+                "2024-01-31T12:34:56.789Z",
+            ),
+            (
+                "now-1d/d",
+                "2024-01-30T00:00:00.000Z",
+                "2024-01-30T23:59:59.999Z",
+            ),
+            (
+                "now+1M",
+                "2024-02-29T12:34:56.789Z",
+                "2024-02-29T12:34:56.789Z",
+            ),
+            (
+                "now/w",
+                "2024-01-29T00:00:00.000Z",
+                "2024-02-04T23:59:59.999Z",
+            ),
+            (
+                "2024-01-01||+1M/M",
+                "2024-02-01T00:00:00.000Z",
+                "2024-02-29T23:59:59.999Z",
+            ),
+            (
+                "2024-01-01||+1M/d",
+                "2024-02-01T00:00:00.000Z",
+                "2024-02-01T23:59:59.999Z",
+            ),
+            (
+                "2024-01",
+                "2024-01-01T00:00:00.000Z",
+                "2024-01-01T23:59:59.999Z",
+            ),
+            (
+                "2024-01-15T10:20",
+                "2024-01-15T10:20:00.000Z",
+                "2024-01-15T10:20:59.999Z",
+            ),
+            (
+                "now/y",
+                "2024-01-01T00:00:00.000Z",
+                "2024-12-31T23:59:59.999Z",
+            ),
         ];
         for (text, down, up) in cases {
-            assert_eq!(format.print(parse_date_math(text, &format, now, Rounding::Down, None).unwrap()), down, "{text}");
-            assert_eq!(format.print(parse_date_math(text, &format, now, Rounding::Up, None).unwrap()), up, "{text}");
+            assert_eq!(
+                format.print(parse_date_math(text, &format, now, Rounding::Down, None).unwrap()),
+                down,
+                "{text}"
+            );
+            assert_eq!(
+                format.print(parse_date_math(text, &format, now, Rounding::Up, None).unwrap()),
+                up,
+                "{text}"
+            );
         }
     }
 
     #[test]
     fn invalid_date_math_is_rejected() {
         let format = DateFormat::default();
-        let reason = |text: &str| parse_date_math(text, &format, 0, Rounding::Down, None).unwrap_err().to_string();
-        assert_eq!(reason("2024-01-01||+1x"), "unit [x] not supported for date math [+1x]");
+        let reason = |text: &str| {
+            parse_date_math(text, &format, 0, Rounding::Down, None)
+                .unwrap_err()
+                .to_string()
+        };
+        assert_eq!(
+            reason("2024-01-01||+1x"),
+            "unit [x] not supported for date math [+1x]"
+        );
         assert_eq!(
             reason("nodate"),
             "failed to parse date field [nodate] with format [strict_date_optional_time||epoch_millis]: \
@@ -224,14 +337,38 @@ mod tests {
     #[test]
     fn extreme_dates_do_not_panic() {
         let format = DateFormat::default();
-        for zone in [None, Some(parse_zone("+18:00").unwrap()), Some(parse_zone("Europe/Paris").unwrap())] {
-            for date in [i64::MIN.to_string(), i64::MAX.to_string(), "999999999".to_owned(), "-999999999-01-01".to_owned()] {
-                for math in
-                    ["", "||/y", "||/M", "||/w", "||/d", "||/h", "||-1y", "||+999999999999999999d", "||+999999999999999999y", "||+1M/s"]
-                {
+        for zone in [
+            None,
+            Some(parse_zone("+18:00").unwrap()),
+            Some(parse_zone("Europe/Paris").unwrap()),
+        ] {
+            for date in [
+                i64::MIN.to_string(),
+                i64::MAX.to_string(),
+                "999999999".to_owned(),
+                "-999999999-01-01".to_owned(),
+            ] {
+                for math in [
+                    "",
+                    "||/y",
+                    "||/M",
+                    "||/w",
+                    "||/d",
+                    "||/h",
+                    "||-1y",
+                    "||+999999999999999999d",
+                    "||+999999999999999999y",
+                    "||+1M/s",
+                ] {
                     for rounding in [Rounding::Down, Rounding::Up] {
                         // Any result or error is fine, as long as nothing panics.
-                        if let Ok(millis) = parse_date_math(&format!("{date}{math}"), &format, 0, rounding, zone.as_ref()) {
+                        if let Ok(millis) = parse_date_math(
+                            &format!("{date}{math}"),
+                            &format,
+                            0,
+                            rounding,
+                            zone.as_ref(),
+                        ) {
                             format.print(millis);
                         }
                     }
@@ -242,11 +379,28 @@ mod tests {
 
     #[test]
     fn nanoseconds_reach_from_1970_to_2262() {
-        let nanos = |text: &str| DateFormat::default().parse_moment(text, Rounding::Down, None).unwrap().to_nanos();
-        assert_eq!(nanos("2024-01-01T00:00:00.123456789Z").unwrap(), 1_704_067_200_123_456_789);
-        assert_eq!(Moment::of_nanos(1_704_067_200_123_456_789), Moment { millis: 1_704_067_200_123, nanos: 456_789 });
+        let nanos = |text: &str| {
+            DateFormat::default()
+                .parse_moment(text, Rounding::Down, None)
+                .unwrap()
+                .to_nanos()
+        };
+        assert_eq!(
+            nanos("2024-01-01T00:00:00.123456789Z").unwrap(),
+            1_704_067_200_123_456_789
+        );
+        assert_eq!(
+            Moment::of_nanos(1_704_067_200_123_456_789),
+            Moment {
+                millis: 1_704_067_200_123,
+                nanos: 456_789
+            }
+        );
         for (text, reason) in [
-            ("-5", "date[1969-12-31T23:59:59.995Z] is before the epoch in 1970 and cannot be stored in nanosecond resolution"),
+            (
+                "-5",
+                "date[1969-12-31T23:59:59.995Z] is before the epoch in 1970 and cannot be stored in nanosecond resolution",
+            ),
             (
                 "2300-01-01",
                 "date[2300-01-01T00:00:00Z] is after 2262-04-11T23:47:16.854775807 and cannot be stored in nanosecond resolution",

@@ -83,7 +83,11 @@ const IGNORE_MALFORMED: Parameter = parameter("ignore_malformed", Kind::Bool(fal
 const COERCE: Parameter = parameter("coerce", Kind::ExplicitBool(true), Update::Free);
 const FORMAT: Parameter = parameter("format", Kind::Format, Update::Never);
 const LOCALE: Parameter = parameter("locale", Kind::Text(Some("")), Update::Never);
-const INDEX_OPTIONS: Parameter = parameter("index_options", Kind::Word(&["positions", "docs", "freqs", "offsets"]), Update::Never);
+const INDEX_OPTIONS: Parameter = parameter(
+    "index_options",
+    Kind::Word(&["positions", "docs", "freqs", "offsets"]),
+    Update::Never,
+);
 const NORMS: Parameter = parameter("norms", Kind::Bool(true), Update::ToFalse);
 const TERM_VECTOR: Parameter = parameter(
     "term_vector",
@@ -100,10 +104,15 @@ const TERM_VECTOR: Parameter = parameter(
 );
 const ANALYZER: Parameter = parameter("analyzer", Kind::Analyzer, Update::Never);
 const SEARCH_ANALYZER: Parameter = parameter("search_analyzer", Kind::Analyzer, Update::Free);
-const SEARCH_QUOTE_ANALYZER: Parameter = parameter("search_quote_analyzer", Kind::Analyzer, Update::Free);
+const SEARCH_QUOTE_ANALYZER: Parameter =
+    parameter("search_quote_analyzer", Kind::Analyzer, Update::Free);
 const POSITION_GAP: Parameter = parameter("position_increment_gap", Kind::Int(-1), Update::Never);
 const FIELDDATA: Parameter = parameter("fielddata", Kind::Bool(false), Update::Free);
-const FREQUENCIES: Parameter = parameter("fielddata_frequency_filter", Kind::Frequencies, Update::Free);
+const FREQUENCIES: Parameter = parameter(
+    "fielddata_frequency_filter",
+    Kind::Frequencies,
+    Update::Free,
+);
 const EAGER: Parameter = parameter("eager_global_ordinals", Kind::Bool(false), Update::Free);
 /// It has no effect: every column of numbers can be skipped by blocks.
 const SKIP_LIST: Parameter = parameter("skip_list", Kind::Bool(false), Update::Never);
@@ -163,13 +172,25 @@ const SEARCH_AS_YOU_TYPE: &[Parameter] = &[
     FIELDS,
 ];
 
-const IMPLIED: &[Parameter] = &[parameter("doc_values", Kind::ExplicitBool(false), Update::Never)];
+const IMPLIED: &[Parameter] = &[parameter(
+    "doc_values",
+    Kind::ExplicitBool(false),
+    Update::Never,
+)];
 
 const COMPLETION: &[Parameter] = &[
     parameter("analyzer", Kind::Analyzer, Update::Free),
     SEARCH_ANALYZER,
-    parameter("preserve_separators", Kind::ExplicitBool(true), Update::Never),
-    parameter("preserve_position_increments", Kind::ExplicitBool(true), Update::Never),
+    parameter(
+        "preserve_separators",
+        Kind::ExplicitBool(true),
+        Update::Never,
+    ),
+    parameter(
+        "preserve_position_increments",
+        Kind::ExplicitBool(true),
+        Update::Never,
+    ),
     parameter("max_input_length", Kind::ExplicitInt(50), Update::Free),
     parameter("contexts", Kind::Structured, Update::Never),
     META,
@@ -183,25 +204,52 @@ const TOKEN_COUNT: &[Parameter] = &[
     SKIP_LIST,
     parameter("analyzer", Kind::Analyzer, Update::Free),
     NULL_VALUE,
-    parameter("enable_position_increments", Kind::Bool(true), Update::Never),
+    parameter(
+        "enable_position_increments",
+        Kind::Bool(true),
+        Update::Never,
+    ),
     META,
     FIELDS,
 ];
 
 const WILDCARD: &[Parameter] = &[
     NULL_VALUE,
-    parameter("ignore_above", Kind::Int(IGNORE_ABOVE_DEFAULT), Update::Free),
+    parameter(
+        "ignore_above",
+        Kind::Int(IGNORE_ABOVE_DEFAULT),
+        Update::Free,
+    ),
     parameter("normalizer", Kind::Normalizer, Update::Never),
     parameter("doc_values", Kind::ExplicitBool(false), Update::Never),
     META,
     FIELDS,
 ];
 
-const VERSION: &[Parameter] = &[parameter("index", Kind::ExplicitBool(true), Update::Never), DOC_VALUES, STORE, META, FIELDS];
+const VERSION: &[Parameter] = &[
+    parameter("index", Kind::ExplicitBool(true), Update::Never),
+    DOC_VALUES,
+    STORE,
+    META,
+    FIELDS,
+];
 
-const IP: &[Parameter] = &[INDEX, DOC_VALUES, STORE, IGNORE_MALFORMED, NULL_VALUE, META, FIELDS];
+const IP: &[Parameter] = &[
+    INDEX,
+    DOC_VALUES,
+    STORE,
+    IGNORE_MALFORMED,
+    NULL_VALUE,
+    META,
+    FIELDS,
+];
 
-const BINARY: &[Parameter] = &[META, STORE, parameter("doc_values", Kind::Bool(false), Update::Never), FIELDS];
+const BINARY: &[Parameter] = &[
+    META,
+    STORE,
+    parameter("doc_values", Kind::Bool(false), Update::Never),
+    FIELDS,
+];
 
 const GEO_POINT: &[Parameter] = &[
     DOC_VALUES,
@@ -224,8 +272,16 @@ const SHAPE: &[Parameter] = &[
     parameter("orientation", Kind::Structured, Update::Free),
 ];
 
-/// The deprecated parameters of `geo_shape` that tune an approximation by prefix trees. Shapes are compared exactly here.
-const PREFIX_TREE: [&str; 6] = ["tree", "tree_levels", "precision", "strategy", "distance_error_pct", "points_only"];
+/// The deprecated parameters of `geo_shape` that tune an approximation by prefix trees. Shapes are
+/// compared exactly here.
+const PREFIX_TREE: [&str; 6] = [
+    "tree",
+    "tree_levels",
+    "precision",
+    "strategy",
+    "distance_error_pct",
+    "points_only",
+];
 
 const KNN_VECTOR: &[Parameter] = &[
     STORE,
@@ -242,14 +298,44 @@ const KNN_VECTOR: &[Parameter] = &[
     FIELDS,
 ];
 
-const JOIN: &[Parameter] =
-    &[parameter("eager_global_ordinals", Kind::ExplicitBool(true), Update::Free), parameter("relations", Kind::Structured, Update::Free)];
+const JOIN: &[Parameter] = &[
+    parameter(
+        "eager_global_ordinals",
+        Kind::ExplicitBool(true),
+        Update::Free,
+    ),
+    parameter("relations", Kind::Structured, Update::Free),
+];
 
-const RANK_FEATURE: &[Parameter] = &[parameter("positive_score_impact", Kind::Bool(true), Update::Never), META, FIELDS];
+const RANK_FEATURE: &[Parameter] = &[
+    parameter("positive_score_impact", Kind::Bool(true), Update::Never),
+    META,
+    FIELDS,
+];
 
-const RANGE: &[Parameter] = &[INDEX, DOC_VALUES, STORE, COERCE, BOOST, META, IGNORE_MALFORMED, FIELDS];
+const RANGE: &[Parameter] = &[
+    INDEX,
+    DOC_VALUES,
+    STORE,
+    COERCE,
+    BOOST,
+    META,
+    IGNORE_MALFORMED,
+    FIELDS,
+];
 
-const DATE_RANGE: &[Parameter] = &[INDEX, DOC_VALUES, STORE, COERCE, FORMAT, LOCALE, BOOST, META, IGNORE_MALFORMED, FIELDS];
+const DATE_RANGE: &[Parameter] = &[
+    INDEX,
+    DOC_VALUES,
+    STORE,
+    COERCE,
+    FORMAT,
+    LOCALE,
+    BOOST,
+    META,
+    IGNORE_MALFORMED,
+    FIELDS,
+];
 
 const SCALED_FLOAT: &[Parameter] = &[
     INDEX,
@@ -274,13 +360,25 @@ const KEYWORD: &[Parameter] = &[
     STORE,
     NULL_VALUE,
     EAGER,
-    parameter("ignore_above", Kind::Int(IGNORE_ABOVE_DEFAULT), Update::Free),
-    parameter("index_options", Kind::Word(&["docs", "freqs"]), Update::Never),
+    parameter(
+        "ignore_above",
+        Kind::Int(IGNORE_ABOVE_DEFAULT),
+        Update::Free,
+    ),
+    parameter(
+        "index_options",
+        Kind::Word(&["docs", "freqs"]),
+        Update::Never,
+    ),
     parameter("norms", Kind::Bool(false), Update::ToFalse),
     SIMILARITY,
     parameter("use_similarity", Kind::Bool(false), Update::Free),
     parameter("normalizer", Kind::Normalizer, Update::Never),
-    parameter("split_queries_on_whitespace", Kind::Bool(false), Update::Free),
+    parameter(
+        "split_queries_on_whitespace",
+        Kind::Bool(false),
+        Update::Free,
+    ),
     BOOST,
     META,
     FIELDS,
@@ -305,7 +403,11 @@ const COLLATION: &[Parameter] = &[
     INDEX,
     DOC_VALUES,
     STORE,
-    parameter("index_options", Kind::Word(&["docs", "freqs"]), Update::Never),
+    parameter(
+        "index_options",
+        Kind::Word(&["docs", "freqs"]),
+        Update::Never,
+    ),
     parameter("norms", Kind::Bool(false), Update::ToFalse),
     BOOST,
     META,
@@ -322,7 +424,11 @@ const COLLATION: &[Parameter] = &[
     parameter("numeric", Kind::Bool(false), Update::Never),
     parameter("variable_top", Kind::Text(None), Update::Never),
     parameter("hiragana_quaternary_mode", Kind::Bool(false), Update::Never),
-    parameter("ignore_above", Kind::Int(IGNORE_ABOVE_DEFAULT), Update::Free),
+    parameter(
+        "ignore_above",
+        Kind::Int(IGNORE_ABOVE_DEFAULT),
+        Update::Free,
+    ),
     FIELDS,
 ];
 
@@ -349,7 +455,11 @@ const DATE: &[Parameter] = &[
     STORE,
     SKIP_LIST,
     FORMAT,
-    parameter("print_format", Kind::Text(Some("strict_date_optional_time")), Update::Never),
+    parameter(
+        "print_format",
+        Kind::Text(Some("strict_date_optional_time")),
+        Update::Never,
+    ),
     LOCALE,
     NULL_VALUE,
     IGNORE_MALFORMED,
@@ -384,7 +494,11 @@ pub(crate) fn parameters(field_type: FieldType) -> &'static [Parameter] {
         FieldType::Alias => ALIAS,
         FieldType::ScaledFloat => SCALED_FLOAT,
         FieldType::DateRange => DATE_RANGE,
-        FieldType::IntegerRange | FieldType::LongRange | FieldType::FloatRange | FieldType::DoubleRange | FieldType::IpRange => RANGE,
+        FieldType::IntegerRange
+        | FieldType::LongRange
+        | FieldType::FloatRange
+        | FieldType::DoubleRange
+        | FieldType::IpRange => RANGE,
         FieldType::Long
         | FieldType::Integer
         | FieldType::Short
@@ -396,9 +510,17 @@ pub(crate) fn parameters(field_type: FieldType) -> &'static [Parameter] {
     }
 }
 
-/// The parameters that a mapping may give a field. Those it has tell `icu_collation_keyword` from `keyword`.
-pub(crate) fn declared_parameters(field_type: FieldType, given: &serde_json::Map<String, serde_json::Value>) -> &'static [Parameter] {
-    if super::is_collated(given) { COLLATION } else { parameters(field_type) }
+/// The parameters that a mapping may give a field. Those it has tell `icu_collation_keyword` from
+/// `keyword`.
+pub(crate) fn declared_parameters(
+    field_type: FieldType,
+    given: &serde_json::Map<String, serde_json::Value>,
+) -> &'static [Parameter] {
+    if super::is_collated(given) {
+        COLLATION
+    } else {
+        parameters(field_type)
+    }
 }
 
 /// Whether all unknown parameters of a field of this type are reported in one error.
@@ -408,7 +530,9 @@ pub(crate) fn is_strict_about_parameters(field_type: FieldType) -> bool {
 
 /// Whether a type takes `fields` and `copy_to`.
 pub(crate) fn takes_fields(field_type: FieldType) -> bool {
-    parameters(field_type).iter().any(|parameter| parameter.kind == Kind::Fields)
+    parameters(field_type)
+        .iter()
+        .any(|parameter| parameter.kind == Kind::Fields)
 }
 
 /// Parameters that OpenSearch accepts for historical reasons and ignores.
@@ -416,9 +540,14 @@ pub(crate) fn accepted_and_dropped(field_type: FieldType, name: &str) -> bool {
     match (field_type, name) {
         _ if !takes_fields(field_type) => false,
         (FieldType::GeoShape, _) if PREFIX_TREE.contains(&name) => true,
-        _ if field_type.is_spatial() => matches!(name, "boost" | "index" | "index_options" | "similarity"),
+        _ if field_type.is_spatial() => {
+            matches!(name, "boost" | "index" | "index_options" | "similarity")
+        }
         (FieldType::MatchOnlyText, "norms") => true,
         (_, "locale") => field_type.is_range(),
-        _ => matches!(name, "boost" | "index" | "store" | "doc_values" | "index_options" | "similarity"),
+        _ => matches!(
+            name,
+            "boost" | "index" | "store" | "doc_values" | "index_options" | "similarity"
+        ),
     }
 }

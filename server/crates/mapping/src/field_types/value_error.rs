@@ -14,18 +14,29 @@ pub(crate) struct ValueError {
 
 impl From<Error> for ValueError {
     fn from(cause: Error) -> Self {
-        ValueError { cause: Box::new(cause), shown: None, ignorable: true }
+        ValueError {
+            cause: Box::new(cause),
+            shown: None,
+            ignorable: true,
+        }
     }
 }
 
 impl ValueError {
     /// Creates an error that `ignore_malformed` does not suppress.
     pub(crate) fn grave(cause: Error) -> Self {
-        ValueError { cause: Box::new(cause), shown: None, ignorable: false }
+        ValueError {
+            cause: Box::new(cause),
+            shown: None,
+            ignorable: false,
+        }
     }
 
     /// Sets the preview to show instead of the whole value.
     pub(crate) fn showing(self, shown: impl Into<String>) -> Self {
-        ValueError { shown: Some(shown.into()), ..self }
+        ValueError {
+            shown: Some(shown.into()),
+            ..self
+        }
     }
 }

@@ -1,4 +1,5 @@
-//! Parses document values by field type. Errors are only the causes; the caller adds the field and the document.
+//! Parses document values by field type. Errors are only the causes; the caller adds the field and
+//! the document.
 
 use super::super::FieldValue;
 use super::{DateFormat, FieldType, Rounding};
@@ -29,7 +30,11 @@ pub fn round_to_half_float(value: f64) -> f64 {
     let step = (exponent - 10.0).exp2();
     let scaled = value / step;
     let rounded = scaled.round_ties_even() * step;
-    if rounded.abs() > 65_504.0 { f64::INFINITY.copysign(value) } else { rounded }
+    if rounded.abs() > 65_504.0 {
+        f64::INFINITY.copysign(value)
+    } else {
+        rounded
+    }
 }
 
 pub(super) fn not_numeric(node: &Node<'_>, source: &[u8]) -> Error {
@@ -41,7 +46,8 @@ pub(super) fn not_numeric(node: &Node<'_>, source: &[u8]) -> Error {
     Error::JsonParse { reason }
 }
 
-/// The Java class name in messages such as `5.5 cannot be converted to Long without data loss` and `Long value passed as String`.
+/// The Java class name in messages such as `5.5 cannot be converted to Long without data loss` and
+/// `Long value passed as String`.
 fn boxed_name(field_type: FieldType) -> &'static str {
     match field_type {
         FieldType::Long => "Long",
@@ -55,24 +61,39 @@ fn boxed_name(field_type: FieldType) -> &'static str {
 }
 
 /// Reads a number; `None` for an empty text under `coerce`.
-pub(crate) fn read_number(node: &Node<'_>, field_type: FieldType, coerce: bool, source: &[u8]) -> Result<Option<Number>> {
+pub(crate) fn read_number(
+    node: &Node<'_>,
+    field_type: FieldType,
+    coerce: bool,
+    source: &[u8],
+) -> Result<Option<Number>> {
     match &node.value {
-        NodeValue::Number(text) if field_type.is_float() => {
-            finite(text.parse().map_err(|_| Error::NumberFormat { input: (*text).to_owned() })?, field_type).map(Some)
-        }
-        NodeValue::Number(text) => whole_from_token(text, node, field_type, coerce, source).map(|value| Some(Number::Whole(value))),
+        NodeValue::Number(text) if field_type.is_float() => finite(
+            text.parse().map_err(|_| Error::NumberFormat {
+                input: (*text).to_owned(),
+            })?,
+            field_type,
+        )
+        .map(Some),
+        NodeValue::Number(text) => whole_from_token(text, node, field_type, coerce, source)
+            .map(|value| Some(Number::Whole(value))),
         NodeValue::Text(text) => {
             if !coerce {
-                return Err(Error::illegal_argument(format!("{} value passed as String", boxed_name(field_type))));
+                return Err(Error::illegal_argument(format!(
+                    "{} value passed as String",
+                    boxed_name(field_type)
+                )));
             }
             if text.is_empty() {
                 return Ok(None);
             }
             number_from_text(text, field_type).map(Some)
         }
-        NodeValue::Null | NodeValue::Bool(_) | NodeValue::Array(_) | NodeValue::Object(_) | NodeValue::Broken(_) => {
-            Err(not_numeric(node, source))
-        }
+        NodeValue::Null
+        | NodeValue::Bool(_)
+        | NodeValue::Array(_)
+        | NodeValue::Object(_)
+        | NodeValue::Broken(_) => Err(not_numeric(node, source)),
     }
 }
 
@@ -82,21 +103,36 @@ pub(crate) fn read_number(node: &Node<'_>, field_type: FieldType, coerce: bool, 
 /// The text is not a number, or is out of the type's range.
 pub(crate) fn number_from_text(text: &str, field_type: FieldType) -> Result<Number> {
     if field_type.is_float() {
-        let value = java_parse_double(text).ok_or_else(|| Error::NumberFormat { input: text.to_owned() })?;
+        let value = java_parse_double(text).ok_or_else(|| Error::NumberFormat {
+            input: text.to_owned(),
+        })?;
         return finite(value, field_type);
     }
     let not_a_number = || match field_type {
         FieldType::Long => Error::illegal_argument(format!("For input string: \"{text}\"")),
-        _ => Error::NumberFormat { input: text.to_owned() },
+        _ => Error::NumberFormat {
+            input: text.to_owned(),
+        },
     };
     let out_of_range = || {
-        let article = if field_type == FieldType::Integer { "an" } else { "a" };
-        Error::illegal_argument(format!("Value [{text}] is out of range for {article} {}", field_type.name()))
+        let article = if field_type == FieldType::Integer {
+            "an"
+        } else {
+            "a"
+        };
+        Error::illegal_argument(format!(
+            "Value [{text}] is out of range for {article} {}",
+            field_type.name()
+        ))
     };
     let (low, high) = field_type.whole_range().unwrap_or((i64::MIN, i64::MAX));
     if let Ok(value) = text.strip_prefix('+').unwrap_or(text).parse::<i128>() {
         let value = i64::try_from(value).map_err(|_| out_of_range())?;
-        return if (low..=high).contains(&value) { Ok(Number::Whole(value)) } else { Err(out_of_range()) };
+        return if (low..=high).contains(&value) {
+            Ok(Number::Whole(value))
+        } else {
+            Err(out_of_range())
+        };
     }
     let value = match field_type {
         FieldType::Long => plain_decimal(text),
@@ -108,10 +144,15 @@ pub(crate) fn number_from_text(text: &str, field_type: FieldType) -> Result<Numb
         return Ok(Number::Whole(0));
     }
     let whole = whole_of(value).ok_or_else(out_of_range)?;
-    if (low..=high).contains(&whole) { Ok(Number::Whole(whole)) } else { Err(out_of_range()) }
+    if (low..=high).contains(&whole) {
+        Ok(Number::Whole(whole))
+    } else {
+        Err(out_of_range())
+    }
 }
 
-/// Converts a number in a query to the field's type. Returns `None` if no value of that type equals it, such as a fraction for an integer.
+/// Converts a number in a query to the field's type. Returns `None` if no value of that type equals
+/// it, such as a fraction for an integer.
 ///
 /// # Errors
 /// The text is not a number, or is out of the type's range.
@@ -138,7 +179,9 @@ pub fn query_number(text: &str, field_type: FieldType) -> Result<Option<FieldVal
 /// # Errors
 /// The text is not a number.
 pub fn number_of_query(text: &str) -> Result<f64> {
-    java_parse_double(text).ok_or_else(|| Error::NumberFormat { input: text.to_owned() })
+    java_parse_double(text).ok_or_else(|| Error::NumberFormat {
+        input: text.to_owned(),
+    })
 }
 
 /// Returns the integer part if it fits in 64 bits. As in Java, 2^63 becomes `i64::MAX`.
@@ -147,9 +190,12 @@ fn whole_of(value: f64) -> Option<i64> {
     (value.abs() <= limit).then_some(value as i64)
 }
 
-/// Parses a decimal as `BigDecimal` does: no hexadecimal, no suffix as in `5d`, and no `NaN` or `Infinity`.
+/// Parses a decimal as `BigDecimal` does: no hexadecimal, no suffix as in `5d`, and no `NaN` or
+/// `Infinity`.
 fn plain_decimal(text: &str) -> Option<f64> {
-    let plain = text.bytes().all(|byte| byte.is_ascii_digit() || matches!(byte, b'.' | b'e' | b'E' | b'+' | b'-'));
+    let plain = text
+        .bytes()
+        .all(|byte| byte.is_ascii_digit() || matches!(byte, b'.' | b'e' | b'E' | b'+' | b'-'));
     if plain { text.parse().ok() } else { None }
 }
 
@@ -162,11 +208,25 @@ fn finite(value: f64, field_type: FieldType) -> Result<Number> {
     if rounded.is_finite() {
         return Ok(Number::Float(rounded));
     }
-    let shown = if field_type == FieldType::HalfFloat { value } else { rounded };
-    Err(Error::illegal_argument(format!("[{}] supports only finite values, but got [{}]", field_type.name(), java_double(shown))))
+    let shown = if field_type == FieldType::HalfFloat {
+        value
+    } else {
+        rounded
+    };
+    Err(Error::illegal_argument(format!(
+        "[{}] supports only finite values, but got [{}]",
+        field_type.name(),
+        java_double(shown)
+    )))
 }
 
-fn whole_from_token(text: &str, node: &Node<'_>, field_type: FieldType, coerce: bool, source: &[u8]) -> Result<i64> {
+fn whole_from_token(
+    text: &str,
+    node: &Node<'_>,
+    field_type: FieldType,
+    coerce: bool,
+    source: &[u8],
+) -> Result<i64> {
     let (low, high) = field_type.whole_range().unwrap_or((i64::MIN, i64::MAX));
     let out_of_range = || {
         let range = match field_type {
@@ -175,15 +235,24 @@ fn whole_from_token(text: &str, node: &Node<'_>, field_type: FieldType, coerce: 
             // A byte is read as an int first.
             _ => "int (-2147483648 - 2147483647)",
         };
-        let reason = format!("Numeric value ({text}) out of range of {range}\n at {}", location(source, node.end));
+        let reason = format!(
+            "Numeric value ({text}) out of range of {range}\n at {}",
+            location(source, node.end)
+        );
         Error::InputCoercion { reason }
     };
     let value = if is_whole(text) {
         text.parse::<i64>().map_err(|_| out_of_range())?
     } else {
-        let value: f64 = text.parse().map_err(|_| Error::NumberFormat { input: text.to_owned() })?;
+        let value: f64 = text.parse().map_err(|_| Error::NumberFormat {
+            input: text.to_owned(),
+        })?;
         if !coerce && value.fract() != 0.0 {
-            let reason = format!("{} cannot be converted to {} without data loss", java_double(value), boxed_name(field_type));
+            let reason = format!(
+                "{} cannot be converted to {} without data loss",
+                java_double(value),
+                boxed_name(field_type)
+            );
             return Err(Error::illegal_argument(reason));
         }
         whole_of(value).ok_or_else(out_of_range)?
@@ -193,7 +262,9 @@ fn whole_from_token(text: &str, node: &Node<'_>, field_type: FieldType, coerce: 
     }
     let fits_int = i32::try_from(value).is_ok();
     if field_type == FieldType::Byte && fits_int {
-        return Err(Error::illegal_argument(format!("Value [{value}] is out of range for a byte")));
+        return Err(Error::illegal_argument(format!(
+            "Value [{value}] is out of range for a byte"
+        )));
     }
     Err(out_of_range())
 }
@@ -205,13 +276,21 @@ pub(crate) fn read_bool(node: &Node<'_>, source: &[u8]) -> Result<bool> {
         NodeValue::Text(text) => match text.as_ref() {
             "true" => Ok(true),
             "false" | "" => Ok(false),
-            other => Err(Error::illegal_argument(format!("Failed to parse value [{other}] as only [true] or [false] are allowed."))),
+            other => Err(Error::illegal_argument(format!(
+                "Failed to parse value [{other}] as only [true] or [false] are allowed."
+            ))),
         },
-        NodeValue::Null | NodeValue::Number(_) | NodeValue::Array(_) | NodeValue::Object(_) | NodeValue::Broken(_) => {
-            Err(Error::JsonParse {
-                reason: format!("Current token ({}) not of boolean type\n at {}", node.token_name(), location(source, node.end)),
-            })
-        }
+        NodeValue::Null
+        | NodeValue::Number(_)
+        | NodeValue::Array(_)
+        | NodeValue::Object(_)
+        | NodeValue::Broken(_) => Err(Error::JsonParse {
+            reason: format!(
+                "Current token ({}) not of boolean type\n at {}",
+                node.token_name(),
+                location(source, node.end)
+            ),
+        }),
     }
 }
 
@@ -223,7 +302,12 @@ pub(crate) fn read_text<'a>(node: &'a Node<'_>, source: &[u8]) -> Result<Cow<'a,
         NodeValue::Bool(value) => Ok(Cow::Borrowed(if *value { "true" } else { "false" })),
         NodeValue::Null | NodeValue::Array(_) | NodeValue::Object(_) | NodeValue::Broken(_) => {
             let (line, column) = line_column(source, node.start);
-            Err(Error::IllegalState { reason: format!("Can't get text on a {} at {line}:{column}", node.token_name()) })
+            Err(Error::IllegalState {
+                reason: format!(
+                    "Can't get text on a {} at {line}:{column}",
+                    node.token_name()
+                ),
+            })
         }
     }
 }
@@ -235,18 +319,36 @@ pub fn scaled(value: f64, factor: f64) -> i64 {
 }
 
 /// Reads a decimal as its scaled integer; `None` for an empty text under `coerce`.
-pub(crate) fn read_scaled(node: &Node<'_>, factor: f64, coerce: bool, source: &[u8]) -> Result<Option<i64>> {
+pub(crate) fn read_scaled(
+    node: &Node<'_>,
+    factor: f64,
+    coerce: bool,
+    source: &[u8],
+) -> Result<Option<i64>> {
     let value = match &node.value {
-        NodeValue::Number(text) => text.parse().map_err(|_| Error::NumberFormat { input: (*text).to_owned() })?,
-        NodeValue::Text(_) if !coerce => return Err(Error::illegal_argument("Double value passed as String")),
+        NodeValue::Number(text) => text.parse().map_err(|_| Error::NumberFormat {
+            input: (*text).to_owned(),
+        })?,
+        NodeValue::Text(_) if !coerce => {
+            return Err(Error::illegal_argument("Double value passed as String"));
+        }
         NodeValue::Text(text) if text.is_empty() => return Ok(None),
-        NodeValue::Text(text) => java_parse_double(text).ok_or_else(|| Error::NumberFormat { input: text.to_string() })?,
-        NodeValue::Null | NodeValue::Bool(_) | NodeValue::Array(_) | NodeValue::Object(_) | NodeValue::Broken(_) => {
+        NodeValue::Text(text) => java_parse_double(text).ok_or_else(|| Error::NumberFormat {
+            input: text.to_string(),
+        })?,
+        NodeValue::Null
+        | NodeValue::Bool(_)
+        | NodeValue::Array(_)
+        | NodeValue::Object(_)
+        | NodeValue::Broken(_) => {
             return Err(not_numeric(node, source));
         }
     };
     if !value.is_finite() {
-        return Err(Error::illegal_argument(format!("[scaled_float] only supports finite values, but got [{}]", java_double(value))));
+        return Err(Error::illegal_argument(format!(
+            "[scaled_float] only supports finite values, but got [{}]",
+            java_double(value)
+        )));
     }
     Ok(Some(scaled(value, factor)))
 }
@@ -263,7 +365,12 @@ mod tests {
     use tandem_common::json::parse_tree as parse;
 
     fn number(source: &str, field_type: FieldType) -> Result<Option<Number>> {
-        read_number(&parse(source.as_bytes()).unwrap(), field_type, true, source.as_bytes())
+        read_number(
+            &parse(source.as_bytes()).unwrap(),
+            field_type,
+            true,
+            source.as_bytes(),
+        )
     }
 
     #[test]
@@ -296,18 +403,49 @@ mod tests {
         for (source, field_type, expected) in [
             (r#""abc""#, Long, "For input string: \"abc\""),
             (r#"" 5 ""#, Long, "For input string: \" 5 \""),
-            (r#""40000""#, Short, "Value [40000] is out of range for a short"),
-            (r#""2147483648""#, Integer, "Value [2147483648] is out of range for an integer"),
-            (r#""9223372036854775808""#, Long, "Value [9223372036854775808] is out of range for a long"),
+            (
+                r#""40000""#,
+                Short,
+                "Value [40000] is out of range for a short",
+            ),
+            (
+                r#""2147483648""#,
+                Integer,
+                "Value [2147483648] is out of range for an integer",
+            ),
+            (
+                r#""9223372036854775808""#,
+                Long,
+                "Value [9223372036854775808] is out of range for a long",
+            ),
             ("200", Byte, "Value [200] is out of range for a byte"),
-            ("1e39", Float, "[float] supports only finite values, but got [Infinity]"),
-            ("1e400", Double, "[double] supports only finite values, but got [Infinity]"),
-            ("70000", HalfFloat, "[half_float] supports only finite values, but got [70000.0]"),
+            (
+                "1e39",
+                Float,
+                "[float] supports only finite values, but got [Infinity]",
+            ),
+            (
+                "1e400",
+                Double,
+                "[double] supports only finite values, but got [Infinity]",
+            ),
+            (
+                "70000",
+                HalfFloat,
+                "[half_float] supports only finite values, but got [70000.0]",
+            ),
         ] {
-            assert_eq!(number(source, field_type).unwrap_err().to_string(), expected, "{source}");
+            assert_eq!(
+                number(source, field_type).unwrap_err().to_string(),
+                expected,
+                "{source}"
+            );
         }
         let reason = number("40000", Short).unwrap_err().to_string();
-        assert!(reason.starts_with("Numeric value (40000) out of range of Java short\n at "), "{reason}");
+        assert!(
+            reason.starts_with("Numeric value (40000) out of range of Java short\n at "),
+            "{reason}"
+        );
         assert!(matches!(number("true", Long), Err(Error::JsonParse { .. })));
     }
 }

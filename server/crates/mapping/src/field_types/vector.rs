@@ -28,10 +28,22 @@ impl SpaceType {
     /// # Errors
     /// The name is unknown.
     pub fn from_name(name: &str) -> Result<Self> {
-        let all = [Self::L2, Self::Cosine, Self::L1, Self::Linf, Self::InnerProduct, Self::Hamming];
-        all.into_iter().find(|space| space.name().eq_ignore_ascii_case(name)).ok_or_else(|| {
-            Error::illegal_argument(format!("Unable to find space: {name} . Valid values are: [{}]", all.map(Self::name).join(", ")))
-        })
+        let all = [
+            Self::L2,
+            Self::Cosine,
+            Self::L1,
+            Self::Linf,
+            Self::InnerProduct,
+            Self::Hamming,
+        ];
+        all.into_iter()
+            .find(|space| space.name().eq_ignore_ascii_case(name))
+            .ok_or_else(|| {
+                Error::illegal_argument(format!(
+                    "Unable to find space: {name} . Valid values are: [{}]",
+                    all.map(Self::name).join(", ")
+                ))
+            })
     }
 
     /// OpenSearch's name.
@@ -64,7 +76,9 @@ impl VectorDataType {
     /// # Errors
     /// The name is unknown.
     pub fn from_name(name: &str) -> Result<Self> {
-        let found = [Self::Float, Self::Byte, Self::Binary].into_iter().find(|known| known.name().eq_ignore_ascii_case(name));
+        let found = [Self::Float, Self::Byte, Self::Binary]
+            .into_iter()
+            .find(|known| known.name().eq_ignore_ascii_case(name));
         found.ok_or_else(|| {
             Error::illegal_argument("Invalid value provided for [data_type] field. Supported values are [binary,byte,float]")
         })
@@ -87,7 +101,8 @@ pub enum VectorEngine {
     Faiss,
     /// Has no `ef_search` in the mapping.
     Lucene,
-    /// Has no encoders, and also builds graphs for `l1` and `linf`. OpenSearch 3 refuses it, but client libraries name it by default.
+    /// Has no encoders, and also builds graphs for `l1` and `linf`. OpenSearch 3 refuses it, but
+    /// client libraries name it by default.
     Nmslib,
 }
 
@@ -137,7 +152,11 @@ pub struct VectorOptions {
 impl VectorOptions {
     /// The length of a vector as it is sent and indexed.
     pub fn elements(&self) -> usize {
-        if self.data_type == VectorDataType::Binary { self.dimension / 8 } else { self.dimension }
+        if self.data_type == VectorDataType::Binary {
+            self.dimension / 8
+        } else {
+            self.dimension
+        }
     }
 
     /// Checks the vector of a document or query.
@@ -147,7 +166,9 @@ impl VectorOptions {
     pub fn check(&self, vector: &[f32]) -> Result<()> {
         self.check_elements(vector)?;
         if self.space == SpaceType::Cosine && vector.iter().all(|element| *element == 0.0) {
-            return Err(Error::illegal_argument("zero vector is not supported when space type is [cosinesimil]"));
+            return Err(Error::illegal_argument(
+                "zero vector is not supported when space type is [cosinesimil]",
+            ));
         }
         Ok(())
     }
@@ -159,36 +180,54 @@ impl VectorOptions {
     pub fn check_elements(&self, vector: &[f32]) -> Result<()> {
         if let Some(element) = vector.iter().find(|element| !element.is_finite()) {
             let what = if element.is_nan() { "NaN" } else { "infinity" };
-            return Err(Error::illegal_argument(format!("KNN vector values cannot be {what}")));
+            return Err(Error::illegal_argument(format!(
+                "KNN vector values cannot be {what}"
+            )));
         }
         if self.data_type != VectorDataType::Float
-            && let Some(element) = vector.iter().find(|element| f32::from(**element as i8) != **element)
+            && let Some(element) = vector
+                .iter()
+                .find(|element| f32::from(**element as i8) != **element)
         {
             let name = self.data_type.name();
-            let what = if element.fract() == 0.0 { "not within in the byte range [-128, 127]" } else { "floats instead of byte integers" };
-            let reason = format!("[data_type] field was set as [{name}] in index mapping. But, KNN vector values are {what}");
+            let what = if element.fract() == 0.0 {
+                "not within in the byte range [-128, 127]"
+            } else {
+                "floats instead of byte integers"
+            };
+            let reason = format!(
+                "[data_type] field was set as [{name}] in index mapping. But, KNN vector values are {what}"
+            );
             return Err(Error::illegal_argument(reason));
         }
         if vector.len() == self.elements() {
             return Ok(());
         }
         let (problem, given) = match self.data_type {
-            VectorDataType::Binary => {
-                ("The dimension of the binary vector must be 8 times the length of the provided vector", vector.len() * 8)
-            }
+            VectorDataType::Binary => (
+                "The dimension of the binary vector must be 8 times the length of the provided vector",
+                vector.len() * 8,
+            ),
             _ => ("Vector dimension mismatch", vector.len()),
         };
-        Err(Error::illegal_argument(format!("{problem}. Expected: {}, Given: {given}", self.dimension)))
+        Err(Error::illegal_argument(format!(
+            "{problem}. Expected: {}, Given: {given}",
+            self.dimension
+        )))
     }
 }
 
 /// Reads a number, or a string that holds one, as a 32-bit float.
 pub(super) fn read_float(node: &Node<'_>, source: &[u8]) -> Result<f32> {
     match &node.value {
-        NodeValue::Number(text) => text.parse().map_err(|_| Error::NumberFormat { input: (*text).to_owned() }),
-        NodeValue::Text(text) => {
-            java_parse_double(text).map(|number| number as f32).ok_or_else(|| Error::NumberFormat { input: text.to_string() })
-        }
+        NodeValue::Number(text) => text.parse().map_err(|_| Error::NumberFormat {
+            input: (*text).to_owned(),
+        }),
+        NodeValue::Text(text) => java_parse_double(text)
+            .map(|number| number as f32)
+            .ok_or_else(|| Error::NumberFormat {
+                input: text.to_string(),
+            }),
         _ => Err(not_numeric(node, source)),
     }
 }
@@ -207,7 +246,15 @@ pub(crate) fn read_vector(node: &Node<'_>, source: &[u8]) -> Result<Vec<f32>> {
     Ok(vector)
 }
 
-/// Packs two elements into each `u64`, the first in the low half. An odd last element is padded with zero.
+/// Packs two elements into each `u64`, the first in the low half. An odd last element is padded
+/// with zero.
 pub(crate) fn pack_vector(vector: &[f32]) -> Box<[u64]> {
-    vector.chunks(2).map(|pair| pair.iter().rev().fold(0, |word, element| word << 32 | u64::from(element.to_bits()))).collect()
+    vector
+        .chunks(2)
+        .map(|pair| {
+            pair.iter()
+                .rev()
+                .fold(0, |word, element| word << 32 | u64::from(element.to_bits()))
+        })
+        .collect()
 }

@@ -1,8 +1,10 @@
 //! The geometries of `geo_shape`, `xy_shape` and `xy_point` fields and of the queries on them.
 //!
 //! - *What it is*: GeoJSON and WKT, and the flat form in which a geometry is indexed and compared.
-//! - *Types to know*: [`Geometry`], as it was written; [`Shape`], its parts in the plane; [`Surface`].
-//! - **Invariants**: coordinates are finite, rings are closed, and no part of a [`Shape`] crosses the dateline.
+//! - *Types to know*: [`Geometry`], as it was written; [`Shape`], its parts in the plane;
+//!   [`Surface`].
+//! - **Invariants**: coordinates are finite, rings are closed, and no part of a [`Shape`] crosses
+//!   the dateline.
 //! - *How it fails*: returns the cause; the caller adds the field.
 //! - *How it is tested*: scenarios, and generated comparisons with OpenSearch.
 
@@ -31,7 +33,8 @@ pub struct Position {
     z: Option<f64>,
 }
 
-/// A geometry as it was written. The first ring of a polygon is its shell, and the others are holes.
+/// A geometry as it was written. The first ring of a polygon is its shell, and the others are
+/// holes.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Geometry {
     /// One position, or none for `POINT EMPTY`.
@@ -69,15 +72,26 @@ pub struct GeometryOptions {
 
 impl GeometryOptions {
     /// For queries, and for values that were validated before.
-    pub const LENIENT: Self = GeometryOptions { coerce: true, ignore_z: true, is_clockwise: false, accepts_crossings: true };
+    pub const LENIENT: Self = GeometryOptions {
+        coerce: true,
+        ignore_z: true,
+        is_clockwise: false,
+        accepts_crossings: true,
+    };
 
     fn position(self, x: f64, y: f64, z: Option<f64>) -> Result<Position> {
         if !self.ignore_z
             && let Some(z) = z
         {
-            return Err(Error::illegal_argument(format!("found Z value [{}] but [ignore_z_value] parameter is [false]", java_double(z))));
+            return Err(Error::illegal_argument(format!(
+                "found Z value [{}] but [ignore_z_value] parameter is [false]",
+                java_double(z)
+            )));
         }
-        Ok(Position { point: finite(x, y)?, z })
+        Ok(Position {
+            point: finite(x, y)?,
+            z,
+        })
     }
 
     fn ring(self, positions: Vec<Position>) -> Result<Vec<Position>> {
@@ -95,7 +109,13 @@ impl GeometryOptions {
             }
             ring.push(ring[0]);
         }
-        if ring.len() < 4 { Err(Error::illegal_argument("at least 4 polygon points required")) } else { Ok(ring) }
+        if ring.len() < 4 {
+            Err(Error::illegal_argument(
+                "at least 4 polygon points required",
+            ))
+        } else {
+            Ok(ring)
+        }
     }
 }
 
@@ -108,7 +128,9 @@ impl Geometry {
         match value {
             Value::Object(_) => geojson::read(value, options, 0),
             Value::String(text) => wkt::read(text, options),
-            _ => Err(Error::parse("shape must be an object consisting of type and coordinates")),
+            _ => Err(Error::parse(
+                "shape must be an object consisting of type and coordinates",
+            )),
         }
     }
 
@@ -117,26 +139,43 @@ impl Geometry {
     /// # Errors
     /// The value is none of these.
     pub fn read_xy_point(value: &Value, options: GeometryOptions) -> Result<Point> {
-        let number = |value: &Value| value.as_f64().or_else(|| value.as_str()?.trim().parse().ok());
+        let number = |value: &Value| {
+            value
+                .as_f64()
+                .or_else(|| value.as_str()?.trim().parse().ok())
+        };
         let numbers: Option<Vec<f64>> = match value {
             Value::Array(items) => items.iter().map(number).collect(),
-            Value::String(text) if text.contains(',') => {
-                text.split(',').inspect(|_| budget::tick()).map(|part| part.trim().parse().ok()).collect()
-            }
+            Value::String(text) if text.contains(',') => text
+                .split(',')
+                .inspect(|_| budget::tick())
+                .map(|part| part.trim().parse().ok())
+                .collect(),
             Value::Object(fields) if !fields.contains_key("type") => {
                 if fields.keys().any(|key| key != "x" && key != "y") {
-                    return Err(Error::parse("field must be either [x|y], or [type|coordinates]"));
+                    return Err(Error::parse(
+                        "field must be either [x|y], or [type|coordinates]",
+                    ));
                 }
                 [&value["x"], &value["y"]].into_iter().map(number).collect()
             }
             _ => match Geometry::read(value, options)? {
                 Geometry::Point(Some(position)) => return Ok(position.point),
-                other => return Err(Error::parse(format!("[xy_point] supports only points, but found [{}]", other.name()))),
+                other => {
+                    return Err(Error::parse(format!(
+                        "[xy_point] supports only points, but found [{}]",
+                        other.name()
+                    )));
+                }
             },
         };
         match numbers.as_deref() {
-            Some([x, y, z @ ..]) if z.len() <= 1 => Ok(options.position(*x, *y, z.first().copied())?.point),
-            _ => Err(Error::parse("[xy_point] must have 2 or 3 numeric coordinates")),
+            Some([x, y, z @ ..]) if z.len() <= 1 => {
+                Ok(options.position(*x, *y, z.first().copied())?.point)
+            }
+            _ => Err(Error::parse(
+                "[xy_point] must have 2 or 3 numeric coordinates",
+            )),
         }
     }
 
@@ -169,38 +208,60 @@ pub(crate) fn is_clockwise(orientation: &str) -> Result<bool> {
     match orientation.to_lowercase().as_str() {
         "right" | "counterclockwise" | "ccw" => Ok(false),
         "left" | "clockwise" | "cw" => Ok(true),
-        other => Err(Error::illegal_argument(format!("Unknown orientation [{other}]"))),
+        other => Err(Error::illegal_argument(format!(
+            "Unknown orientation [{other}]"
+        ))),
     }
 }
 
 fn finite(x: f64, y: f64) -> Result<Point> {
-    match [x, y].into_iter().find(|value| !(*value as f32).is_finite()) {
-        Some(value) => Err(Error::illegal_argument(format!("invalid coordinate {}", java_double(value)))),
+    match [x, y]
+        .into_iter()
+        .find(|value| !(*value as f32).is_finite())
+    {
+        Some(value) => Err(Error::illegal_argument(format!(
+            "invalid coordinate {}",
+            java_double(value)
+        ))),
         None => Ok(Point { x, y }),
     }
 }
 
 fn line(positions: Vec<Position>) -> Result<Vec<Position>> {
-    if positions.len() < 2 { Err(Error::illegal_argument("at least two points in the line is required")) } else { Ok(positions) }
+    if positions.len() < 2 {
+        Err(Error::illegal_argument(
+            "at least two points in the line is required",
+        ))
+    } else {
+        Ok(positions)
+    }
 }
 
 fn envelope(top_left: Point, bottom_right: Point) -> Result<Geometry> {
     if top_left.y < bottom_right.y {
         return Err(Error::illegal_argument("max y cannot be less than min x"));
     }
-    Ok(Geometry::Envelope(Bounds { min: finite(top_left.x, bottom_right.y)?, max: finite(bottom_right.x, top_left.y)? }))
+    Ok(Geometry::Envelope(Bounds {
+        min: finite(top_left.x, bottom_right.y)?,
+        max: finite(bottom_right.x, top_left.y)?,
+    }))
 }
 
 fn circle(center: Point, radius: f64) -> Result<Geometry> {
     if !(0.0..f64::INFINITY).contains(&radius) {
-        return Err(Error::illegal_argument(format!("Circle radius [{}] cannot be negative", java_double(radius))));
+        return Err(Error::illegal_argument(format!(
+            "Circle radius [{}] cannot be negative",
+            java_double(radius)
+        )));
     }
     Ok(Geometry::Circle(center, radius))
 }
 
 fn check_depth(depth: usize) -> Result<()> {
     if depth > DEPTH_MAX {
-        return Err(Error::illegal_argument(format!("Geometry collection with a depth greater than {DEPTH_MAX} is not supported")));
+        return Err(Error::illegal_argument(format!(
+            "Geometry collection with a depth greater than {DEPTH_MAX} is not supported"
+        )));
     }
     Ok(())
 }

@@ -1,6 +1,7 @@
 //! A geometry as a flat list of parts, and its encoding in a column.
 //!
-//! Each part is one word with its kind and length, followed by one word per point. Encoded shapes can be concatenated.
+//! Each part is one word with its kind and length, followed by one word per point. Encoded shapes
+//! can be concatenated.
 
 use super::{Bounds, Edge, Point};
 use crate::FieldType;
@@ -31,8 +32,14 @@ impl Surface {
     /// Encodes a point in 64 bits, with rounding.
     pub fn encode(self, point: Point) -> u64 {
         match self {
-            Surface::Earth => GeoPoint { latitude: point.y, longitude: point.x }.encode(),
-            Surface::Plane => u64::from((point.y as f32).to_bits()) << 32 | u64::from((point.x as f32).to_bits()),
+            Surface::Earth => GeoPoint {
+                latitude: point.y,
+                longitude: point.x,
+            }
+            .encode(),
+            Surface::Plane => {
+                u64::from((point.y as f32).to_bits()) << 32 | u64::from((point.x as f32).to_bits())
+            }
         }
     }
 
@@ -40,20 +47,29 @@ impl Surface {
     pub fn decode(self, bits: u64) -> Point {
         match self {
             Surface::Earth => GeoPoint::decode(bits).into(),
-            Surface::Plane => Point { x: f32::from_bits(bits as u32).into(), y: f32::from_bits((bits >> 32) as u32).into() },
+            Surface::Plane => Point {
+                x: f32::from_bits(bits as u32).into(),
+                y: f32::from_bits((bits >> 32) as u32).into(),
+            },
         }
     }
 }
 
 impl From<GeoPoint> for Point {
     fn from(point: GeoPoint) -> Self {
-        Point { x: point.longitude, y: point.latitude }
+        Point {
+            x: point.longitude,
+            y: point.latitude,
+        }
     }
 }
 
 impl From<Point> for GeoPoint {
     fn from(point: Point) -> Self {
-        GeoPoint { latitude: point.y, longitude: point.x }
+        GeoPoint {
+            latitude: point.y,
+            longitude: point.x,
+        }
     }
 }
 
@@ -102,14 +118,18 @@ impl Shape {
 
     /// The parts with their points.
     pub fn parts(&self) -> impl Iterator<Item = (PartKind, &[Point])> {
-        self.parts.iter().map(|(kind, range)| (*kind, &self.points[range.clone()]))
+        self.parts
+            .iter()
+            .map(|(kind, range)| (*kind, &self.points[range.clone()]))
     }
 
     /// The edges of all parts. A point is an edge without length.
     pub fn edges(&self) -> impl Iterator<Item = (PartKind, Edge)> {
         self.parts().flat_map(|(kind, points)| {
             let single = (points.len() == 1).then(|| Edge(points[0], points[0]));
-            Edge::along(points).chain(single).map(move |edge| (kind, edge))
+            Edge::along(points)
+                .chain(single)
+                .map(move |edge| (kind, edge))
         })
     }
 
@@ -125,14 +145,26 @@ impl Shape {
             words.push((points.len() as u64) << KIND_BITS | kind as u64);
             words.extend(points.iter().map(|point| surface.encode(*point)));
         }
-        if words.is_empty() { Box::new([0]) } else { words.into() }
+        if words.is_empty() {
+            Box::new([0])
+        } else {
+            words.into()
+        }
     }
 
     /// Adds the parts of encoded shapes.
     pub fn decode(&mut self, mut words: impl Iterator<Item = u64>, surface: Surface) {
-        const KINDS: [PartKind; 4] = [PartKind::Point, PartKind::Line, PartKind::Shell, PartKind::Hole];
+        const KINDS: [PartKind; 4] = [
+            PartKind::Point,
+            PartKind::Line,
+            PartKind::Shell,
+            PartKind::Hole,
+        ];
         while let Some(head) = words.next() {
-            let points = words.by_ref().take((head >> KIND_BITS) as usize).map(|bits| surface.decode(bits));
+            let points = words
+                .by_ref()
+                .take((head >> KIND_BITS) as usize)
+                .map(|bits| surface.decode(bits));
             self.push(KINDS[head as usize % KINDS.len()], points);
         }
     }

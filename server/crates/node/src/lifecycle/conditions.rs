@@ -42,7 +42,10 @@ impl Measure {
     }
 
     pub(super) fn is_age(self) -> bool {
-        matches!(self, Self::IndexAge | Self::RolloverAge | Self::StateAge | Self::Cron)
+        matches!(
+            self,
+            Self::IndexAge | Self::RolloverAge | Self::StateAge | Self::Cron
+        )
     }
 }
 
@@ -76,14 +79,25 @@ pub(super) struct Primaries {
 }
 
 impl Primaries {
-    pub(super) async fn fetch(services: &Services, context: &Context, index: &IndexMetadata) -> Self {
+    pub(super) async fn fetch(
+        services: &Services,
+        context: &Context,
+        index: &IndexMetadata,
+    ) -> Self {
         let state = services.cluster.state();
         let mut sum = Self::default();
         for ((node, _), copy) in copy_stats(services, context, vec![index.uuid.clone()]).await {
-            if state.primary(&index.uuid, copy.shard).is_some_and(|primary| primary.node.as_ref() == Some(&node)) {
+            if state
+                .primary(&index.uuid, copy.shard)
+                .is_some_and(|primary| primary.node.as_ref() == Some(&node))
+            {
                 sum.documents += copy.stats.docs;
                 // The commit file of an empty shard must not meet a size condition.
-                let bytes = if copy.stats.segments > 0 { copy.stats.index_bytes() } else { 0 };
+                let bytes = if copy.stats.segments > 0 {
+                    copy.stats.index_bytes()
+                } else {
+                    0
+                };
                 sum.bytes += bytes;
                 sum.largest_bytes = sum.largest_bytes.max(bytes);
             }
@@ -95,12 +109,26 @@ impl Primaries {
 impl Condition {
     /// `None` for the rollover age of an index that was never rolled over.
     fn current(&self, observed: &Observed<'_>) -> Option<u64> {
-        let Observed { index, progress, primaries, .. } = observed;
-        let age = |since: i64| u64::try_from(observed.now_millis.saturating_sub(since)).unwrap_or(0);
-        let unwritten_age = |since: i64| age(since.max(observed.written_until_millis.unwrap_or(since)));
+        let Observed {
+            index,
+            progress,
+            primaries,
+            ..
+        } = observed;
+        let age =
+            |since: i64| u64::try_from(observed.now_millis.saturating_sub(since)).unwrap_or(0);
+        let unwritten_age =
+            |since: i64| age(since.max(observed.written_until_millis.unwrap_or(since)));
         Some(match self.measure {
-            Measure::IndexAge => unwritten_age(progress.age_origin().unwrap_or(index.creation_date)),
-            Measure::RolloverAge => age(index.rollover_info.values().map(|rollover| rollover.time).min().or(progress.rolled_over_at)?),
+            Measure::IndexAge => {
+                unwritten_age(progress.age_origin().unwrap_or(index.creation_date))
+            }
+            Measure::RolloverAge => age(index
+                .rollover_info
+                .values()
+                .map(|rollover| rollover.time)
+                .min()
+                .or(progress.rolled_over_at)?),
             Measure::StateAge => unwritten_age(progress.state.as_ref()?.1),
             Measure::Cron => age(progress.action.as_ref()?.start_time),
             Measure::Documents => primaries.documents,
@@ -112,19 +140,35 @@ impl Condition {
 
     /// For `cron`, the time from the start of the wait to the first firing after it.
     fn threshold(&self, observed: &Observed<'_>) -> u64 {
-        let Some((schedule, action)) = self.schedule.as_ref().zip(observed.progress.action.as_ref()) else { return self.threshold };
-        schedule.next(action.start_time).map_or(u64::MAX, |firing| firing.abs_diff(action.start_time))
+        let Some((schedule, action)) = self
+            .schedule
+            .as_ref()
+            .zip(observed.progress.action.as_ref())
+        else {
+            return self.threshold;
+        };
+        schedule
+            .next(action.start_time)
+            .map_or(u64::MAX, |firing| firing.abs_diff(action.start_time))
     }
 
     pub(super) fn holds(&self, observed: &Observed<'_>) -> bool {
         let threshold = self.threshold(observed);
-        let holds = |current| if self.measure == Measure::NoAlias { current == threshold } else { current >= threshold };
+        let holds = |current| {
+            if self.measure == Measure::NoAlias {
+                current == threshold
+            } else {
+                current >= threshold
+            }
+        };
         self.current(observed).is_some_and(holds)
     }
 
     /// Returns the time until an age condition will hold, if it does not yet.
     pub(super) fn due_in(&self, observed: &Observed<'_>) -> Option<Duration> {
-        let missing = self.threshold(observed).checked_sub(self.current(observed)?)?;
+        let missing = self
+            .threshold(observed)
+            .checked_sub(self.current(observed)?)?;
         (self.measure.is_age() && missing > 0).then(|| Duration::from_millis(missing))
     }
 
@@ -132,7 +176,9 @@ impl Condition {
     pub(super) fn describe(&self, observed: &Observed<'_>) -> Value {
         let current = self.current(observed).unwrap_or(0);
         match self.measure {
-            Measure::Size | Measure::PrimaryShardSize => json!({"condition": self.written, "current": units::format_bytes(current)}),
+            Measure::Size | Measure::PrimaryShardSize => {
+                json!({"condition": self.written, "current": units::format_bytes(current)})
+            }
             measure if measure.is_age() => {
                 let current = units::format_time(Duration::from_millis(current));
                 json!({"condition": self.written, "current": current, "creationDate": observed.index.creation_date})

@@ -1,4 +1,5 @@
-//! `cluster:admin/opendistro/ism/managedindex/*`: attaches, changes and removes the policies of indices, retries and explains them.
+//! `cluster:admin/opendistro/ism/managedindex/*`: attaches, changes and removes the policies of
+//! indices, retries and explains them.
 
 use super::plan::{enter, message, with_status};
 use super::policy::Policy;
@@ -10,7 +11,9 @@ use tandem_common::env::clock;
 use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_security::access;
 use tandem_state::command::lifecycle::LifecycleCommand;
-use tandem_state::lifecycle::{ActionProgress, ManagedIndex, PolicyChange, Progress, StepStatus, StoredPolicy};
+use tandem_state::lifecycle::{
+    ActionProgress, ManagedIndex, PolicyChange, Progress, StepStatus, StoredPolicy,
+};
 use tandem_state::resolve::{self, IndexNames, Purpose};
 use tandem_state::{ClusterState, IndexMetadata, IndexState};
 
@@ -26,7 +29,8 @@ pub struct Updated {
 }
 
 impl Updated {
-    /// Resolves an index expression, and partitions the indices into updated and failed. `objection` returns the reason for a failure.
+    /// Resolves an index expression, and partitions the indices into updated and failed.
+    /// `objection` returns the reason for a failure.
     fn of(
         services: &Services,
         context: &Context,
@@ -38,7 +42,10 @@ impl Updated {
         resolve::refuse_read_only(&state)?;
         let mut sorted = Self::default();
         for index in resolve::indices(&state, names, Purpose::Metadata)? {
-            match objection(&index, state.lifecycle.managed.get(&index.uuid).map(Arc::as_ref)) {
+            match objection(
+                &index,
+                state.lifecycle.managed.get(&index.uuid).map(Arc::as_ref),
+            ) {
                 Some(reason) => sorted.failed.push((index, reason.to_owned())),
                 None => sorted.updated.push(index.uuid.clone()),
             }
@@ -60,7 +67,13 @@ impl Updated {
 }
 
 fn policy_of(state: &ClusterState, id: &str) -> Result<Arc<StoredPolicy>> {
-    state.lifecycle.policies.get(id).cloned().ok_or_else(|| Error::named("status_exception", 404, format!("Could not find policy={id}")))
+    state.lifecycle.policies.get(id).cloned().ok_or_else(|| {
+        Error::named(
+            "status_exception",
+            404,
+            format!("Could not find policy={id}"),
+        )
+    })
 }
 
 /// Attaches a policy to the indices that have none.
@@ -68,17 +81,32 @@ fn policy_of(state: &ClusterState, id: &str) -> Result<Arc<StoredPolicy>> {
 /// # Errors
 /// No such policy; no permission.
 #[tandem_common::boxed]
-pub async fn add(services: &Services, context: &Context, names: &IndexNames, policy: &str) -> Result<Updated> {
+pub async fn add(
+    services: &Services,
+    context: &Context,
+    names: &IndexNames,
+    policy: &str,
+) -> Result<Updated> {
     let sorted = Updated::of(services, context, names, |index, managed| match managed {
         _ if index.state == IndexState::Close => Some(CLOSED),
-        Some(_) => Some("This index already has a policy, use the update policy API to update index policies"),
+        Some(_) => Some(
+            "This index already has a policy, use the update policy API to update index policies",
+        ),
         None => None,
     })?;
     let state = services.cluster.state();
     let policy = policy_of(&state, policy)?.id.clone();
-    // Hidden backing indices match only through their data stream, or by a name that begins with a dot.
+    // Hidden backing indices match only through their data stream, or by a name that begins with a
+    // dot.
     let is_inherited = !names.names.iter().any(|name| name.starts_with('.'));
-    sorted.commit(services, context, |indices| LifecycleCommand::Attach { indices, policy, user: user_of(context), is_inherited }).await
+    sorted
+        .commit(services, context, |indices| LifecycleCommand::Attach {
+            indices,
+            policy,
+            user: user_of(context),
+            is_inherited,
+        })
+        .await
 }
 
 /// Removes the policies of indices.
@@ -92,7 +120,9 @@ pub async fn remove(services: &Services, context: &Context, names: &IndexNames) 
         None => Some("This index does not have a policy to remove"),
         Some(_) => None,
     })?;
-    sorted.commit(services, context, LifecycleCommand::Detach).await
+    sorted
+        .commit(services, context, LifecycleCommand::Detach)
+        .await
 }
 
 /// The body of `change_policy`.
@@ -111,21 +141,44 @@ pub struct ChangeRequest {
 /// # Errors
 /// No such index, policy or state; no permission.
 #[tandem_common::boxed]
-pub async fn change(services: &Services, context: &Context, names: &IndexNames, request: ChangeRequest) -> Result<Updated> {
-    let mut sorted = Updated::of(services, context, names, |_, managed| managed.is_none().then_some("This index is not being managed"))?;
+pub async fn change(
+    services: &Services,
+    context: &Context,
+    names: &IndexNames,
+    request: ChangeRequest,
+) -> Result<Updated> {
+    let mut sorted = Updated::of(services, context, names, |_, managed| {
+        managed
+            .is_none()
+            .then_some("This index is not being managed")
+    })?;
     let state = services.cluster.state();
     let policy = policy_of(&state, &request.policy)?;
     check_state(&policy, request.state.as_deref())?;
     let current = |uuid: &IndexUuid| state.lifecycle.managed.get(uuid)?.progress.state.as_ref();
-    sorted.updated.retain(|uuid| request.include.is_empty() || current(uuid).is_some_and(|(name, _)| request.include.contains(name)));
-    let change = PolicyChange { policy, state: request.state, user: user_of(context) };
-    sorted.commit(services, context, |indices| LifecycleCommand::ChangePolicy(indices, change)).await
+    sorted.updated.retain(|uuid| {
+        request.include.is_empty()
+            || current(uuid).is_some_and(|(name, _)| request.include.contains(name))
+    });
+    let change = PolicyChange {
+        policy,
+        state: request.state,
+        user: user_of(context),
+    };
+    sorted
+        .commit(services, context, |indices| {
+            LifecycleCommand::ChangePolicy(indices, change)
+        })
+        .await
 }
 
 fn check_state(policy: &StoredPolicy, state: Option<&str>) -> Result<()> {
     match state {
         Some(state) if Policy::parse(&policy.definition)?.state(state).is_none() => {
-            Err(Error::illegal_argument(format!("Failed to find state={state} in policy={}", policy.id)))
+            Err(Error::illegal_argument(format!(
+                "Failed to find state={state} in policy={}",
+                policy.id
+            )))
         }
         _ => Ok(()),
     }
@@ -136,22 +189,45 @@ fn check_state(policy: &StoredPolicy, state: Option<&str>) -> Result<()> {
 /// # Errors
 /// No such index; no permission.
 #[tandem_common::boxed]
-pub async fn retry(services: &Services, context: &Context, names: &IndexNames, start: Option<&str>) -> Result<Updated> {
+pub async fn retry(
+    services: &Services,
+    context: &Context,
+    names: &IndexNames,
+    start: Option<&str>,
+) -> Result<Updated> {
     let state = services.cluster.state();
-    let Updated { updated: failed_before, failed } = Updated::of(services, context, names, |_, managed| match managed {
+    let Updated {
+        updated: failed_before,
+        failed,
+    } = Updated::of(services, context, names, |_, managed| match managed {
         None => Some("This index is not being managed."),
-        Some(managed) => (!managed.progress.has_failed()).then_some("This index is not in failed state."),
+        Some(managed) => {
+            (!managed.progress.has_failed()).then_some("This index is not in failed state.")
+        }
     })?;
-    let mut outcome = Updated { updated: Vec::new(), failed };
+    let mut outcome = Updated {
+        updated: Vec::new(),
+        failed,
+    };
     for uuid in failed_before {
-        let Some((index, managed)) = state.index_by_uuid(&uuid).zip(state.lifecycle.managed.get(&uuid)) else { continue };
+        let Some((index, managed)) = state
+            .index_by_uuid(&uuid)
+            .zip(state.lifecycle.managed.get(&uuid))
+        else {
+            continue;
+        };
         let retried = async {
             check_state(&managed.policy, start)?;
             let progress = restarted(&managed.progress, start, clock::wall_millis());
             submit(
                 services,
                 context,
-                LifecycleCommand::Advance { index: uuid.clone(), revision: managed.revision, progress, changes_policy: false },
+                LifecycleCommand::Advance {
+                    index: uuid.clone(),
+                    revision: managed.revision,
+                    progress,
+                    changes_policy: false,
+                },
             )
             .await
         };
@@ -168,8 +244,16 @@ fn restarted(progress: &Progress, start: Option<&str>, now: i64) -> Progress {
     if let Some(state) = start {
         return enter(progress, state, TEXT.into(), now);
     }
-    let again = |ActionProgress { name, position, .. }| ActionProgress { name, position, start_time: now, ..ActionProgress::default() };
-    Progress { action: progress.action.clone().map(again), ..with_status(progress, StepStatus::Starting, message(TEXT)) }
+    let again = |ActionProgress { name, position, .. }| ActionProgress {
+        name,
+        position,
+        start_time: now,
+        ..ActionProgress::default()
+    };
+    Progress {
+        action: progress.action.clone().map(again),
+        ..with_status(progress, StepStatus::Starting, message(TEXT))
+    }
 }
 
 /// An index in the explain API.
@@ -189,16 +273,42 @@ pub struct Explained {
 ///
 /// # Errors
 /// No permission.
-pub fn explain(services: &Services, context: &Context, names: &IndexNames) -> Result<Vec<Explained>> {
+pub fn explain(
+    services: &Services,
+    context: &Context,
+    names: &IndexNames,
+) -> Result<Vec<Explained>> {
     let names = access::cut(&services.access, context, &[MANAGE.0], names)?;
     let state = services.cluster.state();
     let templates = Templates::of(&state.lifecycle);
     let explain = |index: Arc<IndexMetadata>| {
         let managed = state.lifecycle.managed.get(&index.uuid).cloned();
-        let is_outdated = |copy: &StoredPolicy| state.lifecycle.policies.get(&copy.id).is_some_and(|stored| stored.seq_no != copy.seq_no);
-        let matching_policy =
-            if managed.is_none() { templates.matching(&state, &index).next().map(|(policy, _)| policy.id.clone()) } else { None };
-        Explained { is_outdated: managed.as_ref().is_some_and(|managed| is_outdated(&managed.policy)), index, managed, matching_policy }
+        let is_outdated = |copy: &StoredPolicy| {
+            state
+                .lifecycle
+                .policies
+                .get(&copy.id)
+                .is_some_and(|stored| stored.seq_no != copy.seq_no)
+        };
+        let matching_policy = if managed.is_none() {
+            templates
+                .matching(&state, &index)
+                .next()
+                .map(|(policy, _)| policy.id.clone())
+        } else {
+            None
+        };
+        Explained {
+            is_outdated: managed
+                .as_ref()
+                .is_some_and(|managed| is_outdated(&managed.policy)),
+            index,
+            managed,
+            matching_policy,
+        }
     };
-    Ok(resolve::indices(&state, &names, Purpose::Metadata)?.into_iter().map(explain).collect())
+    Ok(resolve::indices(&state, &names, Purpose::Metadata)?
+        .into_iter()
+        .map(explain)
+        .collect())
 }

@@ -1,4 +1,5 @@
-//! Decides what a managed index does next, and how an outcome changes its progress. Times are epoch milliseconds.
+//! Decides what a managed index does next, and how an outcome changes its progress. Times are epoch
+//! milliseconds.
 //!
 //! ```text
 //! attached ──► enter state ──► action 0 ──► … ──► action n ──► transitions ──► completed, if there are none
@@ -33,32 +34,72 @@ pub(super) enum Plan<'a> {
 }
 
 /// Decides the next step. `change` is the requested new policy, with the state to enter.
-pub(super) fn plan<'a>(policy: &'a Policy, change: Option<(&Policy, Option<&str>)>, progress: &Progress, now: i64) -> Plan<'a> {
-    let state = progress.state.as_ref().and_then(|(name, _)| policy.state(name));
+pub(super) fn plan<'a>(
+    policy: &'a Policy,
+    change: Option<(&Policy, Option<&str>)>,
+    progress: &Progress,
+    now: i64,
+) -> Plan<'a> {
+    let state = progress
+        .state
+        .as_ref()
+        .and_then(|(name, _)| policy.state(name));
     let position = next_position(progress);
-    let action = state.zip(position).and_then(|(state, position)| state.actions.get(position));
+    let action = state
+        .zip(position)
+        .and_then(|(state, position)| state.actions.get(position));
     if let Some((new, wanted)) = change {
         let same = state.and_then(|state| new.state(&state.name));
-        let names = |state: &State| state.actions.iter().map(|action| action.name).collect::<Vec<_>>();
+        let names = |state: &State| {
+            state
+                .actions
+                .iter()
+                .map(|action| action.name)
+                .collect::<Vec<_>>()
+        };
         if wanted.is_none() && same.is_some() && same.map(names) == state.map(names) {
-            return Plan::ChangePolicy(Progress { completed: false, ..progress.clone() });
+            return Plan::ChangePolicy(Progress {
+                completed: false,
+                ..progress.clone()
+            });
         }
-        // A failed action would block the change for ever, and a deletion would leave no index to change.
-        if action.is_none_or(|action| matches!(action.kind, ActionKind::Delete)) || progress.has_failed() {
-            let entered = wanted.and_then(|name| new.state(name)).or(same).map_or(&new.default_state, |state| &state.name);
-            return Plan::ChangePolicy(enter(progress, entered, "Attempting to change policy".into(), now));
+        // A failed action would block the change for ever, and a deletion would leave no index to
+        // change.
+        if action.is_none_or(|action| matches!(action.kind, ActionKind::Delete))
+            || progress.has_failed()
+        {
+            let entered = wanted
+                .and_then(|name| new.state(name))
+                .or(same)
+                .map_or(&new.default_state, |state| &state.name);
+            return Plan::ChangePolicy(enter(
+                progress,
+                entered,
+                "Attempting to change policy".into(),
+                now,
+            ));
         }
     }
     if progress.completed || progress.has_failed() {
         return Plan::Idle;
     }
     let Some(state) = state else {
-        return Plan::Record(enter(progress, &policy.default_state, "Successfully initialized policy".into(), now));
+        return Plan::Record(enter(
+            progress,
+            &policy.default_state,
+            "Successfully initialized policy".into(),
+            now,
+        ));
     };
     let current = progress.action.as_ref();
     match action {
-        None if state.transitions.is_empty() => Plan::Record(Progress { completed: true, ..progress.clone() }),
-        None if position.is_some() => Plan::Record(begin(progress, TRANSITION, TRANSITION_STEP, None, now)),
+        None if state.transitions.is_empty() => Plan::Record(Progress {
+            completed: true,
+            ..progress.clone()
+        }),
+        None if position.is_some() => {
+            Plan::Record(begin(progress, TRANSITION, TRANSITION_STEP, None, now))
+        }
         None => Plan::Transition(state),
         Some(action) => match current.filter(|current| current.position == position) {
             None => Plan::Record(begin(progress, action.name, action.step, position, now)),
@@ -67,11 +108,14 @@ pub(super) fn plan<'a>(policy: &'a Policy, change: Option<(&Policy, Option<&str>
     }
 }
 
-/// The position of the action that runs or comes next; `None` once the index waits for a transition.
+/// The position of the action that runs or comes next; `None` once the index waits for a
+/// transition.
 fn next_position(progress: &Progress) -> Option<usize> {
     match &progress.action {
         None => Some(0),
-        Some(action) => Some(action.position? + usize::from(status(progress) == Some(StepStatus::Completed))),
+        Some(action) => {
+            Some(action.position? + usize::from(status(progress) == Some(StepStatus::Completed)))
+        }
     }
 }
 
@@ -84,13 +128,33 @@ pub(super) fn since(then: i64, now: i64) -> Duration {
     Duration::from_millis(u64::try_from(now.saturating_sub(then)).unwrap_or(0))
 }
 
-fn continue_action<'a>(action: &'a Action, current: &ActionProgress, progress: &Progress, now: i64) -> Plan<'a> {
-    if action.timeout.is_some_and(|timeout| since(current.start_time, now) > timeout) {
+fn continue_action<'a>(
+    action: &'a Action,
+    current: &ActionProgress,
+    progress: &Progress,
+    now: i64,
+) -> Plan<'a> {
+    if action
+        .timeout
+        .is_some_and(|timeout| since(current.start_time, now) > timeout)
+    {
         let timed_out = with_status(progress, StepStatus::TimedOut, message("Action timed out"));
-        return Plan::Record(Progress { action: Some(ActionProgress { failed: true, ..current.clone() }), ..timed_out });
+        return Plan::Record(Progress {
+            action: Some(ActionProgress {
+                failed: true,
+                ..current.clone()
+            }),
+            ..timed_out
+        });
     }
-    match action.retry.delay_before(current.consumed_retries).saturating_sub(since(current.last_retry_time, now)) {
-        left if status(progress) == Some(StepStatus::Failed) && !left.is_zero() => Plan::BackOff(left),
+    match action
+        .retry
+        .delay_before(current.consumed_retries)
+        .saturating_sub(since(current.last_retry_time, now))
+    {
+        left if status(progress) == Some(StepStatus::Failed) && !left.is_zero() => {
+            Plan::BackOff(left)
+        }
         _ => Plan::Attempt(action),
     }
 }
@@ -111,26 +175,60 @@ pub(super) fn enter(progress: &Progress, state: &str, text: String, now: i64) ->
     }
 }
 
-fn begin(progress: &Progress, name: &str, step: &str, position: Option<usize>, now: i64) -> Progress {
-    let is_first_rollover = name == "rollover" && progress.rolled_over.is_none() && progress.age_origin().is_none();
+fn begin(
+    progress: &Progress,
+    name: &str,
+    step: &str,
+    position: Option<usize>,
+    now: i64,
+) -> Progress {
+    let is_first_rollover =
+        name == "rollover" && progress.rolled_over.is_none() && progress.age_origin().is_none();
     Progress {
-        action: Some(ActionProgress { name: name.to_owned(), position, start_time: now, ..ActionProgress::default() }),
-        step: Some(Step { name: step.to_owned(), start_time: now, step_status: StepStatus::Starting }),
-        rolled_over: if is_first_rollover { Some(false) } else { progress.rolled_over },
+        action: Some(ActionProgress {
+            name: name.to_owned(),
+            position,
+            start_time: now,
+            ..ActionProgress::default()
+        }),
+        step: Some(Step {
+            name: step.to_owned(),
+            start_time: now,
+            step_status: StepStatus::Starting,
+        }),
+        rolled_over: if is_first_rollover {
+            Some(false)
+        } else {
+            progress.rolled_over
+        },
         ..progress.clone()
     }
 }
 
 pub(super) fn with_status(progress: &Progress, step_status: StepStatus, info: Value) -> Progress {
-    Progress { step: progress.step.clone().map(|step| Step { step_status, ..step }), info, ..progress.clone() }
+    Progress {
+        step: progress.step.clone().map(|step| Step {
+            step_status,
+            ..step
+        }),
+        info,
+        ..progress.clone()
+    }
 }
 
 /// The progress after a failed attempt.
-pub(super) fn after_failure(progress: &Progress, action: &Action, info: Value, now: i64) -> Progress {
+pub(super) fn after_failure(
+    progress: &Progress,
+    action: &Action,
+    info: Value,
+    now: i64,
+) -> Progress {
     let mut failed = with_status(progress, StepStatus::Failed, info);
     if let Some(current) = &mut failed.action {
         current.failed = u64::from(current.consumed_retries) >= action.retry.count;
-        current.consumed_retries = current.consumed_retries.saturating_add((!current.failed).into());
+        current.consumed_retries = current
+            .consumed_retries
+            .saturating_add((!current.failed).into());
         (current.last_retry_time, current.snapshot_name) = (now, None);
     }
     failed
@@ -142,7 +240,8 @@ mod tests {
 
     fn policy(actions: Value) -> Policy {
         let states = json!([{"name": "hot", "actions": actions, "transitions": [{"state_name": "cold"}]}, {"name": "cold"}]);
-        Policy::parse(&json!({"description": "", "default_state": "hot", "states": states})).unwrap()
+        Policy::parse(&json!({"description": "", "default_state": "hot", "states": states}))
+            .unwrap()
     }
 
     /// Follows `Plan::Record` steps until the plan is of another kind.
@@ -160,10 +259,15 @@ mod tests {
         let policy = policy(json!([{"close": {}}, {"open": {}}]));
         let mut progress = Progress::default();
         for name in ["close", "open"] {
-            assert!(matches!(settle(&policy, &mut progress, 0), Plan::Attempt(action) if action.name == name));
+            assert!(
+                matches!(settle(&policy, &mut progress, 0), Plan::Attempt(action) if action.name == name)
+            );
             progress = with_status(&progress, StepStatus::Completed, Value::Null);
         }
-        assert!(matches!(settle(&policy, &mut progress, 0), Plan::Transition(_)));
+        assert!(matches!(
+            settle(&policy, &mut progress, 0),
+            Plan::Transition(_)
+        ));
         progress = enter(&progress, "cold", String::new(), 0);
         assert!(matches!(settle(&policy, &mut progress, 0), Plan::Idle) && progress.completed);
     }
@@ -174,10 +278,14 @@ mod tests {
         let mut progress = Progress::default();
         let mut now = 0;
         for minutes in [Some(1), Some(2), Some(4), None] {
-            let Plan::Attempt(action) = settle(&policy, &mut progress, now) else { panic!("no attempt at {now}") };
+            let Plan::Attempt(action) = settle(&policy, &mut progress, now) else {
+                panic!("no attempt at {now}")
+            };
             progress = after_failure(&progress, action, Value::Null, now);
             match (settle(&policy, &mut progress, now), minutes) {
-                (Plan::BackOff(wait), Some(minutes)) if wait.as_secs() == minutes * 60 => now += i64::try_from(wait.as_millis()).unwrap(),
+                (Plan::BackOff(wait), Some(minutes)) if wait.as_secs() == minutes * 60 => {
+                    now += i64::try_from(wait.as_millis()).unwrap()
+                }
                 (Plan::Idle, None) => assert!(progress.has_failed()),
                 other => panic!("{other:?}"),
             }
@@ -188,9 +296,15 @@ mod tests {
     fn an_action_times_out_while_it_waits() {
         let policy = policy(json!([{"timeout": "1s", "rollover": {"min_index_age": "7d"}}]));
         let mut progress = Progress::default();
-        assert!(matches!(settle(&policy, &mut progress, 0), Plan::Attempt(_)));
+        assert!(matches!(
+            settle(&policy, &mut progress, 0),
+            Plan::Attempt(_)
+        ));
         assert!(matches!(settle(&policy, &mut progress, 1_001), Plan::Idle));
-        assert_eq!((status(&progress), progress.has_failed()), (Some(StepStatus::TimedOut), true));
+        assert_eq!(
+            (status(&progress), progress.has_failed()),
+            (Some(StepStatus::TimedOut), true)
+        );
     }
 
     #[test]
@@ -200,10 +314,17 @@ mod tests {
         let alike = policy(json!([{"rollover": {"min_doc_count": 1}}]));
         let other = policy(json!([]));
         settle(&old, &mut progress, 0);
-        assert!(matches!(plan(&old, Some((&alike, None)), &progress, 1), Plan::ChangePolicy(kept) if kept == progress));
-        assert!(matches!(plan(&old, Some((&other, None)), &progress, 1), Plan::Attempt(_)));
+        assert!(
+            matches!(plan(&old, Some((&alike, None)), &progress, 1), Plan::ChangePolicy(kept) if kept == progress)
+        );
+        assert!(matches!(
+            plan(&old, Some((&other, None)), &progress, 1),
+            Plan::Attempt(_)
+        ));
         let done = with_status(&progress, StepStatus::Completed, Value::Null);
         let changed = plan(&old, Some((&other, Some("cold"))), &done, 1);
-        assert!(matches!(changed, Plan::ChangePolicy(next) if next.state == Some(("cold".into(), 1))));
+        assert!(
+            matches!(changed, Plan::ChangePolicy(next) if next.state == Some(("cold".into(), 1)))
+        );
     }
 }

@@ -14,20 +14,38 @@ use tandem_state::command::lifecycle::{Expected, LifecycleCommand};
 use tandem_state::lifecycle::StoredPolicy;
 use tandem_state::resolve;
 
-/// The maximum size of a policy. Each managed index keeps a copy of its policy in the cluster state.
+/// The maximum size of a policy. Each managed index keeps a copy of its policy in the cluster
+/// state.
 const POLICY_BYTES_MAX: usize = 64 << 10;
 
 /// Stores a policy; `sent` is the value of `policy` in the request.
 ///
 /// # Errors
-/// An invalid policy; an action outside the allow list; templates that overlap another policy's; a version conflict.
+/// An invalid policy; an action outside the allow list; templates that overlap another policy's; a
+/// version conflict.
 #[tandem_common::boxed]
-pub async fn put(services: &Services, context: &Context, id: &str, sent: &Value, expected: Expected) -> Result<Arc<StoredPolicy>> {
+pub async fn put(
+    services: &Services,
+    context: &Context,
+    id: &str,
+    sent: &Value,
+    expected: Expected,
+) -> Result<Arc<StoredPolicy>> {
     resolve::refuse_read_only(&services.cluster.state())?;
     let definition = check(services, id, sent)?;
-    let command = LifecycleCommand::PutPolicy { id: id.to_owned(), definition, user: user_of(context), expected };
+    let command = LifecycleCommand::PutPolicy {
+        id: id.to_owned(),
+        definition,
+        user: user_of(context),
+        expected,
+    };
     let after = submit(services, context, command).await?;
-    after.lifecycle.policies.get(id).cloned().ok_or_else(not_found)
+    after
+        .lifecycle
+        .policies
+        .get(id)
+        .cloned()
+        .ok_or_else(not_found)
 }
 
 /// Validates a policy, and returns it as it would be stored.
@@ -37,7 +55,9 @@ pub async fn put(services: &Services, context: &Context, id: &str, sent: &Value,
 pub fn check(services: &Services, id: &str, sent: &Value) -> Result<Value> {
     let state = services.cluster.state();
     if id.len() + sent.to_string().len() > POLICY_BYTES_MAX {
-        return Err(Error::illegal_argument(format!("a policy must not be larger than {POLICY_BYTES_MAX} bytes")));
+        return Err(Error::illegal_argument(format!(
+            "a policy must not be larger than {POLICY_BYTES_MAX} bytes"
+        )));
     }
     let policy = Policy::parse(sent)?;
     check_allowed(services, &policy)?;
@@ -51,13 +71,31 @@ pub fn check(services: &Services, id: &str, sent: &Value) -> Result<Value> {
 
 fn check_allowed(services: &Services, policy: &Policy) -> Result<()> {
     let settings = services.cluster_settings();
-    let Some(allowed) = ISM_ALLOW_LIST.explicit(&settings).or_else(|| OLD_ISM_ALLOW_LIST.explicit(&settings)) else { return Ok(()) };
-    let names = policy.states.iter().flat_map(|state| &state.actions).map(|action| action.name);
-    let refused: Vec<&str> = names.filter(|name| !allowed.iter().any(|allowed| allowed == name)).collect();
+    let Some(allowed) = ISM_ALLOW_LIST
+        .explicit(&settings)
+        .or_else(|| OLD_ISM_ALLOW_LIST.explicit(&settings))
+    else {
+        return Ok(());
+    };
+    let names = policy
+        .states
+        .iter()
+        .flat_map(|state| &state.actions)
+        .map(|action| action.name);
+    let refused: Vec<&str> = names
+        .filter(|name| !allowed.iter().any(|allowed| allowed == name))
+        .collect();
     if refused.is_empty() {
         return Ok(());
     }
-    Err(Error::named("status_exception", 403, format!("You have actions that are not allowed in your policy [{}]", refused.join(", "))))
+    Err(Error::named(
+        "status_exception",
+        403,
+        format!(
+            "You have actions that are not allowed in your policy [{}]",
+            refused.join(", ")
+        ),
+    ))
 }
 
 /// Returns a policy.
@@ -65,7 +103,14 @@ fn check_allowed(services: &Services, policy: &Policy) -> Result<()> {
 /// # Errors
 /// There is none with this id.
 pub fn get(services: &Services, id: &str) -> Result<Arc<StoredPolicy>> {
-    services.cluster.state().lifecycle.policies.get(id).cloned().ok_or_else(not_found)
+    services
+        .cluster
+        .state()
+        .lifecycle
+        .policies
+        .get(id)
+        .cloned()
+        .ok_or_else(not_found)
 }
 
 /// Deletes a policy, and returns it as it was. Its indices keep their copy.
@@ -76,8 +121,18 @@ pub fn get(services: &Services, id: &str) -> Result<Arc<StoredPolicy>> {
 pub async fn delete(services: &Services, context: &Context, id: &str) -> Result<Arc<StoredPolicy>> {
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
-    submit(services, context, LifecycleCommand::DeletePolicy(id.to_owned())).await?;
-    state.lifecycle.policies.get(id).cloned().ok_or_else(not_found)
+    submit(
+        services,
+        context,
+        LifecycleCommand::DeletePolicy(id.to_owned()),
+    )
+    .await?;
+    state
+        .lifecycle
+        .policies
+        .get(id)
+        .cloned()
+        .ok_or_else(not_found)
 }
 
 fn not_found() -> Error {

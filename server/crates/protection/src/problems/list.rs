@@ -12,11 +12,23 @@ pub(crate) struct ProblemList<'a> {
 
 impl<'a> ProblemList<'a> {
     pub(crate) fn new(cluster: &'a str) -> Self {
-        Self { cluster, found: Vec::new() }
+        Self {
+            cluster,
+            found: Vec::new(),
+        }
     }
 
-    pub(crate) fn add(&mut self, severity: Severity, kind: ProblemKind, message: &str, advice: &str) -> &mut Self {
-        let remedy = Remedy { advice: advice.to_owned(), commands: Vec::new() };
+    pub(crate) fn add(
+        &mut self,
+        severity: Severity,
+        kind: ProblemKind,
+        message: &str,
+        advice: &str,
+    ) -> &mut Self {
+        let remedy = Remedy {
+            advice: advice.to_owned(),
+            commands: Vec::new(),
+        };
         self.found.push(Problem {
             kind,
             severity,

@@ -1,4 +1,5 @@
-//! Says what is wrong with the replication and the failover of a group, each with its remedy. Causes come before their effects.
+//! Says what is wrong with the replication and the failover of a group, each with its remedy.
+//! Causes come before their effects.
 
 mod following;
 mod leadership;
@@ -23,17 +24,25 @@ use tandem_state::groups::Group;
 
 /// Returns the words of the command that makes a former leader follow.
 pub fn rejoin_command(group: &str) -> String {
-    if group == PAIR_GROUP { "dr rejoin".to_owned() } else { format!("replication rejoin --group {}", quoted(group)) }
+    if group == PAIR_GROUP {
+        "dr rejoin".to_owned()
+    } else {
+        format!("replication rejoin --group {}", quoted(group))
+    }
 }
 
-/// Returns what an operator calls the indices of a group. The owner of a pair has never made one, so it is not named.
+/// Returns what an operator calls the indices of a group. The owner of a pair has never made one,
+/// so it is not named.
 pub(crate) fn of_group(preposition: &str, group: &Group) -> String {
-    if group.name == PAIR_GROUP { String::new() } else { format!(" {preposition} the group {}", group.name) }
+    if group.name == PAIR_GROUP {
+        String::new()
+    } else {
+        format!(" {preposition} the group {}", group.name)
+    }
 }
 
 /// Ends the advice for a cluster that has been silent only briefly.
-pub(crate) const LATER_ADVICE: &str =
-    "If it stays away for five minutes, the status says how to go on without it. `tandem dr --help` has the commands.";
+pub(crate) const LATER_ADVICE: &str = "If it stays away for five minutes, the status says how to go on without it. `tandem dr --help` has the commands.";
 
 struct Finder<'a> {
     state: &'a ClusterState,
@@ -45,9 +54,22 @@ struct Finder<'a> {
     list: ProblemList<'a>,
 }
 
-pub(crate) fn find(state: &ClusterState, group: &Group, seen: &Observations<'_>, assessment: &Assessment) -> Vec<Problem> {
+pub(crate) fn find(
+    state: &ClusterState,
+    group: &Group,
+    seen: &Observations<'_>,
+    assessment: &Assessment,
+) -> Vec<Problem> {
     let ClusterLabels { here, peer } = &ClusterLabels::new(state, &group.peer);
-    let mut finder = Finder { state, group, seen, assessment, here, peer, list: ProblemList::new(here) };
+    let mut finder = Finder {
+        state,
+        group,
+        seen,
+        assessment,
+        here,
+        peer,
+        list: ProblemList::new(here),
+    };
     finder.leadership();
     if group.is_followed() {
         finder.following();
@@ -67,17 +89,36 @@ pub(crate) fn find(state: &ClusterState, group: &Group, seen: &Observations<'_>,
 
 impl Finder<'_> {
     fn cluster_blocks(&mut self) {
-        let Self { here, state, group, .. } = *self;
-        for setting in [&CLUSTER_READ_ONLY, &CLUSTER_READ_ONLY_ALLOW_DELETE].into_iter().filter(|setting| setting.get(state)) {
-            let effect = if group.is_followed() { "can neither replicate nor take over" } else { "refuses writes" };
-            let layer = if state.transient.get(setting.key).is_some() { "transient" } else { "persistent" };
+        let Self {
+            here, state, group, ..
+        } = *self;
+        for setting in [&CLUSTER_READ_ONLY, &CLUSTER_READ_ONLY_ALLOW_DELETE]
+            .into_iter()
+            .filter(|setting| setting.get(state))
+        {
+            let effect = if group.is_followed() {
+                "can neither replicate nor take over"
+            } else {
+                "refuses writes"
+            };
+            let layer = if state.transient.get(setting.key).is_some() {
+                "transient"
+            } else {
+                "persistent"
+            };
             self.list.add(
                 Critical,
                 ProblemKind::ReadOnly,
                 &format!("{here} {effect}, because {setting} is set"),
                 "Lift the block if it is no longer wanted.",
             );
-            self.list.command(here, &format!(r#"req PUT /_cluster/settings --body '{{"{layer}": {{"{setting}": null}}}}'"#), None);
+            self.list.command(
+                here,
+                &format!(
+                    r#"req PUT /_cluster/settings --body '{{"{layer}": {{"{setting}": null}}}}'"#
+                ),
+                None,
+            );
         }
     }
 }

@@ -22,7 +22,8 @@ use tantivy::query::{EnableScoring, Query as IndexQuery};
 /// The matches of blocks that have fewer than this are collected together.
 const SPARSE: usize = 32;
 
-/// Runs a search's aggregations on one shard. The partial results are `None` if the search has no aggregations.
+/// Runs a search's aggregations on one shard. The partial results are `None` if the search has no
+/// aggregations.
 ///
 /// # Errors
 /// An aggregation is invalid for the mapping, or exceeds the memory or bucket limit.
@@ -33,7 +34,9 @@ pub(crate) fn aggregate(
     limits: &Limits,
     deadline: &Deadline,
 ) -> Result<(Option<Vec<Partial>>, Held)> {
-    let Some(aggregations) = &source.aggregations else { return Ok((None, Held::default())) };
+    let Some(aggregations) = &source.aggregations else {
+        return Ok((None, Held::default()));
+    };
     let memory = Memory::new(limits.clone());
     let mut aggregating = Aggregating::new(aggregations, context.clone(), &memory)?;
     let (looks_at_all, looks_at_matches) = aggregating.global_and_scoped();
@@ -42,48 +45,95 @@ pub(crate) fn aggregate(
     let collected = deadline.attempt(|| {
         aggregating.plan.matches.set(context.shard.documents());
         if looks_at_all {
-            let of_alias = source.alias_filter.as_ref().unwrap_or(&Query::match_all()).build_on_shard(context)?;
+            let of_alias = source
+                .alias_filter
+                .as_ref()
+                .unwrap_or(&Query::match_all())
+                .build_on_shard(context)?;
             let everything = Filter::of(context.shard, &*without_nested(context, of_alias))?;
-            filtered(open_all(context, &everything, Order::Ascending), &mut aggregating, (true, Slice::WHOLE), deadline)?;
+            filtered(
+                open_all(context, &everything, Order::Ascending),
+                &mut aggregating,
+                (true, Slice::WHOLE),
+                deadline,
+            )?;
         }
         if looks_at_matches && with_scores {
             scored(context, query, source.min_score, &mut aggregating, deadline)?;
         } else if looks_at_matches {
             let filter = Filter::of(context.shard, query)?.cacheable();
-            let segments = open_all(context, &filter, Order::Ascending).collect::<Result<Vec<_>>>()?;
-            let matches = segments.iter().map(|(leaf, matches)| u64::from(matches.most().min(leaf.segment.max_doc()))).sum();
-            // The results of aggregations without sub-aggregations are mostly cached for a segment that matches as a whole.
-            let are_cached = aggregations.tree.entries.iter().all(|entry| entry.subs.is_empty())
-                && segments.iter().any(|(leaf, matches)| matches.least() == leaf.segment.max_doc());
+            let segments =
+                open_all(context, &filter, Order::Ascending).collect::<Result<Vec<_>>>()?;
+            let matches = segments
+                .iter()
+                .map(|(leaf, matches)| u64::from(matches.most().min(leaf.segment.max_doc())))
+                .sum();
+            // The results of aggregations without sub-aggregations are mostly cached for a segment
+            // that matches as a whole.
+            let are_cached = aggregations
+                .tree
+                .entries
+                .iter()
+                .all(|entry| entry.subs.is_empty())
+                && segments
+                    .iter()
+                    .any(|(leaf, matches)| matches.least() == leaf.segment.max_doc());
             let slices = Slice::count_for(matches, context.shard.thresholds);
             let partitions = Partition::count_for(matches, context.shard.thresholds);
             let division = if slices == 1 || source.profile || !filter.is_known() {
                 None
             } else if !are_cached && aggregating.is_sliceable() {
                 Some((Division::Slices, slices))
-            } else if partitions > 1 && !aggregations.has_scripts() && aggregating.is_partitionable() {
+            } else if partitions > 1
+                && !aggregations.has_scripts()
+                && aggregating.is_partitionable()
+            {
                 Some((Division::Partitions, partitions))
             } else {
                 None
             };
             if let Some((division, count)) = division {
-                divided = Some(in_parts((context, source, aggregations), &filter, (division, count, matches), &memory, deadline)?);
+                divided = Some(in_parts(
+                    (context, source, aggregations),
+                    &filter,
+                    (division, count, matches),
+                    &memory,
+                    deadline,
+                )?);
             } else {
                 aggregating.plan.matches.set(matches);
-                filtered(segments.into_iter().map(Ok), &mut aggregating, (false, Slice::WHOLE), deadline)?;
+                filtered(
+                    segments.into_iter().map(Ok),
+                    &mut aggregating,
+                    (false, Slice::WHOLE),
+                    deadline,
+                )?;
             }
         }
         Ok(())
     })?;
     let found = divided.map_or_else(|| finish(aggregating, collected, deadline), Ok)?;
-    Ok((Some(found.unwrap_or_else(|| aggregations.nothing())), Held::new(memory)))
+    Ok((
+        Some(found.unwrap_or_else(|| aggregations.nothing())),
+        Held::new(memory),
+    ))
 }
 
-/// Returns `None` if the timeout has left no consistent result. `collected` is `None` if it has stopped the collection midway.
-fn finish(aggregating: Aggregating<'_>, collected: Option<()>, deadline: &Deadline) -> Result<Option<Vec<Partial>>> {
-    // Collectors that were stopped within a batch have counted documents that their sub-aggregations have not seen.
+/// Returns `None` if the timeout has left no consistent result. `collected` is `None` if it has
+/// stopped the collection midway.
+fn finish(
+    aggregating: Aggregating<'_>,
+    collected: Option<()>,
+    deadline: &Deadline,
+) -> Result<Option<Vec<Partial>>> {
+    // Collectors that were stopped within a batch have counted documents that their
+    // sub-aggregations have not seen.
     let is_torn = collected.is_none() && aggregating.is_within_batch;
-    if is_torn { Ok(None) } else { deadline.attempt(|| aggregating.finish()) }
+    if is_torn {
+        Ok(None)
+    } else {
+        deadline.attempt(|| aggregating.finish())
+    }
 }
 
 /// How threads share the work on a shard.
@@ -103,9 +153,20 @@ fn in_parts(
     memory: &Arc<Memory>,
     deadline: &Deadline,
 ) -> Result<Option<Vec<Partial>>> {
-    let QueryContext { shard, settings, now_millis, search, failure, .. } = context;
+    let QueryContext {
+        shard,
+        settings,
+        now_millis,
+        search,
+        failure,
+        ..
+    } = context;
     let results = side_by_side(0..count, &|number| {
-        let context = QueryContext { search: *search, failure: failure.clone(), ..QueryContext::of(shard, settings, *now_millis, source) };
+        let context = QueryContext {
+            search: *search,
+            failure: failure.clone(),
+            ..QueryContext::of(shard, settings, *now_millis, source)
+        };
         let mut aggregating = Aggregating::new(aggregations, context.clone(), memory)?;
         aggregating.plan.matches.set(matches);
         let slice = match division {
@@ -119,7 +180,8 @@ fn in_parts(
             }
         };
         let segments = open_all(&context, filter, Order::Sliced);
-        let collected = deadline.attempt(|| filtered(segments, &mut aggregating, (false, slice), deadline))?;
+        let collected =
+            deadline.attempt(|| filtered(segments, &mut aggregating, (false, slice), deadline))?;
         finish(aggregating, collected, deadline)
     })?;
     deadline.attempt(|| {
@@ -132,23 +194,35 @@ fn in_parts(
 /// A segment with the matches of a filter.
 type Opened<'s> = (SegmentContext<'s>, filter::Matches<'s>);
 
-fn open_all<'s>(context: &QueryContext<'s>, filter: &Filter, order: Order) -> impl Iterator<Item = Result<Opened<'s>>> {
+fn open_all<'s>(
+    context: &QueryContext<'s>,
+    filter: &Filter,
+    order: Order,
+) -> impl Iterator<Item = Result<Opened<'s>>> {
     SegmentContext::all(context.shard).map(move |leaf| Ok((leaf, filter.open(leaf, order)?)))
 }
 
-/// Feeds a filter's matches in a slice to the aggregations: to the `global` ones if `all` is set, otherwise to the rest.
+/// Feeds a filter's matches in a slice to the aggregations: to the `global` ones if `all` is set,
+/// otherwise to the rest.
 fn filtered<'s>(
     segments: impl Iterator<Item = Result<Opened<'s>>>,
     aggregating: &mut Aggregating<'_>,
     (all, slice): (bool, Slice),
     deadline: &Deadline,
 ) -> Result<()> {
-    let mut pending = Pending { aggregating, all, run: 0..0, list: Vec::with_capacity(BLOCK) };
+    let mut pending = Pending {
+        aggregating,
+        all,
+        run: 0..0,
+        list: Vec::with_capacity(BLOCK),
+    };
     for segment in segments.take_while(|_| !deadline.ends()) {
         let (leaf, mut matches) = segment?;
         pending.aggregating.open(leaf, all)?;
         let documents = leaf.segment.max_doc();
-        let docs_of = |blocks: Range<usize>| (blocks.start * BLOCK) as DocId..documents.min((blocks.end * BLOCK) as DocId);
+        let docs_of = |blocks: Range<usize>| {
+            (blocks.start * BLOCK) as DocId..documents.min((blocks.end * BLOCK) as DocId)
+        };
         let mut block = 0;
         for stripe in slice.stripes(leaf) {
             if matches.least() == documents {
@@ -191,16 +265,27 @@ impl Pending<'_, '_> {
         if count == docs.len() {
             return self.add_run(docs);
         }
-        if count >= SPARSE || (count > 0 && (!self.run.is_empty() || self.list.len() + count > BLOCK)) {
+        if count >= SPARSE
+            || (count > 0 && (!self.run.is_empty() || self.list.len() + count > BLOCK))
+        {
             self.flush()?;
         }
         set_bits(bits).for_each(|at| self.list.push(docs.start.wrapping_add(at as DocId)));
-        if count >= SPARSE { self.flush() } else { Ok(()) }
+        if count >= SPARSE {
+            self.flush()
+        } else {
+            Ok(())
+        }
     }
 
     fn flush(&mut self) -> Result<()> {
-        let docs = if self.list.is_empty() { Docs::Run(std::mem::take(&mut self.run)) } else { Docs::List(&self.list) };
-        self.aggregating.collect(&Matches { docs, scores: &[] }, self.all)?;
+        let docs = if self.list.is_empty() {
+            Docs::Run(std::mem::take(&mut self.run))
+        } else {
+            Docs::List(&self.list)
+        };
+        self.aggregating
+            .collect(&Matches { docs, scores: &[] }, self.all)?;
         self.list.clear();
         Ok(())
     }
@@ -214,7 +299,11 @@ fn scored(
     aggregating: &mut Aggregating<'_>,
     deadline: &Deadline,
 ) -> Result<()> {
-    let weight = query.weight(EnableScoring::enabled_from_searcher(&context.shard.searcher)).map_err(index_error)?;
+    let weight = query
+        .weight(EnableScoring::enabled_from_searcher(
+            &context.shard.searcher,
+        ))
+        .map_err(index_error)?;
     let mut good = Vec::new();
     let mut scores = Vec::new();
     for leaf in SegmentContext::all(context.shard) {
@@ -227,15 +316,29 @@ fn scored(
                 (Some(least), Docs::List(docs)) => {
                     good.clear();
                     scores.clear();
-                    for (doc, score) in docs.iter().zip(matches.scores).filter(|(_, score)| **score >= least) {
+                    for (doc, score) in docs
+                        .iter()
+                        .zip(matches.scores)
+                        .filter(|(_, score)| **score >= least)
+                    {
                         good.push(*doc);
                         scores.push(*score);
                     }
-                    aggregating.collect(&Matches { docs: Docs::List(&good), scores: &scores }, false)?;
+                    aggregating.collect(
+                        &Matches {
+                            docs: Docs::List(&good),
+                            scores: &scores,
+                        },
+                        false,
+                    )?;
                 }
                 _ => aggregating.collect(matches, false)?,
             }
-            Ok(if deadline.ends() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+            Ok(if deadline.ends() {
+                ControlFlow::Break(())
+            } else {
+                ControlFlow::Continue(())
+            })
         })?;
     }
     Ok(())

@@ -1,4 +1,5 @@
-//! Final aggregation results: the response content, and the numbers that pipeline aggregations read.
+//! Final aggregation results: the response content, and the numbers that pipeline aggregations
+//! read.
 
 use super::format::Format;
 use super::partial::Key;
@@ -74,7 +75,8 @@ pub(super) struct DateKeys {
 
 impl PartialEq for DateKeys {
     fn eq(&self, other: &Self) -> bool {
-        (self.rounding.next(0), self.step, &self.format) == (other.rounding.next(0), other.step, &other.format)
+        (self.rounding.next(0), self.step, &self.format)
+            == (other.rounding.next(0), other.step, &other.format)
     }
 }
 
@@ -83,9 +85,22 @@ impl DateKeys {
     pub(super) fn row_after(&self, start: i64) -> Row {
         let next = (0..self.step).fold(start, |start, _| self.rounding.next(start));
         let name = self.format.printer().text(&Key::Long(next));
-        let fields = [("key_as_string", name.as_str().into()), ("key", next.into()), ("doc_count", 0.into())];
-        let fields = fields.into_iter().map(|(key, value)| (key.to_owned(), value)).collect();
-        Row { name, key: Key::Long(next), doc_count: 0, fields, subs: Vec::new() }
+        let fields = [
+            ("key_as_string", name.as_str().into()),
+            ("key", next.into()),
+            ("doc_count", 0.into()),
+        ];
+        let fields = fields
+            .into_iter()
+            .map(|(key, value)| (key.to_owned(), value))
+            .collect();
+        Row {
+            name,
+            key: Key::Long(next),
+            doc_count: 0,
+            fields,
+            subs: Vec::new(),
+        }
     }
 }
 
@@ -105,18 +120,28 @@ impl Metric {
     /// Creates a single-value result. `None` is rendered as `null`.
     pub(super) fn single(typed: &'static str, value: Option<f64>, text: Option<String>) -> Metric {
         let mut fields = Map::new();
-        fields.insert("value".to_owned(), value.map_or(Value::Null, super::format::number));
+        fields.insert(
+            "value".to_owned(),
+            value.map_or(Value::Null, super::format::number),
+        );
         if value.is_some()
             && let Some(text) = text
         {
             fields.insert("value_as_string".to_owned(), text.into());
         }
-        Metric { typed, fields, numbers: vec![("value".into(), value.unwrap_or(f64::NAN))] }
+        Metric {
+            typed,
+            fields,
+            numbers: vec![("value".into(), value.unwrap_or(f64::NAN))],
+        }
     }
 
     /// Returns the named value.
     pub(super) fn number(&self, name: &str) -> Option<f64> {
-        self.numbers.iter().find(|(known, _)| known == name).map(|(_, value)| *value)
+        self.numbers
+            .iter()
+            .find(|(known, _)| known == name)
+            .map(|(_, value)| *value)
     }
 }
 
@@ -134,34 +159,63 @@ pub(super) enum Found {
 /// Resolves a path such as `inner>price.avg` in the results of one bucket.
 pub(super) fn number_at(answers: &[AggregationResult], path: &str) -> Found {
     budget::spend(1 + answers.len() / 16);
-    let (first, rest) = path.split_once('>').map_or((path, None), |(first, rest)| (first, Some(rest)));
+    let (first, rest) = path
+        .split_once('>')
+        .map_or((path, None), |(first, rest)| (first, Some(rest)));
     let exact = answers.iter().find(|answer| answer.name == first);
-    let (answer, property) = match (exact, first.strip_suffix(']').and_then(|inner| inner.split_once('['))) {
+    let (answer, property) = match (
+        exact,
+        first
+            .strip_suffix(']')
+            .and_then(|inner| inner.split_once('[')),
+    ) {
         (Some(answer), _) => (Some(answer), ""),
-        (None, Some((name, key))) => (answers.iter().find(|answer| answer.name == name), key.trim_matches(['\'', '"'])),
+        (None, Some((name, key))) => (
+            answers.iter().find(|answer| answer.name == name),
+            key.trim_matches(['\'', '"']),
+        ),
         // Aggregation names may contain dots. The longest existing name wins.
         (None, None) => {
-            let dots = first.match_indices('.').rev().map(|(at, _)| (&first[..at], &first[at + 1..]));
-            let mut named = dots.filter_map(|(name, property)| Some((answers.iter().find(|answer| answer.name == name)?, property)));
-            named.next().map_or((None, ""), |(answer, property)| (Some(answer), property))
+            let dots = first
+                .match_indices('.')
+                .rev()
+                .map(|(at, _)| (&first[..at], &first[at + 1..]));
+            let mut named = dots.filter_map(|(name, property)| {
+                Some((answers.iter().find(|answer| answer.name == name)?, property))
+            });
+            named
+                .next()
+                .map_or((None, ""), |(answer, property)| (Some(answer), property))
         }
     };
-    let Some(answer) = answer else { return Found::Nothing };
+    let Some(answer) = answer else {
+        return Found::Nothing;
+    };
     match (&answer.body, rest) {
-        (Body::Metric(metric), None) => match metric.number(if property.is_empty() { "value" } else { property }) {
+        (Body::Metric(metric), None) => match metric.number(if property.is_empty() {
+            "value"
+        } else {
+            property
+        }) {
             Some(number) => Found::Number(number),
             None => Found::Several(answer.name.clone()),
         },
         (Body::Single(single), None | Some("_count")) => Found::Number(single.doc_count as f64),
         (Body::Single(single), Some(rest)) => number_at(&single.subs, rest),
-        (Body::Buckets(buckets), None) if property == "_bucket_count" => Found::Number(buckets.rows.len() as f64),
+        (Body::Buckets(buckets), None) if property == "_bucket_count" => {
+            Found::Number(buckets.rows.len() as f64)
+        }
         (Body::Buckets(buckets), Some("_bucket_count")) => Found::Number(buckets.rows.len() as f64),
         // The path selects one bucket by name.
-        (Body::Buckets(buckets), rest) if !property.is_empty() => match buckets.rows.iter().find(|row| row.name == property) {
-            Some(row) => row.number(rest.unwrap_or("_count")),
-            None => Found::Number(f64::NAN),
-        },
-        (Body::Metric(_) | Body::Hits(_) | Body::Buckets(_), _) => Found::Several(answer.name.clone()),
+        (Body::Buckets(buckets), rest) if !property.is_empty() => {
+            match buckets.rows.iter().find(|row| row.name == property) {
+                Some(row) => row.number(rest.unwrap_or("_count")),
+                None => Found::Number(f64::NAN),
+            }
+        }
+        (Body::Metric(_) | Body::Hits(_) | Body::Buckets(_), _) => {
+            Found::Several(answer.name.clone())
+        }
     }
 }
 

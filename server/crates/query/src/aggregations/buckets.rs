@@ -1,4 +1,5 @@
-//! Bucket ordinals: dense numbers that identify an (owning bucket, key) pair. Doc counts and sub-aggregation state are indexed by them.
+//! Bucket ordinals: dense numbers that identify an (owning bucket, key) pair. Doc counts and
+//! sub-aggregation state are indexed by them.
 
 use super::collector::{Batch, Chosen, CollectorContext, Owning};
 use super::hash_index::HashIndex;
@@ -11,12 +12,14 @@ use std::sync::Arc;
 use tandem_common::{Error, Result, budget};
 use tantivy::DocId;
 
-/// Keys are looked up in arrays instead of a hash table as long as these have at most `SLOTS_MAX` slots together. The arrays begin with
-/// `SLOTS_FREE`, and may grow by `SLOTS_PER_MISS` with each key that they lack, so that sparse keys cost no more than hashing them.
+/// Keys are looked up in arrays instead of a hash table as long as these have at most `SLOTS_MAX`
+/// slots together. The arrays begin with `SLOTS_FREE`, and may grow by `SLOTS_PER_MISS` with each
+/// key that they lack, so that sparse keys cost no more than hashing them.
 const SLOTS_MAX: usize = 4 << 20;
 const SLOTS_FREE: usize = 2_048;
 const SLOTS_PER_MISS: usize = 16;
-/// Estimated memory per bucket: its key, its count, and its entry in a hash table that has just grown.
+/// Estimated memory per bucket: its key, its count, and its entry in a hash table that has just
+/// grown.
 const BUCKET_BYTES: usize = 32 + HashIndex::KEY_BYTES;
 /// The work of adding a bucket, in ticks of the budget.
 const BUCKET_TICKS: usize = 4;
@@ -51,12 +54,19 @@ pub(super) struct BucketTable {
 }
 
 impl BucketTable {
-    /// Creates a table for an aggregation that returns every bucket with `min_doc_count` documents. If no bucket can be pruned later,
-    /// `search.max_buckets` is enforced during collection.
+    /// Creates a table for an aggregation that returns every bucket with `min_doc_count` documents.
+    /// If no bucket can be pruned later, `search.max_buckets` is enforced during collection.
     pub(super) fn limited(building: &CollectorContext<'_>, min_doc_count: u64) -> Self {
         let all_shown = !building.is_cut && min_doc_count <= 1;
-        let limit = if all_shown { building.memory.buckets_max() } else { usize::MAX };
-        BucketTable { limit, ..Self::new(&building.memory) }
+        let limit = if all_shown {
+            building.memory.buckets_max()
+        } else {
+            usize::MAX
+        };
+        BucketTable {
+            limit,
+            ..Self::new(&building.memory)
+        }
     }
 
     pub(super) fn new(memory: &Arc<Memory>) -> Self {
@@ -96,7 +106,8 @@ impl BucketTable {
     /// The memory limit or the bucket limit is exceeded.
     #[inline]
     pub(super) fn ordinal(&mut self, owning: u32, key: u64) -> Result<u32> {
-        self.in_arrays(owning, key).map_or_else(|| self.ordinal_of_missed(owning, key), Ok)
+        self.in_arrays(owning, key)
+            .map_or_else(|| self.ordinal_of_missed(owning, key), Ok)
     }
 
     fn ordinal_of_missed(&mut self, owning: u32, key: u64) -> Result<u32> {
@@ -109,7 +120,13 @@ impl BucketTable {
     /// Whether a bucket exists.
     #[inline]
     pub(super) fn has(&self, owning: u32, key: u64) -> bool {
-        self.in_arrays(owning, key).is_some() || self.hashed.find(self.hash(owning, key), |known| self.keys[known as usize] == key).is_ok()
+        self.in_arrays(owning, key).is_some()
+            || self
+                .hashed
+                .find(self.hash(owning, key), |known| {
+                    self.keys[known as usize] == key
+                })
+                .is_ok()
     }
 
     #[inline]
@@ -117,7 +134,8 @@ impl BucketTable {
         in_slots(self.slots_of(owning), key.wrapping_sub(self.base))
     }
 
-    /// The factor is odd, so a key has another hash under each owning bucket. Equal hashes and keys therefore prove equal owning buckets.
+    /// The factor is odd, so a key has another hash under each owning bucket. Equal hashes and keys
+    /// therefore prove equal owning buckets.
     #[inline]
     fn hash(&self, owning: u32, key: u64) -> u32 {
         (self.hashed.hash(key) as u32).wrapping_add(owning.wrapping_mul(0x9e37_79b9))
@@ -132,8 +150,14 @@ impl BucketTable {
     #[inline(always)]
     fn find_or_add(&mut self, owning: u32, key: u64, hash: u32) -> Result<u32> {
         self.misses += 1;
-        let found = self.hashed.find(hash, |known| self.keys[known as usize] == key);
-        let ordinal = if let Ok(known) = found { known } else { self.add(owning, key) };
+        let found = self
+            .hashed
+            .find(hash, |known| self.keys[known as usize] == key);
+        let ordinal = if let Ok(known) = found {
+            known
+        } else {
+            self.add(owning, key)
+        };
         if let Some(slot) = self.slot(owning, key.wrapping_sub(self.base))? {
             *slot = ordinal + 1;
         } else if let Err(vacancy) = found {
@@ -158,7 +182,8 @@ impl BucketTable {
                 return Ok(None);
             }
             self.memory.take((new_length - length) * size_of::<u32>())?;
-            self.direct.resize_with(self.direct.len().max(owning + 1), Vec::new);
+            self.direct
+                .resize_with(self.direct.len().max(owning + 1), Vec::new);
             self.direct[owning].resize(new_length, 0);
             self.slots = slots;
         }
@@ -169,29 +194,51 @@ impl BucketTable {
     ///
     /// # Errors
     /// As [`BucketTable::ordinal`].
-    pub(super) fn find_all(&mut self, owning: Owning<'_>, keys: &[u64], ordinals: &mut Vec<u32>) -> Result<()> {
+    pub(super) fn find_all(
+        &mut self,
+        owning: Owning<'_>,
+        keys: &[u64],
+        ordinals: &mut Vec<u32>,
+    ) -> Result<()> {
         // The first pass only reads the arrays, and marks what they lack.
-        let find = |slots: &[u32], key: &u64| in_slots(slots, key.wrapping_sub(self.base)).unwrap_or(MISSED);
+        let find = |slots: &[u32], key: &u64| {
+            in_slots(slots, key.wrapping_sub(self.base)).unwrap_or(MISSED)
+        };
         ordinals.clear();
         match owning {
             Owning::One(owning) => {
                 let slots = self.slots_of(owning);
                 ordinals.extend(keys.iter().map(|key| find(slots, key)));
             }
-            Owning::Each(owning) => ordinals.extend(keys.iter().zip(owning).map(|(key, owning)| find(self.slots_of(*owning), key))),
+            Owning::Each(owning) => ordinals.extend(
+                keys.iter()
+                    .zip(owning)
+                    .map(|(key, owning)| find(self.slots_of(*owning), key)),
+            ),
         }
-        if ordinals.iter().fold(false, |any, ordinal| any | (*ordinal == MISSED)) {
+        if ordinals
+            .iter()
+            .fold(false, |any, ordinal| any | (*ordinal == MISSED))
+        {
             self.find_missed(owning, keys, ordinals)?;
         }
         Ok(())
     }
 
-    /// Replaces the marks in `ordinals`. The hash slots of a block are prefetched together, so that the waits for memory overlap.
-    fn find_missed(&mut self, owning: Owning<'_>, keys: &[u64], ordinals: &mut [u32]) -> Result<()> {
+    /// Replaces the marks in `ordinals`. The hash slots of a block are prefetched together, so that
+    /// the waits for memory overlap.
+    fn find_missed(
+        &mut self,
+        owning: Owning<'_>,
+        keys: &[u64],
+        ordinals: &mut [u32],
+    ) -> Result<()> {
         let mut missed = std::mem::take(&mut self.missed);
         for first in (0..ordinals.len()).step_by(BLOCK) {
             missed.clear();
-            for at in (first..ordinals.len().min(first + BLOCK)).filter(|at| ordinals[*at] == MISSED) {
+            for at in
+                (first..ordinals.len().min(first + BLOCK)).filter(|at| ordinals[*at] == MISSED)
+            {
                 let hash = self.hash(owning.of(at), keys[at]);
                 self.hashed.prefetch(hash);
                 missed.push((at, hash));
@@ -212,7 +259,8 @@ impl BucketTable {
         Ok(())
     }
 
-    /// Counts the document at index `at` of a batch in the bucket of `key`, and returns that bucket's ordinal.
+    /// Counts the document at index `at` of a batch in the bucket of `key`, and returns that
+    /// bucket's ordinal.
     ///
     /// # Errors
     /// As [`BucketTable::ordinal`].
@@ -223,23 +271,42 @@ impl BucketTable {
         Ok(ordinal)
     }
 
-    /// Counts the documents of a batch in the buckets of their keys, and passes them on. A document counts as often as it has a key.
+    /// Counts the documents of a batch in the buckets of their keys, and passes them on. A document
+    /// counts as often as it has a key.
     ///
     /// # Errors
     /// As [`BucketTable::ordinal`], or a sub-aggregation fails.
-    pub(super) fn collect_all(&mut self, batch: &Batch<'_>, keys: &Read<u64>, subs: &mut Subs<'_>) -> Result<()> {
+    pub(super) fn collect_all(
+        &mut self,
+        batch: &Batch<'_>,
+        keys: &Read<u64>,
+        subs: &mut Subs<'_>,
+    ) -> Result<()> {
         let mut found = std::mem::take(&mut self.found);
         let mut chosen = std::mem::take(&mut self.chosen);
-        let needs_only_counts = subs.is_empty() && batch.weights.is_empty() && matches!(batch.owning, Owning::One(_));
-        let batch = if needs_only_counts || keys.has_one_each(batch.docs.len()) { *batch } else { chosen.select(batch, &keys.at) };
+        let needs_only_counts =
+            subs.is_empty() && batch.weights.is_empty() && matches!(batch.owning, Owning::One(_));
+        let batch = if needs_only_counts || keys.has_one_each(batch.docs.len()) {
+            *batch
+        } else {
+            chosen.select(batch, &keys.at)
+        };
         self.find_all(batch.owning, &keys.values, &mut found)?;
         let counts = self.counts.as_mut_slice();
         if batch.weights.is_empty() {
-            found.iter().for_each(|ordinal| counts[*ordinal as usize] = counts[*ordinal as usize].wrapping_add(1));
+            found.iter().for_each(|ordinal| {
+                counts[*ordinal as usize] = counts[*ordinal as usize].wrapping_add(1)
+            });
         } else {
-            found.iter().zip(batch.weights).for_each(|(ordinal, weight)| counts[*ordinal as usize] += u64::from(*weight));
+            found
+                .iter()
+                .zip(batch.weights)
+                .for_each(|(ordinal, weight)| counts[*ordinal as usize] += u64::from(*weight));
         }
-        subs.collect(&Batch { owning: Owning::Each(&found), ..batch })?;
+        subs.collect(&Batch {
+            owning: Owning::Each(&found),
+            ..batch
+        })?;
         (self.found, self.chosen) = (found, chosen);
         Ok(())
     }
@@ -248,7 +315,12 @@ impl BucketTable {
     ///
     /// # Errors
     /// As [`BucketTable::collect_all`].
-    pub(super) fn collect_together(&mut self, batch: &Batch<'_>, key: u64, subs: &mut Subs<'_>) -> Result<()> {
+    pub(super) fn collect_together(
+        &mut self,
+        batch: &Batch<'_>,
+        key: u64,
+        subs: &mut Subs<'_>,
+    ) -> Result<()> {
         let Owning::One(owning) = batch.owning else {
             let mut keys = Read::default();
             keys.all(batch.docs.len(), key);
@@ -256,14 +328,22 @@ impl BucketTable {
         };
         let ordinal = self.ordinal(owning, key)?;
         self.count(ordinal, batch.doc_count());
-        subs.collect(&Batch { owning: Owning::One(ordinal), ..*batch })
+        subs.collect(&Batch {
+            owning: Owning::One(ordinal),
+            ..*batch
+        })
     }
 
     /// Counts consecutive documents in the bucket of one key, and passes them on.
     ///
     /// # Errors
     /// As [`BucketTable::collect_all`].
-    pub(super) fn collect_run(&mut self, docs: Range<DocId>, (owning, key): (u32, u64), subs: &mut Subs<'_>) -> Result<()> {
+    pub(super) fn collect_run(
+        &mut self,
+        docs: Range<DocId>,
+        (owning, key): (u32, u64),
+        subs: &mut Subs<'_>,
+    ) -> Result<()> {
         let ordinal = self.ordinal(owning, key)?;
         self.count(ordinal, docs.len() as u64);
         subs.collect_run(docs, ordinal)
@@ -277,7 +357,14 @@ impl BucketTable {
         }
         budget::spend(added * BUCKET_TICKS);
         self.memory.take(added * BUCKET_BYTES)?;
-        if self.len() > self.limit { Err(Error::TooManyBuckets { limit: self.limit, buckets: self.limit + 1 }) } else { Ok(()) }
+        if self.len() > self.limit {
+            Err(Error::TooManyBuckets {
+                limit: self.limit,
+                buckets: self.limit + 1,
+            })
+        } else {
+            Ok(())
+        }
     }
 
     #[inline]
@@ -299,7 +386,8 @@ impl BucketTable {
     /// # Errors
     /// The memory limit is exceeded.
     pub(super) fn count_key(&mut self, owning: u32, key: u64, documents: u64) -> Result<u32> {
-        self.ordinal(owning, key).inspect(|ordinal| self.count(*ordinal, documents))
+        self.ordinal(owning, key)
+            .inspect(|ordinal| self.count(*ordinal, documents))
     }
 
     /// Adds to a bucket's doc count.
@@ -321,11 +409,21 @@ impl BucketTable {
 
     /// Returns the buckets under `owning`, in creation order unless they were pruned.
     pub(super) fn buckets(&self, owning: u32) -> impl Iterator<Item = Counted> {
-        let owned = self.owned.get(owning as usize).map_or(&[][..], Vec::as_slice);
-        owned.iter().map(move |ordinal| (self.keys[*ordinal as usize], *ordinal, self.counts[*ordinal as usize]))
+        let owned = self
+            .owned
+            .get(owning as usize)
+            .map_or(&[][..], Vec::as_slice);
+        owned.iter().map(move |ordinal| {
+            (
+                self.keys[*ordinal as usize],
+                *ordinal,
+                self.counts[*ordinal as usize],
+            )
+        })
     }
 
-    /// Leaves one of the [`BucketTable::owners`] only the buckets `kept`. `others` is the doc count of those that it loses.
+    /// Leaves one of the [`BucketTable::owners`] only the buckets `kept`. `others` is the doc count
+    /// of those that it loses.
     pub(super) fn prune(&mut self, owning: u32, kept: Vec<u32>, others: u64) {
         self.owned[owning as usize] = kept;
         self.pruned.add(owning, others);
@@ -368,7 +466,10 @@ impl Counts {
     pub(super) fn add_batch(&mut self, batch: &Batch<'_>) {
         match batch.owning {
             Owning::One(owning) => self.add(owning, batch.doc_count()),
-            Owning::Each(owning) => owning.iter().enumerate().for_each(|(at, owning)| self.add(*owning, batch.weight(at))),
+            Owning::Each(owning) => owning
+                .iter()
+                .enumerate()
+                .for_each(|(at, owning)| self.add(*owning, batch.weight(at))),
         }
     }
 

@@ -1,17 +1,20 @@
 //! The catalogue of aggregations: the parser for each type name.
 
 use super::bucketing::{
-    AdjacencyMatrixAggregation, AutoDateHistogramAggregation, CompositeAggregation, DateHistogramAggregation, FiltersAggregation,
-    GeoDistanceAggregation, GeoGridAggregation, HistogramAggregation, IpRangeAggregation, JoinAggregation, MultiTermsAggregation,
-    NestedAggregation, RangeAggregation, RareTermsAggregation, SamplerAggregation, SignificantTermsAggregation, SignificantTextAggregation,
-    SingleAggregation, TermsAggregation, VariableWidthHistogramAggregation,
+    AdjacencyMatrixAggregation, AutoDateHistogramAggregation, CompositeAggregation,
+    DateHistogramAggregation, FiltersAggregation, GeoDistanceAggregation, GeoGridAggregation,
+    HistogramAggregation, IpRangeAggregation, JoinAggregation, MultiTermsAggregation,
+    NestedAggregation, RangeAggregation, RareTermsAggregation, SamplerAggregation,
+    SignificantTermsAggregation, SignificantTextAggregation, SingleAggregation, TermsAggregation,
+    VariableWidthHistogramAggregation,
 };
 use super::metrics::{
-    CardinalityAggregation, MatrixStatsAggregation, MomentsAggregation, PercentilesAggregation, PlacesAggregation,
-    ScriptedMetricAggregation, TopHitsAggregation, WeightedAvgAggregation,
+    CardinalityAggregation, MatrixStatsAggregation, MomentsAggregation, PercentilesAggregation,
+    PlacesAggregation, ScriptedMetricAggregation, TopHitsAggregation, WeightedAvgAggregation,
 };
 use super::pipeline::{
-    BucketMetrics, BucketScript, BucketSort, CumulativeSum, Derivative, MovingAverage, MovingFunction, Pipeline, SerialDifference,
+    BucketMetrics, BucketScript, BucketSort, CumulativeSum, Derivative, MovingAverage,
+    MovingFunction, Pipeline, SerialDifference,
 };
 use super::tree::Aggregation;
 use tandem_common::json::{Node, Params};
@@ -104,10 +107,20 @@ pub(super) fn read(name: &str, kind: &str, node: &Node<'_>) -> Result<Read> {
         "filters" => Box::new(FiltersAggregation::read(params)?),
         "children" | "parent" => Box::new(JoinAggregation::read(name, kind, params)?),
         "nested" | "reverse_nested" => Box::new(NestedAggregation::read(name, kind, params)?),
-        "avg" | "sum" | "min" | "max" | "value_count" | "stats" | "extended_stats" => Box::new(MomentsAggregation::read(kind, params)?),
+        "avg" | "sum" | "min" | "max" | "value_count" | "stats" | "extended_stats" => {
+            Box::new(MomentsAggregation::read(kind, params)?)
+        }
         "percentiles" => Box::new(PercentilesAggregation::read(name, "percentiles", params)?),
-        "percentile_ranks" => Box::new(PercentilesAggregation::read(name, "percentile_ranks", params)?),
-        "median_absolute_deviation" => Box::new(PercentilesAggregation::read(name, "median_absolute_deviation", params)?),
+        "percentile_ranks" => Box::new(PercentilesAggregation::read(
+            name,
+            "percentile_ranks",
+            params,
+        )?),
+        "median_absolute_deviation" => Box::new(PercentilesAggregation::read(
+            name,
+            "median_absolute_deviation",
+            params,
+        )?),
         "geo_bounds" => Box::new(PlacesAggregation::read("geo_bounds", params)?),
         "geo_centroid" => Box::new(PlacesAggregation::read("geo_centroid", params)?),
         "scripted_metric" => Box::new(ScriptedMetricAggregation::read(name, params)?),
@@ -123,7 +136,9 @@ pub(super) fn read(name: &str, kind: &str, node: &Node<'_>) -> Result<Read> {
         "diversified_sampler" => Box::new(SamplerAggregation::read_diversified(name, params)?),
         "adjacency_matrix" => Box::new(AdjacencyMatrixAggregation::read(name, params)?),
         "auto_date_histogram" => Box::new(AutoDateHistogramAggregation::read(name, params)?),
-        "variable_width_histogram" => Box::new(VariableWidthHistogramAggregation::read(name, params)?),
+        "variable_width_histogram" => {
+            Box::new(VariableWidthHistogramAggregation::read(name, params)?)
+        }
         "significant_terms" => Box::new(SignificantTermsAggregation::read(name, params)?),
         "significant_text" => Box::new(SignificantTextAggregation::read(name, params)?),
         "matrix_stats" => Box::new(MatrixStatsAggregation::read(name, params)?),
@@ -134,9 +149,13 @@ pub(super) fn read(name: &str, kind: &str, node: &Node<'_>) -> Result<Read> {
 
 fn read_pipeline(name: &str, kind: &str, params: Params<'_>) -> Result<Box<dyn Pipeline>> {
     Ok(match kind {
-        "avg_bucket" | "sum_bucket" | "min_bucket" | "max_bucket" | "stats_bucket" | "extended_stats_bucket" | "percentiles_bucket" => {
-            Box::new(BucketMetrics::read(name, kind, params)?)
-        }
+        "avg_bucket"
+        | "sum_bucket"
+        | "min_bucket"
+        | "max_bucket"
+        | "stats_bucket"
+        | "extended_stats_bucket"
+        | "percentiles_bucket" => Box::new(BucketMetrics::read(name, kind, params)?),
         "cumulative_sum" => Box::new(CumulativeSum::read(name, params)?),
         "moving_avg" => Box::new(MovingAverage::read(name, params)?),
         "derivative" => Box::new(Derivative::read(name, params)?),
@@ -149,9 +168,13 @@ fn read_pipeline(name: &str, kind: &str, params: Params<'_>) -> Result<Box<dyn P
 }
 
 fn unknown(kind: &str, node: &Node<'_>) -> Error {
-    let hint = nearest(NAMES, kind).map(|near| format!(" did you mean [{near}]?")).unwrap_or_default();
+    let hint = nearest(NAMES, kind)
+        .map(|near| format!(" did you mean [{near}]?"))
+        .unwrap_or_default();
     let (line, column) = node.location;
-    let cause = Error::NamedObjectNotFound { reason: format!("[{line}:{column}] unknown field [{kind}]") };
+    let cause = Error::NamedObjectNotFound {
+        reason: format!("[{line}:{column}] unknown field [{kind}]"),
+    };
     Error::Parsing {
         reason: format!("Unknown aggregation type [{kind}]{hint}"),
         position: Some(node.location),

@@ -10,8 +10,8 @@ use tandem_mapping::geometry::{Bounds, Point};
 
 /// The characters of a geohash. Each encodes five bits.
 const LETTERS: [char; 32] = [
-    '0', '1', '2', '3', '4', '5', '6', '7', '8', '9', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'j', 'k', 'm', 'n', 'p', 'q', 'r', 's', 't', 'u',
-    'v', 'w', 'x', 'y', 'z',
+    '0', '1', '2', '3', '4', '5', '6', '7', '8', '9', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'j', 'k',
+    'm', 'n', 'p', 'q', 'r', 's', 't', 'u', 'v', 'w', 'x', 'y', 'z',
 ];
 
 /// The limit on the cells of one shape.
@@ -27,7 +27,8 @@ pub(super) enum Cells {
 }
 
 impl Cells {
-    /// Parses the `precision` of geohashes: a number of characters, or a maximum cell size as a distance.
+    /// Parses the `precision` of geohashes: a number of characters, or a maximum cell size as a
+    /// distance.
     ///
     /// # Errors
     /// The value is neither, or is more than 12 characters.
@@ -42,7 +43,9 @@ impl Cells {
         };
         match u32::try_from(letters) {
             Ok(letters @ 1..=12) => Ok(Cells::Geohash(letters)),
-            _ => Err(Error::illegal_argument(format!("Invalid geohash aggregation precision of {letters}. Must be between 1 and 12."))),
+            _ => Err(Error::illegal_argument(format!(
+                "Invalid geohash aggregation precision of {letters}. Must be between 1 and 12."
+            ))),
         }
     }
 
@@ -53,11 +56,15 @@ impl Cells {
     pub(super) fn tiles(precision: Option<&Node<'_>>) -> Result<Self> {
         let zoom = match precision {
             None => 7,
-            Some(node) => whole(node)?.ok_or_else(|| Error::NumberFormat { input: node.as_str().unwrap_or_default().to_owned() })?,
+            Some(node) => whole(node)?.ok_or_else(|| Error::NumberFormat {
+                input: node.as_str().unwrap_or_default().to_owned(),
+            })?,
         };
         match u32::try_from(zoom) {
             Ok(zoom @ 0..=29) => Ok(Cells::Tiles(zoom)),
-            _ => Err(Error::illegal_argument(format!("Invalid geotile_grid precision of {zoom}. Must be between 0 and 29."))),
+            _ => Err(Error::illegal_argument(format!(
+                "Invalid geotile_grid precision of {zoom}. Must be between 0 and 29."
+            ))),
         }
     }
 
@@ -75,7 +82,8 @@ impl Cells {
                 let sine = point.latitude.to_radians().sin();
                 let x = (point.longitude + 180.0) / 360.0 * tiles;
                 let y = (0.5 - ((1.0 + sine) / (1.0 - sine)).ln() / (4.0 * PI)) * tiles;
-                // Web Mercator does not reach the poles, and longitude 180 would be one tile too far.
+                // Web Mercator does not reach the poles, and longitude 180 would be one tile too
+                // far.
                 let tile = |value: f64| value.floor().clamp(0.0, tiles - 1.0) as u64;
                 tile(x) << 29 | tile(y)
             }
@@ -93,17 +101,32 @@ impl Cells {
         };
         // A box is given by the shares of the grid's width and height from its south-west corner.
         let point = |x: f64, y: f64| match self {
-            Cells::Geohash(_) => Point { x: x * 360.0 - 180.0, y: y * 180.0 - 90.0 },
-            Cells::Tiles(_) => Point { x: x * 360.0 - 180.0, y: (PI * (2.0 * y - 1.0)).sinh().atan().to_degrees() },
+            Cells::Geohash(_) => Point {
+                x: x * 360.0 - 180.0,
+                y: y * 180.0 - 90.0,
+            },
+            Cells::Tiles(_) => Point {
+                x: x * 360.0 - 180.0,
+                y: (PI * (2.0 * y - 1.0)).sinh().atan().to_degrees(),
+            },
         };
         let mut pending = vec![(0, [0.0, 0.0], [1.0, 1.0])];
         let mut cells = Vec::new();
         while let Some((depth, low, high)) = pending.pop() {
-            if !touches(Bounds { min: point(low[0], low[1]), max: point(high[0], high[1]) }) {
+            if !touches(Bounds {
+                min: point(low[0], low[1]),
+                max: point(high[0], high[1]),
+            }) {
                 continue;
             }
             if depth == halvings {
-                cells.push(self.of(point(f64::midpoint(low[0], high[0]), f64::midpoint(low[1], high[1])).into()));
+                cells.push(
+                    self.of(point(
+                        f64::midpoint(low[0], high[0]),
+                        f64::midpoint(low[1], high[1]),
+                    )
+                    .into()),
+                );
             } else {
                 let axis = depth as usize % 2;
                 let mut middle_high = high;
@@ -113,7 +136,9 @@ impl Cells {
                 pending.extend([(depth + 1, low, middle_high), (depth + 1, middle_low, high)]);
             }
             if cells.len() > CELLS_MAX {
-                return Err(Error::illegal_argument(format!("a shape touches more than [{CELLS_MAX}] cells: lower the [precision]")));
+                return Err(Error::illegal_argument(format!(
+                    "a shape touches more than [{CELLS_MAX}] cells: lower the [precision]"
+                )));
             }
         }
         Ok(cells)
@@ -122,7 +147,10 @@ impl Cells {
     /// The key of a cell.
     pub(super) fn name(self, cell: u64) -> String {
         match self {
-            Cells::Geohash(letters) => (0..letters).rev().filter_map(|at| LETTERS.get((cell >> (5 * at) & 31) as usize)).collect(),
+            Cells::Geohash(letters) => (0..letters)
+                .rev()
+                .filter_map(|at| LETTERS.get((cell >> (5 * at) & 31) as usize))
+                .collect(),
             Cells::Tiles(zoom) => format!("{zoom}/{}/{}", cell >> 29, cell & ((1 << 29) - 1)),
         }
     }
@@ -134,7 +162,9 @@ impl Cells {
     pub(super) fn tile(name: &str) -> Result<u64> {
         let parts: Vec<Option<u64>> = name.splitn(4, '/').map(|part| part.parse().ok()).collect();
         match parts.as_slice() {
-            [Some(zoom), Some(x), Some(y)] if *zoom <= 29 && x >> zoom == 0 && y >> zoom == 0 => Ok(x << 29 | y),
+            [Some(zoom), Some(x), Some(y)] if *zoom <= 29 && x >> zoom == 0 && y >> zoom == 0 => {
+                Ok(x << 29 | y)
+            }
             _ => Err(Error::illegal_argument(format!(
                 "Invalid geotile_grid hash string of {name}. Must be three integers in a form \"zoom/x/y\"."
             ))),
@@ -174,13 +204,29 @@ mod tests {
             (90.0, 180.0, "zzzzz", "8/255/0"),
             (0.0, 0.0, "s0000", "8/128/128"),
         ] {
-            let point = GeoPoint::decode(GeoPoint { latitude, longitude }.encode());
+            let point = GeoPoint::decode(
+                GeoPoint {
+                    latitude,
+                    longitude,
+                }
+                .encode(),
+            );
             let by_hash = Cells::Geohash(5);
             let by_tile = Cells::Tiles(8);
-            assert_eq!((by_hash.name(by_hash.of(point)), by_tile.name(by_tile.of(point))), (geohash.to_owned(), tile.to_owned()));
+            assert_eq!(
+                (
+                    by_hash.name(by_hash.of(point)),
+                    by_tile.name(by_tile.of(point))
+                ),
+                (geohash.to_owned(), tile.to_owned())
+            );
             assert_eq!(Cells::tile(tile).unwrap(), by_tile.of(point));
         }
-        assert!(Cells::tile("3/8/0").is_err() && Cells::tile("3/1").is_err() && Cells::tile("a/b/c").is_err());
+        assert!(
+            Cells::tile("3/8/0").is_err()
+                && Cells::tile("3/1").is_err()
+                && Cells::tile("a/b/c").is_err()
+        );
     }
 
     #[test]

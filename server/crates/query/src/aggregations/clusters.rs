@@ -1,7 +1,7 @@
 //! One-pass clustering of numbers, for `variable_width_histogram`.
 //!
-//! The first numbers are buffered, then sorted into clusters of equal size. Each later number joins the cluster with the nearest centroid,
-//! or starts a new cluster if it is far from all centroids.
+//! The first numbers are buffered, then sorted into clusters of equal size. Each later number joins
+//! the cluster with the nearest centroid, or starts a new cluster if it is far from all centroids.
 
 /// A cluster with its bounds.
 #[derive(Clone, Debug, PartialEq)]
@@ -16,7 +16,13 @@ pub(super) struct Cluster {
 
 impl Cluster {
     fn new(value: f64, ordinal: u32) -> Self {
-        Cluster { centroid: value, min: value, max: value, count: 1, ordinals: vec![ordinal] }
+        Cluster {
+            centroid: value,
+            min: value,
+            max: value,
+            count: 1,
+            ordinals: vec![ordinal],
+        }
     }
 
     fn add(&mut self, value: f64) {
@@ -42,10 +48,16 @@ pub(super) struct Clusters {
 
 impl Clusters {
     pub(super) fn new(limit: usize, buffer: usize) -> Self {
-        Clusters { list: Vec::new(), is_clustered: false, limit, buffer }
+        Clusters {
+            list: Vec::new(),
+            is_clustered: false,
+            limit,
+            buffer,
+        }
     }
 
-    /// Adds a number, and returns the ordinal to collect its document under. That is `next` if the number starts a new cluster.
+    /// Adds a number, and returns the ordinal to collect its document under. That is `next` if the
+    /// number starts a new cluster.
     pub(super) fn add(&mut self, value: f64, next: u32) -> u32 {
         if !self.is_clustered {
             self.list.push(Cluster::new(value, next));
@@ -54,14 +66,26 @@ impl Clusters {
             }
             return next;
         }
-        let behind = self.list.partition_point(|cluster| cluster.centroid < value);
-        let distance = |at: usize| self.list.get(at).map_or(f64::INFINITY, |cluster| (cluster.centroid - value).abs());
-        let nearest = if behind > 0 && distance(behind - 1) <= distance(behind) { behind - 1 } else { behind };
+        let behind = self
+            .list
+            .partition_point(|cluster| cluster.centroid < value);
+        let distance = |at: usize| {
+            self.list
+                .get(at)
+                .map_or(f64::INFINITY, |cluster| (cluster.centroid - value).abs())
+        };
+        let nearest = if behind > 0 && distance(behind - 1) <= distance(behind) {
+            behind - 1
+        } else {
+            behind
+        };
         if distance(nearest) > 2.0 * self.usual_distance() && self.list.len() < self.limit {
             self.list.insert(behind, Cluster::new(value, next));
             return next;
         }
-        let Some(cluster) = self.list.get_mut(nearest) else { return next };
+        let Some(cluster) = self.list.get_mut(nearest) else {
+            return next;
+        };
         cluster.add(value);
         cluster.ordinals.first().copied().unwrap_or(next)
     }
@@ -74,11 +98,15 @@ impl Clusters {
         }
     }
 
-    /// Sorts the buffer into clusters of equal size. A quarter of `shard_size` is left for outliers.
+    /// Sorts the buffer into clusters of equal size. A quarter of `shard_size` is left for
+    /// outliers.
     fn group(&mut self) {
         self.is_clustered = true;
         self.list.sort_by(|a, b| a.centroid.total_cmp(&b.centroid));
-        let size = self.list.len().div_ceil((self.limit.saturating_mul(3) / 4).max(1));
+        let size = self
+            .list
+            .len()
+            .div_ceil((self.limit.saturating_mul(3) / 4).max(1));
         if size <= 1 {
             return;
         }
@@ -113,7 +141,15 @@ mod tests {
         for (ordinal, value) in (0..).zip([30.0, 10.0, 20.0, 40.0, 11.0, 1_000.0, 999.0]) {
             clusters.add(value, ordinal);
         }
-        let shown = |cluster: &Cluster| (cluster.centroid, cluster.min, cluster.max, cluster.count, cluster.ordinals.clone());
+        let shown = |cluster: &Cluster| {
+            (
+                cluster.centroid,
+                cluster.min,
+                cluster.max,
+                cluster.count,
+                cluster.ordinals.clone(),
+            )
+        };
         assert_eq!(
             clusters.finish().iter().map(shown).collect::<Vec<_>>(),
             [
@@ -133,7 +169,16 @@ mod tests {
             clusters.add(value, ordinal);
         }
         let clusters = clusters.finish();
-        assert_eq!(clusters.iter().map(|group| group.centroid).collect::<Vec<_>>(), [1.5, 3.5, 5.5]);
-        assert_eq!(clusters.first().map(|group| group.ordinals.clone()), Some(vec![5, 4]));
+        assert_eq!(
+            clusters
+                .iter()
+                .map(|group| group.centroid)
+                .collect::<Vec<_>>(),
+            [1.5, 3.5, 5.5]
+        );
+        assert_eq!(
+            clusters.first().map(|group| group.ordinals.clone()),
+            Some(vec![5, 4])
+        );
     }
 }

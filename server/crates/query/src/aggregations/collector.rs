@@ -43,7 +43,8 @@ impl Owning<'_> {
     }
 }
 
-/// Documents of one segment. A document is repeated if it belongs to several owning buckets; those of one bucket are in ascending order.
+/// Documents of one segment. A document is repeated if it belongs to several owning buckets; those
+/// of one bucket are in ascending order.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Batch<'b> {
     pub(super) docs: &'b [DocId],
@@ -57,7 +58,12 @@ pub(crate) struct Batch<'b> {
 impl<'b> Batch<'b> {
     /// Documents without scores, for reading their values.
     pub(super) fn of(docs: &'b [DocId]) -> Self {
-        Batch { docs, owning: Owning::One(0), scores: &[], weights: &[] }
+        Batch {
+            docs,
+            owning: Owning::One(0),
+            scores: &[],
+            weights: &[],
+        }
     }
 
     /// Returns the score of the document at index `at`. Under `global`, every score is 1.
@@ -72,13 +78,22 @@ impl<'b> Batch<'b> {
 
     /// Returns the sum of the documents' `_doc_count`.
     pub(super) fn doc_count(&self) -> u64 {
-        if self.weights.is_empty() { self.docs.len() as u64 } else { self.weights.iter().map(|weight| u64::from(*weight)).sum() }
+        if self.weights.is_empty() {
+            self.docs.len() as u64
+        } else {
+            self.weights.iter().map(|weight| u64::from(*weight)).sum()
+        }
     }
 
     /// Returns the block that all documents are in, if there is one.
     pub(super) fn block(&self) -> Option<usize> {
         let first = *self.docs.first()?;
-        (self.docs.iter().fold(0, |differing, doc| differing | (doc ^ first)) < BLOCK as DocId).then_some(first as usize / BLOCK)
+        (self
+            .docs
+            .iter()
+            .fold(0, |differing, doc| differing | (doc ^ first))
+            < BLOCK as DocId)
+            .then_some(first as usize / BLOCK)
     }
 }
 
@@ -99,7 +114,8 @@ pub(crate) trait Collector {
     /// The memory limit or the bucket limit is exceeded.
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()>;
 
-    /// Collects a contiguous range of documents from the current segment, all under one owning bucket.
+    /// Collects a contiguous range of documents from the current segment, all under one owning
+    /// bucket.
     ///
     /// # Errors
     /// As [`Collector::collect`].
@@ -107,31 +123,43 @@ pub(crate) trait Collector {
         self.collect_lists(docs, owning)
     }
 
-    /// Collects a range batch by batch. The fallback for collectors whose `collect_run` has a fast path for only some ranges.
+    /// Collects a range batch by batch. The fallback for collectors whose `collect_run` has a fast
+    /// path for only some ranges.
     ///
     /// # Errors
     /// As [`Collector::collect`].
     fn collect_lists(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
-        each_list(docs, &mut |docs| self.collect(&Batch { docs, owning: Owning::One(owning), scores: &[], weights: &[] }))
+        each_list(docs, &mut |docs| {
+            self.collect(&Batch {
+                docs,
+                owning: Owning::One(owning),
+                scores: &[],
+                weights: &[],
+            })
+        })
     }
 
-    /// Whether the results of several such collectors, each for a slice of the shard, merge to the result of one.
+    /// Whether the results of several such collectors, each for a slice of the shard, merge to the
+    /// result of one.
     fn is_sliceable(&self) -> bool {
         false
     }
 
-    /// Whether this top-level collector obeys [`Plan::partition`], gains by it, and has the same result with any number of partitions.
+    /// Whether this top-level collector obeys [`Plan::partition`], gains by it, and has the same
+    /// result with any number of partitions.
     fn is_partitionable(&self) -> bool {
         false
     }
 
-    /// Whether a bucket's result is the same to the last digit, whichever documents of other buckets are in its [`Owning::Each`] batches.
+    /// Whether a bucket's result is the same to the last digit, whichever documents of other
+    /// buckets are in its [`Owning::Each`] batches.
     fn ignores_other_buckets(&self) -> bool {
         false
     }
 
-    /// Returns what [`Aggregation::number`](super::tree::Aggregation::number) would for each bucket's result, without building the results.
-    /// A single-value metric is named by the type of its aggregation. `None` if the collector cannot, whatever it has collected.
+    /// Returns what [`Aggregation::number`](super::tree::Aggregation::number) would for each
+    /// bucket's result, without building the results. A single-value metric is named by the type of
+    /// its aggregation. `None` if the collector cannot, whatever it has collected.
     ///
     /// # Errors
     /// The memory limit is exceeded, or the index cannot be read.
@@ -147,7 +175,10 @@ pub(crate) trait Collector {
 }
 
 /// Splits a range into lists of consecutive doc ids and calls `take` with each.
-pub(super) fn each_list(docs: Range<DocId>, take: &mut dyn FnMut(&[DocId]) -> Result<()>) -> Result<()> {
+pub(super) fn each_list(
+    docs: Range<DocId>,
+    take: &mut dyn FnMut(&[DocId]) -> Result<()>,
+) -> Result<()> {
     let mut list = Vec::with_capacity(BLOCK);
     let mut from = docs.start;
     while from < docs.end {
@@ -163,7 +194,8 @@ pub(super) fn each_list(docs: Range<DocId>, take: &mut dyn FnMut(&[DocId]) -> Re
     Ok(())
 }
 
-/// Splits a range into stretches of blocks for which `of_block` gives the same, and calls `take` with each.
+/// Splits a range into stretches of blocks for which `of_block` gives the same, and calls `take`
+/// with each.
 pub(super) fn each_stretch<C, K: PartialEq>(
     collector: &mut C,
     docs: Range<DocId>,
@@ -174,7 +206,9 @@ pub(super) fn each_stretch<C, K: PartialEq>(
     if docs.is_empty() {
         return Ok(());
     }
-    let Some(first) = blocks.next() else { return Ok(()) };
+    let Some(first) = blocks.next() else {
+        return Ok(());
+    };
     let mut start = docs.start;
     let mut current = of_block(collector, first);
     for block in blocks {
@@ -182,26 +216,42 @@ pub(super) fn each_stretch<C, K: PartialEq>(
         let border = (block * BLOCK) as DocId;
         let next = of_block(collector, block);
         if next != current {
-            take(collector, std::mem::replace(&mut start, border)..border, std::mem::replace(&mut current, next))?;
+            take(
+                collector,
+                std::mem::replace(&mut start, border)..border,
+                std::mem::replace(&mut current, next),
+            )?;
         }
     }
     take(collector, start..docs.end, current)
 }
 
 /// As [`each_list`], for all documents of a segment except those that are hidden from the user.
-pub(super) fn each_list_of(leaf: SegmentContext<'_>, take: &mut dyn FnMut(&[DocId]) -> Result<()>) -> Result<()> {
+pub(super) fn each_list_of(
+    leaf: SegmentContext<'_>,
+    take: &mut dyn FnMut(&[DocId]) -> Result<()>,
+) -> Result<()> {
     let mut visible = Vec::new();
     each_list(0..leaf.segment.max_doc(), &mut |docs| {
         if !leaf.shard.hides_documents() {
             return take(docs);
         }
         visible.clear();
-        visible.extend(docs.iter().copied().filter(|doc| !leaf.segment.is_deleted(*doc)));
-        if visible.is_empty() { Ok(()) } else { take(&visible) }
+        visible.extend(
+            docs.iter()
+                .copied()
+                .filter(|doc| !leaf.segment.is_deleted(*doc)),
+        );
+        if visible.is_empty() {
+            Ok(())
+        } else {
+            take(&visible)
+        }
     })
 }
 
-/// How a search collects. It is settled after the collectors have been created, and before they open a segment.
+/// How a search collects. It is settled after the collectors have been created, and before they
+/// open a segment.
 #[derive(Default)]
 pub(crate) struct Plan {
     /// An estimate of the documents that the collectors will get.
@@ -236,22 +286,39 @@ pub(crate) struct CollectorContext<'s> {
 
 impl<'s> CollectorContext<'s> {
     /// Compiles a script that runs on the collected documents.
-    pub(super) fn compile(&self, script: &Script, context: &'static ScriptContext) -> Result<ShardScript> {
+    pub(super) fn compile(
+        &self,
+        script: &Script,
+        context: &'static ScriptContext,
+    ) -> Result<ShardScript> {
         let script = ShardScript::compile(&self.query, script, context)?;
-        self.scripts_use_score.update(|earlier| earlier || script.uses_score());
+        self.scripts_use_score
+            .update(|earlier| earlier || script.uses_score());
         Ok(script)
     }
 
     /// Returns the context for the sub-aggregation `entry`.
     pub(super) fn below(&self, entry: &'s Entry) -> CollectorContext<'s> {
         budget::spend(BATCH_TICKS);
-        let is_single = self.is_single && self.entry.is_none_or(|parent| parent.aggregation.sorts() == Sorts::Single);
-        CollectorContext { name: &entry.name, parent: self.entry, entry: Some(entry), is_single, ..self.clone() }
+        let is_single = self.is_single
+            && self
+                .entry
+                .is_none_or(|parent| parent.aggregation.sorts() == Sorts::Single);
+        CollectorContext {
+            name: &entry.name,
+            parent: self.entry,
+            entry: Some(entry),
+            is_single,
+            ..self.clone()
+        }
     }
 
     /// Returns the context for the sub-aggregations of buckets that may be pruned.
     pub(super) fn cut(&self) -> CollectorContext<'s> {
-        CollectorContext { is_cut: true, ..self.clone() }
+        CollectorContext {
+            is_cut: true,
+            ..self.clone()
+        }
     }
 }
 
@@ -274,7 +341,9 @@ impl Chosen {
 
     /// Adds the document at index `at` of `batch`.
     pub(super) fn push(&mut self, batch: &Batch<'_>, at: usize, bucket: u32) {
-        let Some(doc) = batch.docs.get(at) else { return };
+        let Some(doc) = batch.docs.get(at) else {
+            return;
+        };
         // A document in several buckets is repeated, at each level anew.
         if self.docs.len() == self.docs.capacity() {
             budget::tick();
@@ -305,7 +374,10 @@ impl Chosen {
         pick(batch.scores, positions, &mut self.scores);
         pick(batch.weights, positions, &mut self.weights);
         match batch.owning {
-            Owning::One(bucket) => Batch { owning: Owning::One(bucket), ..self.batch() },
+            Owning::One(bucket) => Batch {
+                owning: Owning::One(bucket),
+                ..self.batch()
+            },
             Owning::Each(buckets) => {
                 pick(buckets, positions, &mut self.owning);
                 self.batch()
@@ -314,6 +386,11 @@ impl Chosen {
     }
 
     pub(super) fn batch(&self) -> Batch<'_> {
-        Batch { docs: &self.docs, owning: Owning::Each(&self.owning), scores: &self.scores, weights: &self.weights }
+        Batch {
+            docs: &self.docs,
+            owning: Owning::Each(&self.owning),
+            scores: &self.scores,
+            weights: &self.weights,
+        }
     }
 }

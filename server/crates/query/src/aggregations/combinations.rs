@@ -62,7 +62,9 @@ impl Field {
             }
             Part::Histogram(values, interval) => {
                 values.read(batch)?;
-                out.take_over(&mut values.read, |value| code_of_interval(value / *interval));
+                out.take_over(&mut values.read, |value| {
+                    code_of_interval(value / *interval)
+                });
             }
             Part::Dates(values, intervals) => {
                 values.read(batch)?;
@@ -70,7 +72,10 @@ impl Field {
             }
             Part::Tiles(points, cells) => {
                 points.read(batch.docs);
-                (out.at, out.values) = points.each().map(|(at, point)| (at as u32, cells.of(point))).unzip();
+                (out.at, out.values) = points
+                    .each()
+                    .map(|(at, point)| (at as u32, cells.of(point)))
+                    .unzip();
                 out.sort_each();
                 with_repeats = false;
             }
@@ -103,14 +108,15 @@ impl Field {
 /// A field, and the numbers of the combinations of its values with those of the fields before it.
 struct Level {
     field: Field,
-    /// The owning bucket is twice the number from the level before, plus one if the value is missing.
+    /// The owning bucket is twice the number from the level before, plus one if the value is
+    /// missing.
     table: BucketTable,
     /// The owning bucket of each number.
     owners: Vec<u32>,
 }
 
-/// Assigns a dense number to each distinct combination in a shard. It goes one field after the other, which takes only lookups in arrays if
-/// the fields have few values.
+/// Assigns a dense number to each distinct combination in a shard. It goes one field after the
+/// other, which takes only lookups in arrays if the fields have few values.
 pub(super) struct Combinations {
     levels: Vec<Level>,
     /// If set, it numbers whole combinations instead of the tables of the levels.
@@ -124,21 +130,41 @@ pub(super) struct Combinations {
 
 impl Combinations {
     pub(super) fn new(fields: Vec<Field>, memory: &Arc<Memory>) -> Self {
-        let levels = fields.into_iter().map(|field| Level { field, table: BucketTable::new(memory), owners: Vec::new() }).collect();
-        Combinations { levels, tuples: None, columns: Vec::new(), codes: Read::default(), read: Read::default() }
+        let levels = fields
+            .into_iter()
+            .map(|field| Level {
+                field,
+                table: BucketTable::new(memory),
+                owners: Vec::new(),
+            })
+            .collect();
+        Combinations {
+            levels,
+            tuples: None,
+            columns: Vec::new(),
+            codes: Read::default(),
+            read: Read::default(),
+        }
     }
 
-    /// Like [`Combinations::new`], for many combinations: each takes one lookup in a hash table. No field may be `with_missing`.
+    /// Like [`Combinations::new`], for many combinations: each takes one lookup in a hash table. No
+    /// field may be `with_missing`.
     pub(super) fn many(fields: Vec<Field>, memory: &Arc<Memory>) -> Self {
         let width = fields.len();
-        Combinations { tuples: Some(Tuples::new(width, memory)), columns: vec![Vec::new(); width], ..Self::new(fields, memory) }
+        Combinations {
+            tuples: Some(Tuples::new(width, memory)),
+            columns: vec![Vec::new(); width],
+            ..Self::new(fields, memory)
+        }
     }
 
     pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
         for Level { field, table, .. } in &mut self.levels {
             field.open(leaf)?;
             if let Part::Values(keys) = &field.part {
-                keys.lowest().into_iter().for_each(|lowest| table.begin_at(lowest));
+                keys.lowest()
+                    .into_iter()
+                    .for_each(|lowest| table.begin_at(lowest));
             }
         }
         Ok(())
@@ -175,25 +201,40 @@ impl Combinations {
                 *codes = cross(read, codes, level.field.with_missing, &mut owners);
                 read.at.clone_from(&codes.at);
             }
-            level.table.find_all(Owning::Each(&owners), &codes.values, &mut numbers)?;
+            level
+                .table
+                .find_all(Owning::Each(&owners), &codes.values, &mut numbers)?;
             if level.owners.len() < level.table.len() {
                 level.owners.resize(level.table.len(), 0);
-                numbers.iter().zip(&owners).for_each(|(number, owner)| level.owners[*number as usize] = *owner);
+                numbers
+                    .iter()
+                    .zip(&owners)
+                    .for_each(|(number, owner)| level.owners[*number as usize] = *owner);
             }
             read.values.clear();
-            read.values.extend(numbers.iter().map(|number| u64::from(*number)));
+            read.values
+                .extend(numbers.iter().map(|number| u64::from(*number)));
         }
         Ok(())
     }
 
-    /// Counts the documents of each combination without numbering each document. Returns `None` unless the only field has dates, and those
-    /// of this block are in a few intervals.
+    /// Counts the documents of each combination without numbering each document. Returns `None`
+    /// unless the only field has dates, and those of this block are in a few intervals.
     ///
     /// # Errors
     /// The memory limit is exceeded.
-    pub(super) fn count_block(&mut self, batch: &Batch<'_>, block: usize) -> Result<Option<NumberCounts>> {
+    pub(super) fn count_block(
+        &mut self,
+        batch: &Batch<'_>,
+        block: usize,
+    ) -> Result<Option<NumberCounts>> {
         self.count_dates(|dates, intervals| {
-            let Some(bounds) = dates.block_bounds(block).filter(|bounds| intervals.can_count(*bounds)) else { return Ok(None) };
+            let Some(bounds) = dates
+                .block_bounds(block)
+                .filter(|bounds| intervals.can_count(*bounds))
+            else {
+                return Ok(None);
+            };
             dates.read(batch)?;
             Ok(intervals.count(&dates.read.values, bounds))
         })
@@ -203,11 +244,25 @@ impl Combinations {
     ///
     /// # Errors
     /// The memory limit is exceeded, or the index cannot be read.
-    pub(super) fn count_segment(&mut self, leaf: SegmentContext<'_>, docs: &Range<DocId>) -> Result<Option<NumberCounts>> {
+    pub(super) fn count_segment(
+        &mut self,
+        leaf: SegmentContext<'_>,
+        docs: &Range<DocId>,
+    ) -> Result<Option<NumberCounts>> {
         self.count_dates(|dates, intervals| {
-            // Only a single-valued column has block bounds. The cached counts leave out the repeats of a document.
-            let counts = if dates.block_bounds(0).is_some() { intervals.of_segment(dates, leaf, docs)? } else { None };
-            Ok(counts.map(|counts| counts.iter().map(|(start, documents)| (intervals.number_of_start(*start), *documents)).collect()))
+            // Only a single-valued column has block bounds. The cached counts leave out the repeats
+            // of a document.
+            let counts = if dates.block_bounds(0).is_some() {
+                intervals.of_segment(dates, leaf, docs)?
+            } else {
+                None
+            };
+            Ok(counts.map(|counts| {
+                counts
+                    .iter()
+                    .map(|(start, documents)| (intervals.number_of_start(*start), *documents))
+                    .collect()
+            }))
         })
     }
 
@@ -216,12 +271,24 @@ impl Combinations {
         &mut self,
         count: impl FnOnce(&mut Longs, &mut DateIntervals) -> Result<Option<NumberCounts>>,
     ) -> Result<Option<NumberCounts>> {
-        let [Level { field: Field { part: Part::Dates(dates, intervals), with_missing: false, .. }, table, owners }] =
-            self.levels.as_mut_slice()
+        let [
+            Level {
+                field:
+                    Field {
+                        part: Part::Dates(dates, intervals),
+                        with_missing: false,
+                        ..
+                    },
+                table,
+                owners,
+            },
+        ] = self.levels.as_mut_slice()
         else {
             return Ok(None);
         };
-        let Some(mut counts) = count(dates, intervals)? else { return Ok(None) };
+        let Some(mut counts) = count(dates, intervals)? else {
+            return Ok(None);
+        };
         for (number, _) in &mut counts {
             *number = table.ordinal(0, (*number).into())?;
         }
@@ -231,7 +298,10 @@ impl Combinations {
 
     /// The number of combinations so far, and so that of the next new one.
     pub(super) fn count(&self) -> u64 {
-        self.tuples.as_ref().map_or_else(|| self.levels.last().map_or(0, |level| level.table.len()), Tuples::count) as u64
+        self.tuples.as_ref().map_or_else(
+            || self.levels.last().map_or(0, |level| level.table.len()),
+            Tuples::count,
+        ) as u64
     }
 
     fn codes(&self, mut number: u64) -> SmallVec<[Option<u64>; 4]> {
@@ -251,24 +321,42 @@ impl Combinations {
 
     /// Returns the values of a combination.
     pub(super) fn key(&self, number: u64) -> Key {
-        Key::Several(self.levels.iter().zip(self.codes(number)).map(|(level, code)| level.field.key(code)).collect())
+        Key::Several(
+            self.levels
+                .iter()
+                .zip(self.codes(number))
+                .map(|(level, code)| level.field.key(code))
+                .collect(),
+        )
     }
 
     /// Compares two combinations as their keys compare.
     pub(super) fn compare(&self, a: u64, b: u64) -> Ordering {
         match &self.tuples {
-            Some(tuples) => self.compare_codes(tuples.of(a).iter().zip(tuples.of(b)).map(|(a, b)| (Some(*a), Some(*b)))),
+            Some(tuples) => self.compare_codes(
+                tuples
+                    .of(a)
+                    .iter()
+                    .zip(tuples.of(b))
+                    .map(|(a, b)| (Some(*a), Some(*b))),
+            ),
             None => self.compare_codes(self.codes(a).into_iter().zip(self.codes(b))),
         }
     }
 
     fn compare_codes(&self, pairs: impl Iterator<Item = (Option<u64>, Option<u64>)>) -> Ordering {
-        let mut each = self.levels.iter().zip(pairs).map(|(level, (a, b))| level.field.compare(a, b));
-        each.find(|ordering| ordering.is_ne()).unwrap_or(Ordering::Equal)
+        let mut each = self
+            .levels
+            .iter()
+            .zip(pairs)
+            .map(|(level, (a, b))| level.field.compare(a, b));
+        each.find(|ordering| ordering.is_ne())
+            .unwrap_or(Ordering::Equal)
     }
 }
 
-/// Repeats each row of `columns` for each code of its document, and the codes to match. `rows.at` has the document of each row.
+/// Repeats each row of `columns` for each code of its document, and the codes to match. `rows.at`
+/// has the document of each row.
 fn cross_columns(columns: &mut [Vec<u64>], rows: &mut Read<u64>, codes: &mut Read<u64>) {
     let mut owners = Vec::new();
     rows.values = (0..rows.at.len() as u64).collect();
@@ -276,22 +364,44 @@ fn cross_columns(columns: &mut [Vec<u64>], rows: &mut Read<u64>, codes: &mut Rea
     rows.at.clone_from(&codes.at);
     for column in columns {
         budget::spend(1 + owners.len() / 16);
-        *column = owners.iter().map(|owner| column[*owner as usize / 2]).collect();
+        *column = owners
+            .iter()
+            .map(|owner| column[*owner as usize / 2])
+            .collect();
     }
 }
 
-/// Pairs each number of a document with each of its codes. Returns the codes, and appends the owning bucket of each to `owners`.
-fn cross(numbers: &Read<u64>, codes: &Read<u64>, with_missing: bool, owners: &mut Vec<u32>) -> Read<u64> {
+/// Pairs each number of a document with each of its codes. Returns the codes, and appends the
+/// owning bucket of each to `owners`.
+fn cross(
+    numbers: &Read<u64>,
+    codes: &Read<u64>,
+    with_missing: bool,
+    owners: &mut Vec<u32>,
+) -> Read<u64> {
     let mut pairs = Read::default();
     let mut first = 0;
     for (at, number) in numbers.at.iter().zip(&numbers.values) {
-        first += codes.at[first..].iter().take_while(|other| *other < at).count();
-        let own = &codes.values[first..first + codes.at[first..].iter().take_while(|other| *other == at).count()];
+        first += codes.at[first..]
+            .iter()
+            .take_while(|other| *other < at)
+            .count();
+        let own = &codes.values[first
+            ..first
+                + codes.at[first..]
+                    .iter()
+                    .take_while(|other| *other == at)
+                    .count()];
         budget::spend(1 + own.len() / 16);
         let is_missing = own.is_empty() && with_missing;
-        pairs.values.extend_from_slice(if is_missing { &[0] } else { own });
+        pairs
+            .values
+            .extend_from_slice(if is_missing { &[0] } else { own });
         pairs.at.resize(pairs.values.len(), *at);
-        owners.resize(pairs.values.len(), *number as u32 * 2 + u32::from(is_missing));
+        owners.resize(
+            pairs.values.len(),
+            *number as u32 * 2 + u32::from(is_missing),
+        );
     }
     pairs
 }

@@ -1,7 +1,7 @@
 //! Numbers the intervals of a date rounding, and finds that of a date without calendar arithmetic.
 //!
-//! Time is cut into cells that are about as long as an interval at most, so that a cell touches two intervals. A direct-mapped cache holds
-//! both for each cell.
+//! Time is cut into cells that are about as long as an interval at most, so that a cell touches two
+//! intervals. A direct-mapped cache holds both for each cell.
 
 use super::collector::{Batch, each_list};
 use super::reading::{Longs, Read, whole_column};
@@ -59,31 +59,44 @@ impl DateIntervals {
         let start = rounding.round(0);
         let shift = rounding.next(start).saturating_sub(start).max(1).ilog2();
         let cells = vec![Pair::default(); CELLS_MIN];
-        DateIntervals { rounding: rounding.clone(), shift, cells, misses: 0, numbers: HashMap::default(), starts: Vec::new() }
+        DateIntervals {
+            rounding: rounding.clone(),
+            shift,
+            cells,
+            misses: 0,
+            numbers: HashMap::default(),
+            starts: Vec::new(),
+        }
     }
 
     /// Returns the number of the interval that contains a date. Numbers are dense, and in no order.
     #[inline]
     pub(super) fn number(&mut self, millis: i64) -> u32 {
         match self.cells.get(self.cell(millis)) {
-            Some(pair) if (pair.start <= millis) & (millis < pair.end) => pair.numbers[usize::from(millis >= pair.border)],
+            Some(pair) if (pair.start <= millis) & (millis < pair.end) => {
+                pair.numbers[usize::from(millis >= pair.border)]
+            }
             _ => self.look_up(millis),
         }
     }
 
     /// Returns the number of the interval that contains both dates, if there is one.
     pub(super) fn number_of_both(&mut self, (low, high): (i64, i64)) -> Option<u32> {
-        // Bounds that are far apart need no look-up, which would number intervals without documents.
-        (high.saturating_sub(low) >> self.shift < 4).then(|| self.number(low)).filter(|number| *number == self.number(high))
+        // Bounds that are far apart need no look-up, which would number intervals without
+        // documents.
+        (high.saturating_sub(low) >> self.shift < 4)
+            .then(|| self.number(low))
+            .filter(|number| *number == self.number(high))
     }
 
     /// Whether dates with these bounds are close enough for [`Self::count`].
     pub(super) fn can_count(&self, (low, high): (i64, i64)) -> bool {
-        high.checked_sub(low).is_some_and(|span| span >> self.shift < PASSES_MAX)
+        high.checked_sub(low)
+            .is_some_and(|span| span >> self.shift < PASSES_MAX)
     }
 
-    /// Counts dates by interval with one pass for each, if their bounds are at most a few intervals apart. Returns the intervals' numbers
-    /// with their counts.
+    /// Counts dates by interval with one pass for each, if their bounds are at most a few intervals
+    /// apart. Returns the intervals' numbers with their counts.
     pub(super) fn count(&mut self, dates: &[i64], (low, high): (i64, i64)) -> Option<NumberCounts> {
         if !self.can_count((low, high)) {
             return None;
@@ -94,10 +107,23 @@ impl DateIntervals {
         while counted < dates.len() as u64 {
             let number = self.number(from);
             let pair = self.cells[self.cell(from)];
-            let end = Some(if from < pair.border { pair.border } else { pair.end }).filter(|end| *end > from)?;
+            let end = Some(if from < pair.border {
+                pair.border
+            } else {
+                pair.end
+            })
+            .filter(|end| *end > from)?;
             // The sign of a difference is found with vector instructions that a comparison lacks.
-            let count_below = || dates.iter().fold(0_u64, |sum, date| sum.wrapping_add(date.wrapping_sub(end).cast_unsigned() >> 63));
-            let below = if end > high { dates.len() as u64 } else { count_below() };
+            let count_below = || {
+                dates.iter().fold(0_u64, |sum, date| {
+                    sum.wrapping_add(date.wrapping_sub(end).cast_unsigned() >> 63)
+                })
+            };
+            let below = if end > high {
+                dates.len() as u64
+            } else {
+                count_below()
+            };
             if below > counted {
                 counts.push((number, below - counted));
             }
@@ -106,18 +132,31 @@ impl DateIntervals {
         Some(counts)
     }
 
-    /// Returns the start and the doc count of each interval that has documents, if `docs` is a whole segment. The result is cached.
+    /// Returns the start and the doc count of each interval that has documents, if `docs` is a
+    /// whole segment. The result is cached.
     ///
     /// # Errors
     /// The index cannot be read.
-    pub(super) fn of_segment(&self, values: &mut Longs, leaf: SegmentContext<'_>, docs: &Range<DocId>) -> Result<Option<Arc<DocCounts>>> {
-        let are_few =
-            values.bounds().and_then(|(low, high)| high.checked_sub(low)).is_some_and(|span| span >> self.shift < CELLS_MAX as i64);
+    pub(super) fn of_segment(
+        &self,
+        values: &mut Longs,
+        leaf: SegmentContext<'_>,
+        docs: &Range<DocId>,
+    ) -> Result<Option<Arc<DocCounts>>> {
+        let are_few = values
+            .bounds()
+            .and_then(|(low, high)| high.checked_sub(low))
+            .is_some_and(|span| span >> self.shift < CELLS_MAX as i64);
         if !are_few {
             return Ok(None);
         }
-        let Some(column) = whole_column(values.field(), leaf, docs) else { return Ok(None) };
-        let key = CountsByInterval { column: column.to_owned(), rounding: self.rounding.clone() };
+        let Some(column) = whole_column(values.field(), leaf, docs) else {
+            return Ok(None);
+        };
+        let key = CountsByInterval {
+            column: column.to_owned(),
+            rounding: self.rounding.clone(),
+        };
         let count = || {
             let mut intervals = Self::new(&self.rounding);
             let mut numbers = Read::default();
@@ -127,17 +166,30 @@ impl DateIntervals {
                 numbers.take_over(&mut values.read, |millis| intervals.number(millis));
                 numbers.dedup_each();
                 counts.resize(intervals.starts.len(), 0);
-                numbers.values.iter().for_each(|number| counts[*number as usize] += 1);
+                numbers
+                    .values
+                    .iter()
+                    .for_each(|number| counts[*number as usize] += 1);
                 Ok(())
             })?;
             Ok(intervals.starts.into_iter().zip(counts).collect())
         };
-        leaf.view.derived.get(key, |counts: &DocCounts| size_of_val(counts.as_slice()), count).map(Some)
+        leaf.view
+            .derived
+            .get(
+                key,
+                |counts: &DocCounts| size_of_val(counts.as_slice()),
+                count,
+            )
+            .map(Some)
     }
 
     /// Returns the start of the interval with this number.
     pub(super) fn start(&self, number: u64) -> i64 {
-        self.starts.get(number as usize).copied().unwrap_or_default()
+        self.starts
+            .get(number as usize)
+            .copied()
+            .unwrap_or_default()
     }
 
     #[inline]
@@ -157,13 +209,24 @@ impl DateIntervals {
         let cell = self.cell(millis);
         let known = self.cells[cell];
         self.cells[cell] = match () {
-            () if known.start < known.end && known.end == start => {
-                Pair { start: known.border, border: start, end, numbers: [known.numbers[1], number] }
-            }
-            () if known.start < known.end && known.start == end && known.border == end => {
-                Pair { start, border: end, end: known.end, numbers: [number, known.numbers[1]] }
-            }
-            () => Pair { start, border: start, end, numbers: [number; 2] },
+            () if known.start < known.end && known.end == start => Pair {
+                start: known.border,
+                border: start,
+                end,
+                numbers: [known.numbers[1], number],
+            },
+            () if known.start < known.end && known.start == end && known.border == end => Pair {
+                start,
+                border: end,
+                end: known.end,
+                numbers: [number, known.numbers[1]],
+            },
+            () => Pair {
+                start,
+                border: start,
+                end,
+                numbers: [number; 2],
+            },
         };
         number
     }
@@ -186,16 +249,27 @@ mod tests {
     #[test]
     fn a_date_gets_the_interval_that_rounding_gives() {
         let random = &mut Random(1);
-        for interval in [DateInterval::Minute, DateInterval::Hour, DateInterval::Day, DateInterval::Month, DateInterval::Fixed(7)] {
+        for interval in [
+            DateInterval::Minute,
+            DateInterval::Hour,
+            DateInterval::Day,
+            DateInterval::Month,
+            DateInterval::Fixed(7),
+        ] {
             for zone in ["UTC", "Europe/Berlin", "+05:30"] {
                 let rounding = DateRounding::new(interval, parse_zone(zone).unwrap(), 0);
                 let mut intervals = DateIntervals::new(&rounding);
                 for span in [50, 500_000, 40_000_000, 2_000_000_000] {
                     for _ in 0..500 {
                         // Around the end of summer time in 2023.
-                        let millis = 1_698_541_200_000 + random.below(span) as i64 - random.below(span) as i64 * 3;
+                        let millis = 1_698_541_200_000 + random.below(span) as i64
+                            - random.below(span) as i64 * 3;
                         let number = intervals.number(millis);
-                        assert_eq!(intervals.start(number.into()), rounding.round(millis), "{interval:?} in {zone} at {millis}");
+                        assert_eq!(
+                            intervals.start(number.into()),
+                            rounding.round(millis),
+                            "{interval:?} in {zone} at {millis}"
+                        );
                     }
                 }
             }

@@ -1,4 +1,5 @@
-//! Breadth-first collection: records documents with their buckets, and replays those of the buckets that survive pruning.
+//! Breadth-first collection: records documents with their buckets, and replays those of the buckets
+//! that survive pruning.
 
 use super::collector::{Batch, Chosen, CollectorContext, Owning};
 use super::memory::Memory;
@@ -34,7 +35,12 @@ struct Recorded {
 
 impl<'s> Deferred<'s> {
     pub(super) fn new(building: &CollectorContext<'s>) -> Self {
-        Deferred { shard: building.query.shard, segments: Vec::new(), bytes: 0, memory: Arc::clone(&building.memory) }
+        Deferred {
+            shard: building.query.shard,
+            segments: Vec::new(),
+            bytes: 0,
+            memory: Arc::clone(&building.memory),
+        }
     }
 
     pub(super) fn open(&mut self, leaf: SegmentContext<'_>) {
@@ -48,20 +54,36 @@ impl<'s> Deferred<'s> {
     /// # Errors
     /// The memory limit is exceeded.
     pub(super) fn record(&mut self, batch: &Batch<'_>) -> Result<()> {
-        let (Some((_, batches)), Some(first)) = (self.segments.last_mut(), batch.docs.first()) else { return Ok(()) };
-        let (run, list) = if is_run(batch.docs) { (*first..first + batch.docs.len() as DocId, &[][..]) } else { (0..0, batch.docs) };
-        let bytes = size_of::<Recorded>() + size_of::<u32>() * (list.len() + batch.docs.len() + batch.scores.len() + batch.weights.len());
+        let (Some((_, batches)), Some(first)) = (self.segments.last_mut(), batch.docs.first())
+        else {
+            return Ok(());
+        };
+        let (run, list) = if is_run(batch.docs) {
+            (*first..first + batch.docs.len() as DocId, &[][..])
+        } else {
+            (0..0, batch.docs)
+        };
+        let bytes = size_of::<Recorded>()
+            + size_of::<u32>()
+                * (list.len() + batch.docs.len() + batch.scores.len() + batch.weights.len());
         self.memory.take(bytes)?;
         self.bytes += bytes as u64;
         let buckets = match batch.owning {
             Owning::One(bucket) => vec![bucket; batch.docs.len()].into(),
             Owning::Each(buckets) => buckets.into(),
         };
-        batches.push(Recorded { run, list: list.into(), buckets, scores: batch.scores.into(), weights: batch.weights.into() });
+        batches.push(Recorded {
+            run,
+            list: list.into(),
+            buckets,
+            scores: batch.scores.into(),
+            weights: batch.weights.into(),
+        });
         Ok(())
     }
 
-    /// Passes the documents of the survivors, or all documents, to the waiting `subs`. The segment that was opened last stays open.
+    /// Passes the documents of the survivors, or all documents, to the waiting `subs`. The segment
+    /// that was opened last stays open.
     ///
     /// # Errors
     /// A sub-aggregation fails.
@@ -70,18 +92,33 @@ impl<'s> Deferred<'s> {
         let mut docs = Vec::new();
         for (ord, batches) in self.segments {
             subs.open_waiting(SegmentContext::at(self.shard, ord))?;
-            for Recorded { run, list, buckets, scores, weights } in batches {
+            for Recorded {
+                run,
+                list,
+                buckets,
+                scores,
+                weights,
+            } in batches
+            {
                 budget::spend(buckets.len() / 16);
                 docs.clear();
                 docs.extend(run);
                 docs.extend_from_slice(&list);
-                let batch = Batch { docs: &docs, owning: Owning::Each(&buckets), scores: &scores, weights: &weights };
+                let batch = Batch {
+                    docs: &docs,
+                    owning: Owning::Each(&buckets),
+                    scores: &scores,
+                    weights: &weights,
+                };
                 let Some(survivors) = survivors else {
                     subs.collect_waiting(&batch)?;
                     continue;
                 };
                 for (at, bucket) in buckets.iter().enumerate() {
-                    survivors.of(*bucket).into_iter().for_each(|number| chosen.push(&batch, at, number));
+                    survivors
+                        .of(*bucket)
+                        .into_iter()
+                        .for_each(|number| chosen.push(&batch, at, number));
                 }
                 if chosen.batch().docs.len() >= BLOCK / 4 {
                     subs.collect_waiting(&chosen.batch())?;

@@ -1,4 +1,5 @@
-//! `filter_duplicate_text`: finds sequences of tokens that several texts have in common, such as boilerplate and quotes.
+//! `filter_duplicate_text`: finds sequences of tokens that several texts have in common, such as
+//! boilerplate and quotes.
 //!
 //! As in OpenSearch, each token is hashed to one byte, and a sequence consists of six tokens.
 
@@ -16,13 +17,22 @@ pub(super) struct Repeats {
 }
 
 impl Repeats {
-    /// Removes the tokens of a text that are part of a sequence seen before, and remembers its sequences.
+    /// Removes the tokens of a text that are part of a sequence seen before, and remembers its
+    /// sequences.
     pub(super) fn keep_new(&mut self, words: &mut Vec<String>) {
-        let bytes: Vec<u8> = words.iter().map(|word| murmur3(word.as_bytes()) as u8).collect();
+        let bytes: Vec<u8> = words
+            .iter()
+            .map(|word| murmur3(word.as_bytes()) as u8)
+            .collect();
         let mut is_new = vec![true; words.len()];
         for (at, sequence) in bytes.windows(LENGTH).enumerate() {
-            if <[u8; LENGTH]>::try_from(sequence).is_ok_and(|sequence| !self.seen.insert(sequence)) {
-                is_new.iter_mut().skip(at).take(LENGTH).for_each(|is_new| *is_new = false);
+            if <[u8; LENGTH]>::try_from(sequence).is_ok_and(|sequence| !self.seen.insert(sequence))
+            {
+                is_new
+                    .iter_mut()
+                    .skip(at)
+                    .take(LENGTH)
+                    .for_each(|is_new| *is_new = false);
             }
         }
         let mut is_new = is_new.into_iter();
@@ -48,10 +58,19 @@ mod tests {
     #[test]
     fn only_the_first_occurrence_of_a_passage_is_kept() {
         let mut repeats = Repeats::default();
-        assert_eq!(kept(&mut repeats, "one two three four five six seven"), "one two three four five six seven");
-        assert_eq!(kept(&mut repeats, "but one two three four five six seven eight"), "but eight");
+        assert_eq!(
+            kept(&mut repeats, "one two three four five six seven"),
+            "one two three four five six seven"
+        );
+        assert_eq!(
+            kept(&mut repeats, "but one two three four five six seven eight"),
+            "but eight"
+        );
         // Five tokens are too few for a sequence.
-        assert_eq!(kept(&mut repeats, "one two three four five"), "one two three four five");
+        assert_eq!(
+            kept(&mut repeats, "one two three four five"),
+            "one two three four five"
+        );
         assert_eq!(kept(&mut repeats, ""), "");
     }
 }

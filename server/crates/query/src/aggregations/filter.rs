@@ -21,7 +21,12 @@ impl<'s> Filter<'s> {
     /// The query does not fit the mapping.
     pub(super) fn new(query: &Query, context: &QueryContext<'s>) -> Result<Self> {
         let filter = filter::Filter::of(context.shard, &*query.build_on_shard(context)?)?;
-        Ok(Filter { shard: context.shard, filter, matches: None, blocks: Vec::new() })
+        Ok(Filter {
+            shard: context.shard,
+            filter,
+            matches: None,
+            blocks: Vec::new(),
+        })
     }
 
     /// Whether it finds the matches of a block without those before it.
@@ -31,9 +36,13 @@ impl<'s> Filter<'s> {
 
     pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
         budget::spend(64);
-        self.matches = Some(self.filter.open(SegmentContext::at(self.shard, leaf.ord), Order::Sliced)?);
+        self.matches = Some(
+            self.filter
+                .open(SegmentContext::at(self.shard, leaf.ord), Order::Sliced)?,
+        );
         self.blocks.clear();
-        self.blocks.resize((leaf.segment.max_doc() as usize).div_ceil(BLOCK), None);
+        self.blocks
+            .resize((leaf.segment.max_doc() as usize).div_ceil(BLOCK), None);
         Ok(())
     }
 
@@ -47,13 +56,17 @@ impl<'s> Filter<'s> {
     pub(super) fn load(&mut self, batch: &Batch<'_>) -> Result<()> {
         match batch.block() {
             Some(block) => self.load_block(block),
-            None => batch.docs.iter().try_for_each(|doc| self.load_block(*doc as usize / BLOCK)),
+            None => batch
+                .docs
+                .iter()
+                .try_for_each(|doc| self.load_block(*doc as usize / BLOCK)),
         }
     }
 
     #[inline]
     fn load_block(&mut self, block: usize) -> Result<()> {
-        if let (Some(bits @ None), Some(matches)) = (self.blocks.get_mut(block), &mut self.matches) {
+        if let (Some(bits @ None), Some(matches)) = (self.blocks.get_mut(block), &mut self.matches)
+        {
             *bits = Some(matches.block(block)?);
         }
         Ok(())
@@ -63,7 +76,10 @@ impl<'s> Filter<'s> {
     #[inline]
     pub(super) fn has(&self, doc: DocId) -> bool {
         let at = doc as usize % BLOCK;
-        self.blocks.get(doc as usize / BLOCK).and_then(Option::as_ref).is_some_and(|bits| bits[at / 64] >> (at % 64) & 1 == 1)
+        self.blocks
+            .get(doc as usize / BLOCK)
+            .and_then(Option::as_ref)
+            .is_some_and(|bits| bits[at / 64] >> (at % 64) & 1 == 1)
     }
 
     /// Sets `positions` to the indexes of a batch's matching documents.
@@ -72,7 +88,8 @@ impl<'s> Filter<'s> {
         self.load(batch)?;
         positions.resize(batch.docs.len(), 0);
         let mut count = 0;
-        // Each index is written, and overwritten if its document does not match: a branch would be mispredicted.
+        // Each index is written, and overwritten if its document does not match: a branch would be
+        // mispredicted.
         for (at, doc) in batch.docs.iter().enumerate() {
             positions[count] = at as u32;
             count = count.wrapping_add(usize::from(self.has(*doc)));
@@ -83,6 +100,11 @@ impl<'s> Filter<'s> {
 
     /// Counts the matches in the loaded blocks.
     pub(super) fn count(&self) -> u64 {
-        self.blocks.iter().flatten().flatten().map(|word| u64::from(word.count_ones())).sum()
+        self.blocks
+            .iter()
+            .flatten()
+            .flatten()
+            .map(|word| u64::from(word.count_ones()))
+            .sum()
     }
 }

@@ -47,42 +47,69 @@ pub(crate) enum Format {
 impl Format {
     /// Returns the time zone for parsing and printing dates, if one was requested.
     pub(super) fn zone(&self) -> Option<&str> {
-        if let Format::Date { zone, .. } = self { zone.as_deref() } else { None }
+        if let Format::Date { zone, .. } = self {
+            zone.as_deref()
+        } else {
+            None
+        }
     }
 
     /// Returns the type prefix of a `terms` aggregation's name under `typed_keys`.
     pub(super) fn terms_type(&self) -> &'static str {
         match self {
             Format::Unmapped | Format::Text | Format::Ip | Format::Several(_) => "sterms",
-            Format::Long | Format::Boolean | Format::Date { .. } | Format::Decimal { is_whole: true, .. } => "lterms",
+            Format::Long
+            | Format::Boolean
+            | Format::Date { .. }
+            | Format::Decimal { is_whole: true, .. } => "lterms",
             Format::Unsigned => "ulterms",
-            Format::Double | Format::Decimal { is_whole: false, .. } => "dterms",
+            Format::Double
+            | Format::Decimal {
+                is_whole: false, ..
+            } => "dterms",
         }
     }
 
     /// Whether values of the two formats can be merged into one list.
     pub(super) fn fits(&self, other: &Format) -> bool {
         let is_text = |format: &Format| matches!(format, Format::Text | Format::Ip);
-        matches!(self, Format::Unmapped) || matches!(other, Format::Unmapped) || is_text(self) == is_text(other)
+        matches!(self, Format::Unmapped)
+            || matches!(other, Format::Unmapped)
+            || is_text(self) == is_text(other)
     }
 
     /// Returns a printer for each of the `count` values of a key.
     pub(super) fn printers(&self, count: usize) -> Vec<Printer> {
-        let each = if let Format::Several(each) = self { each.as_slice() } else { &[] };
-        (0..count).map(|at| each.get(at).map_or(Printer::Raw, Format::printer)).collect()
+        let each = if let Format::Several(each) = self {
+            each.as_slice()
+        } else {
+            &[]
+        };
+        (0..count)
+            .map(|at| each.get(at).map_or(Printer::Raw, Format::printer))
+            .collect()
     }
 
     /// Returns the printer for this format.
     pub(super) fn printer(&self) -> Printer {
         match self {
-            Format::Unmapped | Format::Text | Format::Long | Format::Double | Format::Ip | Format::Several(_) => Printer::Raw,
+            Format::Unmapped
+            | Format::Text
+            | Format::Long
+            | Format::Double
+            | Format::Ip
+            | Format::Several(_) => Printer::Raw,
             Format::Unsigned => Printer::Unsigned,
             Format::Boolean => Printer::Boolean,
             // Both were already validated on the shard.
-            Format::Decimal { pattern, .. } => DecimalFormat::new(pattern).map_or(Printer::Raw, Printer::Decimal),
+            Format::Decimal { pattern, .. } => {
+                DecimalFormat::new(pattern).map_or(Printer::Raw, Printer::Decimal)
+            }
             Format::Date { format, zone } => {
                 let zone = zone.as_deref().and_then(|zone| parse_zone(zone).ok());
-                DateFormat::with_locale(format).map_or(Printer::Raw, |format| Printer::Date(format, zone.unwrap_or(TimeZone::UTC)))
+                DateFormat::with_locale(format).map_or(Printer::Raw, |format| {
+                    Printer::Date(format, zone.unwrap_or(TimeZone::UTC))
+                })
             }
         }
     }
@@ -113,7 +140,9 @@ impl Printer {
     /// Formats a key; `None` if it has no separate string form.
     pub(super) fn key(&self, key: &Key) -> Option<String> {
         match (self, key) {
-            (Printer::Date(format, zone), Key::Long(millis)) => Some(format.print_in(*millis, zone)),
+            (Printer::Date(format, zone), Key::Long(millis)) => {
+                Some(format.print_in(*millis, zone))
+            }
             (Printer::Unsigned, Key::Unsigned(_)) => None,
             _ => self.number(key.number()?),
         }
@@ -128,14 +157,22 @@ impl Printer {
             Key::Double(value) => java_double(*value),
             Key::Text(text) => text.clone(),
             Key::Ip(address) => print_ip(*address),
-            Key::Several(keys) => keys.iter().map(|key| self.text(key)).collect::<Vec<_>>().join("|"),
+            Key::Several(keys) => keys
+                .iter()
+                .map(|key| self.text(key))
+                .collect::<Vec<_>>()
+                .join("|"),
         })
     }
 }
 
 /// Converts a number to JSON. Values that JSON cannot represent, such as infinity, become strings.
 pub(super) fn number(value: f64) -> Value {
-    if value.is_finite() { value.into() } else { java_double(value).into() }
+    if value.is_finite() {
+        value.into()
+    } else {
+        java_double(value).into()
+    }
 }
 
 impl Key {

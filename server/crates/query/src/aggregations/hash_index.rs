@@ -1,7 +1,9 @@
-//! Finds the dense number of a key by its hash. The keys stay with the caller, in arrays that the numbers index.
+//! Finds the dense number of a key by its hash. The keys stay with the caller, in arrays that the
+//! numbers index.
 //!
-//! With many keys, nearly all the time of a hash table goes into waiting for memory. Unlike `HashMap`, this one can prefetch the slots of
-//! a whole batch, and it grows without reading a key: a hash's slot is in proportion to it, so the slots move in order.
+//! With many keys, nearly all the time of a hash table goes into waiting for memory. Unlike
+//! `HashMap`, this one can prefetch the slots of a whole batch, and it grows without reading a key:
+//! a hash's slot is in proportion to it, so the slots move in order.
 
 use foldhash::quality::RandomState;
 use prefetch_index::prefetch_index;
@@ -15,7 +17,8 @@ const SLOTS_GROWING_FAST: usize = 1 << 20;
 /// Open addressing with linear probing. At most half of the slots are used.
 #[derive(Default)]
 pub(super) struct HashIndex {
-    /// The hash in the upper half, and the number plus one in the lower. 0 is a free slot. The length is a power of two, or 0.
+    /// The hash in the upper half, and the number plus one in the lower. 0 is a free slot. The
+    /// length is a power of two, or 0.
     slots: Vec<u64>,
     used: usize,
     hasher: RandomState,
@@ -31,7 +34,8 @@ impl HashIndex {
     /// The memory for a key when the slots have just grown.
     pub(super) const KEY_BYTES: usize = 64;
 
-    /// Returns a hash with a seed that clients do not know. Any 32 of its bits will do for the other methods.
+    /// Returns a hash with a seed that clients do not know. Any 32 of its bits will do for the
+    /// other methods.
     #[inline]
     pub(super) fn hash(&self, key: impl Hash) -> u64 {
         self.hasher.hash_one(key)
@@ -74,7 +78,11 @@ impl HashIndex {
 
     #[cold]
     fn grow_and_insert(&mut self, new: u64) {
-        let factor = if self.slots.len() < SLOTS_GROWING_FAST { 4 } else { 2 };
+        let factor = if self.slots.len() < SLOTS_GROWING_FAST {
+            4
+        } else {
+            2
+        };
         let empty = vec![0; SLOTS_MIN.max(self.slots.len() * factor)];
         let old = std::mem::replace(&mut self.slots, empty);
         for slot in old.into_iter().filter(|slot| *slot != 0).chain([new]) {
@@ -92,13 +100,24 @@ mod tests {
     #[test]
     fn keys_are_found_after_growth_even_if_their_hashes_collide_in_the_last_slot() {
         let mut index = HashIndex::default();
-        let hash_of = |key: u32| if key.is_multiple_of(10) { u32::MAX } else { key.wrapping_mul(0x9e37_79b9) };
+        let hash_of = |key: u32| {
+            if key.is_multiple_of(10) {
+                u32::MAX
+            } else {
+                key.wrapping_mul(0x9e37_79b9)
+            }
+        };
         for key in 0..3_000 {
-            let vacancy = index.find(hash_of(key), |number| number == key).unwrap_err();
+            let vacancy = index
+                .find(hash_of(key), |number| number == key)
+                .unwrap_err();
             index.insert(vacancy, key);
         }
         for key in 0..4_000 {
-            assert_eq!(index.find(hash_of(key), |number| number == key).ok(), (key < 3_000).then_some(key));
+            assert_eq!(
+                index.find(hash_of(key), |number| number == key).ok(),
+                (key < 3_000).then_some(key)
+            );
         }
     }
 }

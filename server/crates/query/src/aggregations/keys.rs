@@ -1,4 +1,5 @@
-//! Maps field values of any type to codes: `u64`s that identify a value across all segments of a shard.
+//! Maps field values of any type to codes: `u64`s that identify a value across all segments of a
+//! shard.
 
 use super::collector::{Batch, CollectorContext, Plan, each_list};
 use super::format::{Format, Printer};
@@ -23,12 +24,14 @@ use tantivy::DocId;
 /// Reads a field's values as codes. The codes of numbers preserve numeric order.
 pub(super) struct Keys {
     source: Source,
-    /// The last batch read: document indexes and codes. The `read` method deduplicates each document's codes.
+    /// The last batch read: document indexes and codes. The `read` method deduplicates each
+    /// document's codes.
     pub(super) read: Read<u64>,
     pub(super) format: Format,
     /// Formats numbers that are aggregated as strings.
     printer: Option<Printer>,
-    /// Values outside of it are not read. Only for keys that [are partitionable](Keys::are_partitionable).
+    /// Values outside of it are not read. Only for keys that [are
+    /// partitionable](Keys::are_partitionable).
     pub(super) partition: Partition,
 }
 
@@ -47,10 +50,12 @@ pub(super) fn code_of_long(value: i64) -> u64 {
     value as u64 ^ SIGN
 }
 
-/// From here on, the numbers of intervals are counted by the doubles that exist, so that every one fits an `i64`.
+/// From here on, the numbers of intervals are counted by the doubles that exist, so that every one
+/// fits an `i64`.
 const SPARSE_FROM: f64 = (1_i64 << 62) as f64;
 
-/// Returns the order-preserving code of a histogram's interval, whose number is the floor of a double of any size.
+/// Returns the order-preserving code of a histogram's interval, whose number is the floor of a
+/// double of any size.
 #[inline]
 pub(super) fn code_of_interval(number: f64) -> u64 {
     if number.abs() < SPARSE_FROM {
@@ -84,26 +89,57 @@ impl Keys {
     /// # Errors
     /// `missing` is not a valid value for the field.
     pub(super) fn new(field: ValuesField, building: &CollectorContext<'_>) -> Result<Self> {
-        Self::with_plan(field, building.query.now_millis, &building.memory, Some(Rc::clone(&building.plan)))
+        Self::with_plan(
+            field,
+            building.query.now_millis,
+            &building.memory,
+            Some(Rc::clone(&building.plan)),
+        )
     }
 
     /// Like [`Keys::new`], for a reader that gains nothing from global ordinals.
-    pub(super) fn without_global_ordinals(field: ValuesField, now_millis: i64, memory: &Arc<Memory>) -> Result<Self> {
+    pub(super) fn without_global_ordinals(
+        field: ValuesField,
+        now_millis: i64,
+        memory: &Arc<Memory>,
+    ) -> Result<Self> {
         Self::with_plan(field, now_millis, memory, None)
     }
 
-    fn with_plan(field: ValuesField, now_millis: i64, memory: &Arc<Memory>, plan: Option<Rc<Plan>>) -> Result<Self> {
+    fn with_plan(
+        field: ValuesField,
+        now_millis: i64,
+        memory: &Arc<Memory>,
+        plan: Option<Rc<Plan>>,
+    ) -> Result<Self> {
         let printer = field.as_text.then(|| field.format.printer());
-        let format = if field.as_text { Format::Text } else { field.format.clone() };
+        let format = if field.as_text {
+            Format::Text
+        } else {
+            field.format.clone()
+        };
         let source = match field.kind {
-            // Range fields have no case here: they have two columns and no single value to use as a key.
-            ValuesKind::Long | ValuesKind::Date | ValuesKind::Nanos | ValuesKind::Boolean => Source::Long(Longs::new(field, now_millis)?),
-            ValuesKind::Unsigned | ValuesKind::Point => Source::Unsigned(Longs::new(field, now_millis)?),
-            ValuesKind::Double | ValuesKind::Scaled(_) => Source::Double(Doubles::new(field, now_millis)?),
+            // Range fields have no case here: they have two columns and no single value to use as a
+            // key.
+            ValuesKind::Long | ValuesKind::Date | ValuesKind::Nanos | ValuesKind::Boolean => {
+                Source::Long(Longs::new(field, now_millis)?)
+            }
+            ValuesKind::Unsigned | ValuesKind::Point => {
+                Source::Unsigned(Longs::new(field, now_millis)?)
+            }
+            ValuesKind::Double | ValuesKind::Scaled(_) => {
+                Source::Double(Doubles::new(field, now_millis)?)
+            }
             ValuesKind::Text => Source::Text(Box::new(Texts::new(field, memory, plan))),
             ValuesKind::Ip => Source::Ip(Box::new(Ips::new(field, memory)?)),
         };
-        Ok(Keys { source, read: Read::default(), format, printer, partition: Partition::default() })
+        Ok(Keys {
+            source,
+            read: Read::default(),
+            format,
+            printer,
+            partition: Partition::default(),
+        })
     }
 
     pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
@@ -162,16 +198,19 @@ impl Keys {
         Ok(())
     }
 
-    /// Returns each code's doc frequency from the term dictionary, if `docs` is the whole segment and that is faster than counting.
+    /// Returns each code's doc frequency from the term dictionary, if `docs` is the whole segment
+    /// and that is faster than counting.
     ///
     /// # Errors
     /// The index cannot be read.
     pub(super) fn frequencies(&self, docs: &Range<DocId>) -> Result<Option<Vec<(u64, u64)>>> {
         match &self.source {
-            Source::Long(values) | Source::Unsigned(values) => values.frequencies(docs, |value| match &self.source {
-                Source::Long(_) => code_of_long(value),
-                _ => value as u64,
-            }),
+            Source::Long(values) | Source::Unsigned(values) => {
+                values.frequencies(docs, |value| match &self.source {
+                    Source::Long(_) => code_of_long(value),
+                    _ => value as u64,
+                })
+            }
             Source::Double(_) | Source::Text(_) | Source::Ip(_) => Ok(None),
         }
     }
@@ -188,7 +227,8 @@ impl Keys {
         }
     }
 
-    /// Whether all readers of the field agree on the partition of a key. The code of a string depends on its reader.
+    /// Whether all readers of the field agree on the partition of a key. The code of a string
+    /// depends on its reader.
     pub(super) fn are_partitionable(&self) -> bool {
         self.printer.is_none() && !matches!(self.source, Source::Text(_))
     }
@@ -200,7 +240,11 @@ impl Keys {
 
     /// Returns the global ordinals, if the codes are such.
     pub(super) fn global_ordinals(&self) -> Option<&GlobalOrdinals> {
-        if let Source::Text(texts) = &self.source { texts.global_ordinals() } else { None }
+        if let Source::Text(texts) = &self.source {
+            texts.global_ordinals()
+        } else {
+            None
+        }
     }
 
     /// Compares two values by their codes.
@@ -233,7 +277,8 @@ impl Keys {
         }
     }
 
-    /// Returns the name of the doc values column if its values are used unchanged: no `missing`, flat object path or string conversion.
+    /// Returns the name of the doc values column if its values are used unchanged: no `missing`,
+    /// flat object path or string conversion.
     pub(super) fn plain_column(&self) -> Option<&str> {
         let field = match &self.source {
             Source::Long(values) | Source::Unsigned(values) => values.field(),
@@ -251,7 +296,11 @@ impl Keys {
     pub(super) fn raw_column(&self) -> Option<(&str, RawValues)> {
         let kind = match &self.source {
             Source::Text(texts) if texts.field.constant.is_none() => RawValues::Terms,
-            Source::Long(values) if matches!(values.field().kind, ValuesKind::Long | ValuesKind::Date) => RawValues::Integers,
+            Source::Long(values)
+                if matches!(values.field().kind, ValuesKind::Long | ValuesKind::Date) =>
+            {
+                RawValues::Integers
+            }
             Source::Ip(_) => RawValues::Addresses,
             _ => return None,
         };
@@ -262,25 +311,45 @@ impl Keys {
     ///
     /// # Errors
     /// The index cannot be read.
-    pub(super) fn hash_all(&mut self, leaf: SegmentContext<'_>, take: &mut dyn FnMut(u64)) -> Result<()> {
+    pub(super) fn hash_all(
+        &mut self,
+        leaf: SegmentContext<'_>,
+        take: &mut dyn FnMut(u64),
+    ) -> Result<()> {
         match &self.source {
             Source::Text(texts) => {
-                let column = texts.field.column.as_ref().map(|name| leaf.view.texts(leaf.segment, name)).transpose()?;
-                let Some(column) = column.flatten() else { return Ok(()) };
+                let column = texts
+                    .field
+                    .column
+                    .as_ref()
+                    .map(|name| leaf.view.texts(leaf.segment, name))
+                    .transpose()?;
+                let Some(column) = column.flatten() else {
+                    return Ok(());
+                };
                 let mut terms = column.dictionary().stream()?;
                 while terms.advance() {
                     take(murmur3(terms.key()));
                 }
             }
             Source::Ip(ips) => {
-                let Some((column, addresses)) = ips.column.as_deref().and_then(|column| Some((column, column.addresses()?))) else {
+                let Some((column, addresses)) = ips
+                    .column
+                    .as_deref()
+                    .and_then(|column| Some((column, column.addresses()?)))
+                else {
                     return Ok(());
                 };
                 let mut seen = vec![0_u64; column.most() as usize / 64 + 1];
                 let mut codes = vec![0; column.rows() as usize];
                 column.read(0, &mut codes);
                 for code in codes {
-                    let Some(word) = seen.get_mut(code as usize / 64).filter(|word| **word >> (code % 64) & 1 == 0) else { continue };
+                    let Some(word) = seen
+                        .get_mut(code as usize / 64)
+                        .filter(|word| **word >> (code % 64) & 1 == 0)
+                    else {
+                        continue;
+                    };
                     *word |= 1 << (code % 64);
                     take(murmur3(&addresses.address_of(code as u32).to_be_bytes()));
                 }
@@ -288,7 +357,10 @@ impl Keys {
             Source::Long(_) | Source::Unsigned(_) | Source::Double(_) => {
                 each_list(0..leaf.segment.max_doc(), &mut |docs| {
                     self.read_all(&Batch::of(docs))?;
-                    self.read.values.iter().for_each(|code| take(self.hash(*code)));
+                    self.read
+                        .values
+                        .iter()
+                        .for_each(|code| take(self.hash(*code)));
                     Ok(())
                 })?;
             }
@@ -299,7 +371,11 @@ impl Keys {
     /// Returns the value of a code.
     pub(super) fn key(&self, code: u64) -> Key {
         let key = self.own_key(code);
-        if let Some(printer) = &self.printer { Key::Text(printer.text(&key)) } else { key }
+        if let Some(printer) = &self.printer {
+            Key::Text(printer.text(&key))
+        } else {
+            key
+        }
     }
 
     fn own_key(&self, code: u64) -> Key {
@@ -308,7 +384,9 @@ impl Keys {
             Source::Long(_) => Key::Long((code ^ SIGN) as i64),
             Source::Unsigned(_) => Key::Unsigned(code),
             Source::Double(_) => Key::Double(double_of(code)),
-            Source::Text(texts) => texts.term(code).map_or(Key::Null, |term| Key::Text(String::from_utf8_lossy(term).into_owned())),
+            Source::Text(texts) => texts.term(code).map_or(Key::Null, |term| {
+                Key::Text(String::from_utf8_lossy(term).into_owned())
+            }),
             Source::Ip(ips) => Key::Ip(ips.address(code)),
         }
     }

@@ -1,4 +1,5 @@
-//! The methods for many groups give exactly what the general ones do: the same ties, error bounds and last digits of sums.
+//! The methods for many groups give exactly what the general ones do: the same ties, error bounds
+//! and last digits of sums.
 
 use super::aggregating::Aggregating;
 use super::memory::Memory;
@@ -26,17 +27,40 @@ const FIELDS: [(&str, &str); 8] = [
     ("tags", "keyword"),
     ("address", "ip"),
 ];
-const ORDERS: [&str; 11] =
-    ["_count", "_key", "sum", "avg.value", "min", "max", "stats.count", "stats[avg]", "stats.variance", "distinct", "count"];
-const GENERAL: Thresholds = Thresholds { hashed_combinations_min: u64::MAX, ranked_keys_min: u64::MAX, ..UNPARTITIONED };
-const UNPARTITIONED: Thresholds = Thresholds { partitioned_keys_min: u64::MAX, ..LOW_THRESHOLDS };
+const ORDERS: [&str; 11] = [
+    "_count",
+    "_key",
+    "sum",
+    "avg.value",
+    "min",
+    "max",
+    "stats.count",
+    "stats[avg]",
+    "stats.variance",
+    "distinct",
+    "count",
+];
+const GENERAL: Thresholds = Thresholds {
+    hashed_combinations_min: u64::MAX,
+    ranked_keys_min: u64::MAX,
+    ..UNPARTITIONED
+};
+const UNPARTITIONED: Thresholds = Thresholds {
+    partitioned_keys_min: u64::MAX,
+    ..LOW_THRESHOLDS
+};
 /// Three partitions, whatever the matches and the load.
-const PARTITIONED: Thresholds = Thresholds { slice_matches_min: 1, ..LOW_THRESHOLDS };
+const PARTITIONED: Thresholds = Thresholds {
+    slice_matches_min: 1,
+    ..LOW_THRESHOLDS
+};
 
 fn document(random: &mut Random, number: usize) -> Value {
     let mut skewed = |end: u64| random.below(end).min(random.below(end));
     let sizes: Vec<u64> = (0..skewed(5)).map(|_| skewed(90)).collect();
-    let tags: Vec<String> = (0..skewed(5)).map(|_| format!("tag {}", skewed(60))).collect();
+    let tags: Vec<String> = (0..skewed(5))
+        .map(|_| format!("tag {}", skewed(60)))
+        .collect();
     let optional = (skewed(3) == 0).then(|| skewed(400));
     json!({
         "number": number,
@@ -59,15 +83,20 @@ fn documents(seed: u64) -> Vec<Value> {
 /// Returns a shard of three segments.
 fn shard(documents: &[Value]) -> ShardSearcher {
     let fields = FIELDS.into_iter().chain([("number", "long")]);
-    let properties: Map<String, Value> = fields.map(|(name, kind)| (name.to_owned(), json!({"type": kind}))).collect();
-    open(Mapping::parse(&json!({"properties": properties}), &MappingRules::default()).unwrap(), |schema, writer| {
-        for (number, document) in documents.iter().enumerate() {
-            index_document(schema, writer, number, document);
-            if [1_100, 1_450].contains(&number) {
-                writer.commit().unwrap();
+    let properties: Map<String, Value> = fields
+        .map(|(name, kind)| (name.to_owned(), json!({"type": kind})))
+        .collect();
+    open(
+        Mapping::parse(&json!({"properties": properties}), &MappingRules::default()).unwrap(),
+        |schema, writer| {
+            for (number, document) in documents.iter().enumerate() {
+                index_document(schema, writer, number, document);
+                if [1_100, 1_450].contains(&number) {
+                    writer.commit().unwrap();
+                }
             }
-        }
-    })
+        },
+    )
 }
 
 /// Returns `terms` or `multi_terms` with random keys, order and limits.
@@ -81,7 +110,11 @@ fn top_groups(random: &mut Random) -> Value {
             json!({"field": field})
         });
     }
-    let (kind, body) = if keys.len() == 1 { ("terms", keys.remove(0)) } else { ("multi_terms", json!({"terms": keys})) };
+    let (kind, body) = if keys.len() == 1 {
+        ("terms", keys.remove(0))
+    } else {
+        ("multi_terms", json!({"terms": keys}))
+    };
     with_order_and_limits(random, kind, body)
 }
 
@@ -114,11 +147,25 @@ fn with_order_and_limits(random: &mut Random, kind: &str, mut body: Value) -> Va
 /// Returns the response of `copies` equal shards. Error bounds need more than one.
 fn response(shard: &ShardSearcher, body: &Value, copies: usize) -> Value {
     let source = SearchSource::parse(body).unwrap();
-    let partials = query_phase(shard, &source, 0, &Settings::new()).unwrap().aggregations.unwrap();
+    let partials = query_phase(shard, &source, 0, &Settings::new())
+        .unwrap()
+        .aggregations
+        .unwrap();
     let aggregations = source.aggregations.as_ref().unwrap();
     let merged = aggregations.merge(vec![partials; copies]).unwrap();
-    let answers = aggregations.reduce(merged, Limits::without_memory_limit(), &source.resolved.scripts).unwrap().0;
-    json!(Rendered { part: answers.as_slice(), typed_keys: false })["top"].take()
+    let answers = aggregations
+        .reduce(
+            merged,
+            Limits::without_memory_limit(),
+            &source.resolved.scripts,
+        )
+        .unwrap()
+        .0;
+    json!(Rendered {
+        part: answers.as_slice(),
+        typed_keys: false
+    })["top"]
+        .take()
 }
 
 #[test]
@@ -134,7 +181,11 @@ fn nightly_random_top_groups_are_those_of_the_general_methods() {
             top = json!({"histogram": {"field": "number", "interval": 600}, "aggs": {"top": top}});
         }
         let body = json!({"size": 0, "query": {"range": {"number": {"gte": random.below(1_400)}}}, "aggs": {"top": top}});
-        assert_eq!(response(&fast, &body, 2), response(&general, &body, 2), "{body}");
+        assert_eq!(
+            response(&fast, &body, 2),
+            response(&general, &body, 2),
+            "{body}"
+        );
     }
 }
 
@@ -143,7 +194,8 @@ fn is_partitionable(shard: &ShardSearcher, body: &Value) -> bool {
     let settings = Settings::new();
     let context = QueryContext::of(shard, &settings, 0, &source);
     let memory = Memory::new(Limits::without_memory_limit());
-    let aggregating = Aggregating::new(source.aggregations.as_ref().unwrap(), context, &memory).unwrap();
+    let aggregating =
+        Aggregating::new(source.aggregations.as_ref().unwrap(), context, &memory).unwrap();
     aggregating.is_partitionable() && !aggregating.is_sliceable()
 }
 
@@ -174,11 +226,19 @@ fn partitions_of_the_keys_give_the_top_groups_of_one_thread() {
         let body = json!({"size": 0, "query": {"range": {"number": {"gte": random.below(1_000)}}}, "aggs": {"top": top}});
         assert!(is_partitionable(&partitioned, &body), "{body}");
         for copies in [1, 2] {
-            assert_eq!(response(&partitioned, &body, copies), response(&whole, &body, copies), "{body}");
+            assert_eq!(
+                response(&partitioned, &body, copies),
+                response(&whole, &body, copies),
+                "{body}"
+            );
         }
     }
-    let rounded = json!({"terms": {"field": "wide"}, "aggs": {"sum": {"sum": {"field": "unique"}}}});
-    assert!(!is_partitionable(&partitioned, &json!({"aggs": {"top": rounded}})));
+    let rounded =
+        json!({"terms": {"field": "wide"}, "aggs": {"sum": {"sum": {"field": "unique"}}}});
+    assert!(!is_partitionable(
+        &partitioned,
+        &json!({"aggs": {"top": rounded}})
+    ));
 }
 
 #[test]
@@ -187,15 +247,30 @@ fn the_top_pairs_of_an_address_and_a_number_are_counted_across_segments_and_tie_
     let mut counts = BTreeMap::<(Ipv6Addr, u64), u64>::new();
     for document in &documents {
         let address = document["address"].as_str().unwrap().parse().unwrap();
-        *counts.entry((address, document["optional"].as_u64().unwrap_or(7))).or_default() += 1;
+        *counts
+            .entry((address, document["optional"].as_u64().unwrap_or(7)))
+            .or_default() += 1;
     }
     let mut expected: Vec<_> = counts.into_iter().collect();
     expected.sort_by_key(|(_, count)| Reverse(*count));
     let others: u64 = expected.split_off(40).iter().map(|(_, count)| count).sum();
-    let pairs = json!({"terms": [{"field": "address"}, {"field": "optional", "missing": 7}], "size": 40});
-    let found = response(&shard(&documents), &json!({"size": 0, "aggs": {"top": {"multi_terms": pairs}}}), 1);
-    let shown: Vec<Value> = found["buckets"].as_array().unwrap().iter().map(|bucket| json!([bucket["key"], bucket["doc_count"]])).collect();
-    let expected: Vec<Value> = expected.iter().map(|((address, number), count)| json!([[address.to_string(), number], count])).collect();
+    let pairs =
+        json!({"terms": [{"field": "address"}, {"field": "optional", "missing": 7}], "size": 40});
+    let found = response(
+        &shard(&documents),
+        &json!({"size": 0, "aggs": {"top": {"multi_terms": pairs}}}),
+        1,
+    );
+    let shown: Vec<Value> = found["buckets"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|bucket| json!([bucket["key"], bucket["doc_count"]]))
+        .collect();
+    let expected: Vec<Value> = expected
+        .iter()
+        .map(|((address, number), count)| json!([[address.to_string(), number], count]))
+        .collect();
     assert_eq!(shown, expected);
     assert_eq!(found["sum_other_doc_count"], others);
 }

@@ -1,4 +1,5 @@
-//! Reserves the memory of aggregations from the node's breaker for them, from collection until the response is rendered.
+//! Reserves the memory of aggregations from the node's breaker for them, from collection until the
+//! response is rendered.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -34,7 +35,11 @@ impl Limits {
 
     /// Returns a copy with the index-level limits from `settings`.
     pub(crate) fn of_index(&self, settings: &Settings) -> Self {
-        Limits { regex_length_max: MAX_REGEX_LENGTH.get(settings), hits_max: MAX_INNER_RESULT_WINDOW.get(settings), ..self.clone() }
+        Limits {
+            regex_length_max: MAX_REGEX_LENGTH.get(settings),
+            hits_max: MAX_INNER_RESULT_WINDOW.get(settings),
+            ..self.clone()
+        }
     }
 
     /// Returns the default bucket limit with no memory limit.
@@ -67,7 +72,9 @@ impl PartialEq for Held {
 
 impl Held {
     pub(super) fn new(memory: Arc<Memory>) -> Self {
-        Held { _memory: Some(memory) }
+        Held {
+            _memory: Some(memory),
+        }
     }
 }
 
@@ -76,7 +83,11 @@ const RESERVE: u64 = 64 << 10;
 
 impl Memory {
     pub(super) fn new(limits: Limits) -> Arc<Self> {
-        Arc::new(Memory { reserved: Reservation::new(&limits.breaker), taken: AtomicU64::new(0), limits })
+        Arc::new(Memory {
+            reserved: Reservation::new(&limits.breaker),
+            taken: AtomicU64::new(0),
+            limits,
+        })
     }
 
     /// Reserves `bytes`. Call it before allocating them.
@@ -92,7 +103,9 @@ impl Memory {
             return Ok(());
         }
         let more = (taken - reserved).next_multiple_of(RESERVE);
-        self.reserved.grow(more, self.limits.bytes_max).map_err(|excess| excess.error("request", "aggregations", None))
+        self.reserved
+            .grow(more, self.limits.bytes_max)
+            .map_err(|excess| excess.error("request", "aggregations", None))
     }
 
     /// Returns the maximum number of buckets in a response.

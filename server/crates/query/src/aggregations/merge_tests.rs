@@ -1,4 +1,5 @@
-//! Merging the partial results of several shards, in any order and grouping, gives the result of one shard with all the documents.
+//! Merging the partial results of several shards, in any order and grouping, gives the result of
+//! one shard with all the documents.
 
 use super::{Limits, Partial, from_wire, to_wire};
 use crate::tests::searches::{index_document, open};
@@ -15,14 +16,17 @@ fn shard<'d>(documents: impl Iterator<Item = (usize, &'d Value)>) -> ShardSearch
         "k": {"type": "keyword"}, "n": {"type": "long"}, "f": {"type": "double"}, "d": {"type": "date"}, "ip": {"type": "ip"},
         "at": {"type": "geo_point"}, "b": {"type": "boolean"}, "o": {"type": "nested", "properties": {"k": {"type": "keyword"}}}
     }});
-    open(Mapping::parse(&mapping, &MappingRules::default()).unwrap(), |schema, writer| {
-        for (position, (number, document)) in documents.enumerate() {
-            index_document(schema, writer, number, document);
-            if position % 5 == 4 {
-                writer.commit().unwrap();
+    open(
+        Mapping::parse(&mapping, &MappingRules::default()).unwrap(),
+        |schema, writer| {
+            for (position, (number, document)) in documents.enumerate() {
+                index_document(schema, writer, number, document);
+                if position % 5 == 4 {
+                    writer.commit().unwrap();
+                }
             }
-        }
-    })
+        },
+    )
 }
 
 /// Requests for every kind of result, sized so that no bucket is pruned.
@@ -65,7 +69,10 @@ fn document() -> impl Strategy<Value = Value> {
 }
 
 fn partials(shard: &ShardSearcher, source: &SearchSource) -> Vec<Partial> {
-    let found = query_phase(shard, source, 0, &Settings::new()).unwrap().aggregations.unwrap();
+    let found = query_phase(shard, source, 0, &Settings::new())
+        .unwrap()
+        .aggregations
+        .unwrap();
     let back = from_wire(&to_wire(&found).unwrap()).unwrap();
     assert_eq!(back, found, "a result survives the way between nodes");
     back
@@ -78,28 +85,56 @@ fn is_close(a: &Value, b: &Value) -> bool {
             let b = b.as_f64().unwrap();
             a == b || (a - b).abs() <= 1e-9 * a.abs().max(b.abs()).max(1.0)
         }
-        (Value::Array(a), Value::Array(b)) => a.len() == b.len() && a.iter().zip(b).all(|(a, b)| is_close(a, b)),
-        (Value::Object(a), Value::Object(b)) => a.len() == b.len() && a.iter().all(|(key, a)| b.get(key).is_some_and(|b| is_close(a, b))),
+        (Value::Array(a), Value::Array(b)) => {
+            a.len() == b.len() && a.iter().zip(b).all(|(a, b)| is_close(a, b))
+        }
+        (Value::Object(a), Value::Object(b)) => {
+            a.len() == b.len()
+                && a.iter()
+                    .all(|(key, a)| b.get(key).is_some_and(|b| is_close(a, b)))
+        }
         _ => a == b,
     }
 }
 
 #[test]
 fn nightly_shards_merge_in_any_order_and_grouping() {
-    let mut runner = TestRunner::new_with_rng(Config::with_cases(12), TestRng::from_seed(RngAlgorithm::ChaCha, &[7; 32]));
-    let cases = (prop::collection::vec((document(), 0_usize..4), 0..40), any::<bool>());
+    let mut runner = TestRunner::new_with_rng(
+        Config::with_cases(12),
+        TestRng::from_seed(RngAlgorithm::ChaCha, &[7; 32]),
+    );
+    let cases = (
+        prop::collection::vec((document(), 0_usize..4), 0..40),
+        any::<bool>(),
+    );
     let result = runner.run(&cases, |(documents, is_grouped)| {
         let whole = shard(documents.iter().map(|(document, _)| document).enumerate());
         let part = |wanted: usize| {
-            shard(documents.iter().enumerate().filter(|(_, (_, part))| *part == wanted).map(|(number, (document, _))| (number, document)))
+            shard(
+                documents
+                    .iter()
+                    .enumerate()
+                    .filter(|(_, (_, part))| *part == wanted)
+                    .map(|(number, (document, _))| (number, document)),
+            )
         };
         let parts: Vec<ShardSearcher> = (0..4).map(part).collect();
         for aggs in requests() {
             let source = SearchSource::parse(&json!({"size": 0, "aggs": aggs})).unwrap();
             let aggregations = source.aggregations.as_ref().unwrap();
             let shown = |partials| -> Value {
-                let answers = aggregations.reduce(partials, Limits::without_memory_limit(), &source.resolved.scripts).unwrap().0;
-                json!(super::Rendered { part: answers.as_slice(), typed_keys: true })
+                let answers = aggregations
+                    .reduce(
+                        partials,
+                        Limits::without_memory_limit(),
+                        &source.resolved.scripts,
+                    )
+                    .unwrap()
+                    .0;
+                json!(super::Rendered {
+                    part: answers.as_slice(),
+                    typed_keys: true
+                })
             };
             let expected = shown(aggregations.merge([partials(&whole, &source)]).unwrap());
             let each = parts.iter().map(|part| partials(part, &source));
@@ -107,13 +142,18 @@ fn nightly_shards_merge_in_any_order_and_grouping() {
                 true => {
                     let mut each = each.rev();
                     let pairs = [(each.next(), each.next()), (each.next(), each.next())];
-                    let pairs = pairs.map(|(first, second)| aggregations.merge(first.into_iter().chain(second)).unwrap());
+                    let pairs = pairs.map(|(first, second)| {
+                        aggregations.merge(first.into_iter().chain(second)).unwrap()
+                    });
                     aggregations.merge(pairs).unwrap()
                 }
                 false => aggregations.merge(each).unwrap(),
             };
             let found = shown(merged);
-            prop_assert!(is_close(&found, &expected), "{aggs}\n  one shard {expected}\n  several   {found}");
+            prop_assert!(
+                is_close(&found, &expected),
+                "{aggs}\n  one shard {expected}\n  several   {found}"
+            );
         }
         Ok(())
     });

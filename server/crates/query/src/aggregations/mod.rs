@@ -1,9 +1,12 @@
-//! Aggregations: parses the request into a tree, collects partial results on each shard, and reduces them to the response.
+//! Aggregations: parses the request into a tree, collects partial results on each shard, and
+//! reduces them to the response.
 //!
-//! Each aggregation has a file with a type that implements [`Aggregation`](tree::Aggregation), and a line in [`catalogue`]. It creates one
-//! [`Collector`](collector::Collector) per shard. The collector receives batches of documents with their owning bucket ordinals, and
-//! returns a [`Partial`] for each owning bucket. Partial results merge in any order and grouping. The final reduce turns the merged result
-//! into a [`Body`](answer::Body); pipeline aggregations then run on the reduced tree.
+//! Each aggregation has a file with a type that implements [`Aggregation`](tree::Aggregation), and
+//! a line in [`catalogue`]. It creates one [`Collector`](collector::Collector) per shard. The
+//! collector receives batches of documents with their owning bucket ordinals, and returns a
+//! [`Partial`] for each owning bucket. Partial results merge in any order and grouping. The final
+//! reduce turns the merged result into a [`Body`](answer::Body); pipeline aggregations then run on
+//! the reduced tree.
 
 pub(crate) mod aggregate;
 mod aggregating;

@@ -16,7 +16,11 @@ pub(super) struct Names<T> {
 
 impl<T: Clone + Eq + std::hash::Hash> Names<T> {
     pub(super) fn new(memory: &Arc<Memory>) -> Self {
-        Names { numbers: HashMap::default(), values: Vec::new(), memory: Arc::clone(memory) }
+        Names {
+            numbers: HashMap::default(),
+            values: Vec::new(),
+            memory: Arc::clone(memory),
+        }
     }
 
     pub(super) fn number(&mut self, value: T, bytes: usize) -> Result<u32> {
@@ -24,8 +28,10 @@ impl<T: Clone + Eq + std::hash::Hash> Names<T> {
             return Ok(*known);
         }
         // Account for two copies of the value, and for hash table growth.
-        self.memory.take(3 * size_of::<T>() + 2 * (bytes + ALLOCATION_BYTES) + 16)?;
-        let number = u32::try_from(self.values.len()).map_err(|_| Error::internal("too many different values"))?;
+        self.memory
+            .take(3 * size_of::<T>() + 2 * (bytes + ALLOCATION_BYTES) + 16)?;
+        let number = u32::try_from(self.values.len())
+            .map_err(|_| Error::internal("too many different values"))?;
         self.values.push(value.clone());
         self.numbers.insert(value, number);
         Ok(number)
@@ -39,6 +45,9 @@ impl<T: Clone + Eq + std::hash::Hash> Names<T> {
 impl Names<String> {
     /// Like [`Names::number`], but copies only a new string.
     pub(super) fn number_of(&mut self, text: &str) -> Result<u32> {
-        self.numbers.get(text).copied().map_or_else(|| self.number(text.to_owned(), text.len()), Ok)
+        self.numbers
+            .get(text)
+            .copied()
+            .map_or_else(|| self.number(text.to_owned(), text.len()), Ok)
     }
 }

@@ -38,13 +38,19 @@ impl Order {
     /// # Errors
     /// A direction is invalid.
     pub(super) fn read(params: &Params<'_>) -> Result<Option<Self>> {
-        let Some(node) = params.get("order")? else { return Ok(None) };
+        let Some(node) = params.get("order")? else {
+            return Ok(None);
+        };
         if !node.is_object() && !node.is_array() {
             return Err(wrong_kind(params.kind, "order", node));
         }
         let mut order = Vec::new();
         if node.is_array() && node.items().next().is_none() {
-            return Err(params.failed("order", node, Error::illegal_argument("Index 0 out of bounds for length 0")));
+            return Err(params.failed(
+                "order",
+                node,
+                Error::illegal_argument("Index 0 out of bounds for length 0"),
+            ));
         }
         for part in params.list("order")?.unwrap_or_default() {
             order.push(read_one(part).map_err(|cause| params.failed("order", part, cause))?);
@@ -76,7 +82,13 @@ impl Order {
 
     /// Returns the paths of the sub-aggregations that the order depends on.
     pub(super) fn paths(&self) -> impl Iterator<Item = &str> {
-        self.0.iter().filter_map(|(by, _)| if let By::Path(path) = by { Some(path.as_str()) } else { None })
+        self.0.iter().filter_map(|(by, _)| {
+            if let By::Path(path) = by {
+                Some(path.as_str())
+            } else {
+                None
+            }
+        })
     }
 
     /// Checks that each path leads to a numeric value of an existing sub-aggregation.
@@ -98,12 +110,20 @@ impl Order {
 
     /// The numbers that a bucket is ordered by, in the order of the paths.
     pub(super) fn numbers(&self, partials: &[Partial], subs: &Tree) -> Numbers {
-        self.paths().map(|path| subs.number(partials, path).unwrap_or(f64::NAN)).collect()
+        self.paths()
+            .map(|path| subs.number(partials, path).unwrap_or(f64::NAN))
+            .collect()
     }
 
-    /// Compares two buckets by their doc counts and the numbers of the paths; their keys are compared by `keys`.
+    /// Compares two buckets by their doc counts and the numbers of the paths; their keys are
+    /// compared by `keys`.
     #[inline]
-    pub(super) fn compare(&self, (a, a_numbers): (u64, &[f64]), (b, b_numbers): (u64, &[f64]), keys: impl Fn() -> Ordering) -> Ordering {
+    pub(super) fn compare(
+        &self,
+        (a, a_numbers): (u64, &[f64]),
+        (b, b_numbers): (u64, &[f64]),
+        keys: impl Fn() -> Ordering,
+    ) -> Ordering {
         let mut numbers = a_numbers.iter().zip(b_numbers);
         for (by, descending) in &self.0 {
             let ordering = match by {
@@ -120,7 +140,11 @@ impl Order {
                 },
             };
             if ordering.is_ne() {
-                return if *descending { ordering.reverse() } else { ordering };
+                return if *descending {
+                    ordering.reverse()
+                } else {
+                    ordering
+                };
             }
         }
         Ordering::Equal
@@ -129,14 +153,22 @@ impl Order {
     /// Sorts the buckets and keeps the first `keep`. Returns the doc count of the others.
     pub(super) fn apply(&self, buckets: &mut Vec<Bucket>, keep: usize, subs: &Tree) -> u64 {
         if !(self.is_key_asc() && buckets.is_sorted_by(|a, b| a.key <= b.key)) {
-            let mut ranked: Vec<(Numbers, Bucket)> =
-                std::mem::take(buckets).into_iter().map(|bucket| (self.numbers(&bucket.subs, subs), bucket)).collect();
+            let mut ranked: Vec<(Numbers, Bucket)> = std::mem::take(buckets)
+                .into_iter()
+                .map(|bucket| (self.numbers(&bucket.subs, subs), bucket))
+                .collect();
             ranked.sort_by(|(a_numbers, a), (b_numbers, b)| {
-                self.compare((a.doc_count, a_numbers), (b.doc_count, b_numbers), || a.key.cmp(&b.key))
+                self.compare((a.doc_count, a_numbers), (b.doc_count, b_numbers), || {
+                    a.key.cmp(&b.key)
+                })
             });
             buckets.extend(ranked.into_iter().map(|(_, bucket)| bucket));
         }
-        let others = buckets.iter().skip(keep).map(|bucket| bucket.doc_count).sum();
+        let others = buckets
+            .iter()
+            .skip(keep)
+            .map(|bucket| bucket.doc_count)
+            .sum();
         buckets.truncate(keep);
         others
     }
@@ -150,7 +182,12 @@ fn read_one(node: &Node<'_>) -> Result<(By, bool)> {
         let descending = match direction.to_lowercase().as_str() {
             "asc" => false,
             "desc" => true,
-            _ => return Err(parsing_at(value.location, format!("Unknown order direction [{direction}]"))),
+            _ => {
+                return Err(parsing_at(
+                    value.location,
+                    format!("Unknown order direction [{direction}]"),
+                ));
+            }
         };
         let by = match key {
             "_count" => By::Count,
@@ -170,5 +207,8 @@ pub(super) fn by_key(buckets: &mut [Bucket]) {
 /// The error for an invalid order path.
 pub(super) fn invalid_path(path: &str, reason: &str) -> Error {
     let cause = Error::illegal_argument(reason);
-    Error::AggregationExecution { reason: format!("Invalid aggregation order path [{path}]. {reason}"), cause: Some(Box::new(cause)) }
+    Error::AggregationExecution {
+        reason: format!("Invalid aggregation order path [{path}]. {reason}"),
+        cause: Some(Box::new(cause)),
+    }
 }

@@ -9,7 +9,8 @@ use std::net::Ipv6Addr;
 use tandem_common::{Error, Result};
 use tandem_script::WireValue;
 
-/// A partial result. Merging is associative and commutative, except for floating-point rounding in sums.
+/// A partial result. Merging is associative and commutative, except for floating-point rounding in
+/// sums.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Partial {
     /// The field is unmapped, or no document was collected.
@@ -54,13 +55,15 @@ pub struct Buckets {
     pub(super) format: Format,
     /// The number of documents in buckets that were cut off (`sum_other_doc_count`).
     pub(super) others: u64,
-    /// The upper bound on the doc count of a key that is in none of the merged lists; `None` if it is unknown.
+    /// The upper bound on the doc count of a key that is in none of the merged lists; `None` if it
+    /// is unknown.
     pub(super) error: Option<u64>,
     /// How many lists were merged here.
     pub(super) lists: u32,
     /// Totals that an aggregation needs besides its buckets. Merging adds them up.
     pub(super) totals: Vec<u64>,
-    /// The bounds of a date histogram. Only shards can parse them, because that needs the field's format.
+    /// The bounds of a date histogram. Only shards can parse them, because that needs the field's
+    /// format.
     pub(super) bounds: Vec<Option<i64>>,
     /// Whether every bucket is returned even if it is empty.
     pub(super) are_fixed: bool,
@@ -71,7 +74,8 @@ pub struct Buckets {
 pub(super) struct Bucket {
     pub(super) key: Key,
     pub(super) doc_count: u64,
-    /// The part of [`Buckets::error`] from lists that contain this key. It does not count towards this key's error.
+    /// The part of [`Buckets::error`] from lists that contain this key. It does not count towards
+    /// this key's error.
     pub(super) known_error: u64,
     pub(super) subs: Vec<Partial>,
 }
@@ -127,7 +131,12 @@ impl Key {
     pub(super) fn bytes(&self) -> usize {
         match self {
             Key::Text(text) => text.len() + ALLOCATION_BYTES,
-            Key::Several(keys) => keys.iter().map(|key| size_of::<Key>() + key.bytes()).sum::<usize>() + ALLOCATION_BYTES,
+            Key::Several(keys) => {
+                keys.iter()
+                    .map(|key| size_of::<Key>() + key.bytes())
+                    .sum::<usize>()
+                    + ALLOCATION_BYTES
+            }
             Key::Null | Key::Long(_) | Key::Unsigned(_) | Key::Double(_) | Key::Ip(_) => 0,
         }
     }
@@ -205,14 +214,18 @@ impl Partial {
                 places.merge(&other);
                 Ok(())
             }
-            _ => Err(Error::internal("results of different kinds of aggregations were merged")),
+            _ => Err(Error::internal(
+                "results of different kinds of aggregations were merged",
+            )),
         }
     }
 
     /// Whether it can be merged with a result of another shard.
     pub(super) fn fits(&self, other: &Partial) -> bool {
         match (self, other) {
-            (Partial::Buckets(a), Partial::Buckets(b)) => a.list.is_empty() || b.list.is_empty() || a.format.fits(&b.format),
+            (Partial::Buckets(a), Partial::Buckets(b)) => {
+                a.list.is_empty() || b.list.is_empty() || a.format.fits(&b.format)
+            }
             _ => std::mem::discriminant(self) == std::mem::discriminant(other),
         }
     }
@@ -220,16 +233,32 @@ impl Partial {
     /// Returns an empty result of the same kind, for a bucket without documents.
     pub(super) fn emptied(&self) -> Partial {
         match self {
-            Partial::Buckets(Buckets { list, format, are_fixed, totals, bounds, .. }) => {
+            Partial::Buckets(Buckets {
+                list,
+                format,
+                are_fixed,
+                totals,
+                bounds,
+                ..
+            }) => {
                 let emptied = |bucket: &Bucket| Bucket {
                     key: bucket.key.clone(),
                     doc_count: 0,
                     known_error: 0,
                     subs: bucket.subs.iter().map(Partial::emptied).collect(),
                 };
-                let list = if *are_fixed { list.iter().map(emptied).collect() } else { Vec::new() };
-                // The first total counts the documents in the bucket, and the others cover the whole index.
-                let totals = totals.iter().enumerate().map(|(at, total)| if at == 0 { 0 } else { *total }).collect();
+                let list = if *are_fixed {
+                    list.iter().map(emptied).collect()
+                } else {
+                    Vec::new()
+                };
+                // The first total counts the documents in the bucket, and the others cover the
+                // whole index.
+                let totals = totals
+                    .iter()
+                    .enumerate()
+                    .map(|(at, total)| if at == 0 { 0 } else { *total })
+                    .collect();
                 Partial::Buckets(Buckets {
                     list,
                     format: format.clone(),
@@ -239,8 +268,14 @@ impl Partial {
                     ..Buckets::default()
                 })
             }
-            Partial::Single(single) => Partial::Single(Single { doc_count: 0, subs: single.subs.iter().map(Partial::emptied).collect() }),
-            Partial::Moments(moments) => Partial::Moments(Moments { format: moments.format.clone(), ..Moments::default() }),
+            Partial::Single(single) => Partial::Single(Single {
+                doc_count: 0,
+                subs: single.subs.iter().map(Partial::emptied).collect(),
+            }),
+            Partial::Moments(moments) => Partial::Moments(Moments {
+                format: moments.format.clone(),
+                ..Moments::default()
+            }),
             _ => Partial::Empty,
         }
     }
@@ -252,7 +287,10 @@ pub(super) fn different_types(name: &str) -> Error {
         "Merging/Reducing the aggregations failed when computing the aggregation [{name}] because the field you gave in the aggregation \
          query existed as two different types in two different indices"
     );
-    Error::AggregationExecution { reason, cause: None }
+    Error::AggregationExecution {
+        reason,
+        cause: None,
+    }
 }
 
 impl Default for Buckets {
@@ -284,7 +322,10 @@ impl Buckets {
         if self.totals.len() < other.totals.len() {
             self.totals.resize(other.totals.len(), 0);
         }
-        self.totals.iter_mut().zip(&other.totals).for_each(|(total, more)| *total += more);
+        self.totals
+            .iter_mut()
+            .zip(&other.totals)
+            .for_each(|(total, more)| *total += more);
         let mine = std::mem::take(&mut self.list);
         self.list.reserve(mine.len().max(other.list.len()));
         let mut mine = mine.into_iter().peekable();

@@ -1,7 +1,9 @@
-//! Divides the keys of an aggregation with many buckets into partitions, which threads collect side by side.
+//! Divides the keys of an aggregation with many buckets into partitions, which threads collect side
+//! by side.
 //!
-//! Each thread reads the keys of all matches, and keeps those of its partition. So a bucket gets all its documents on one thread and in
-//! their order, and only the top buckets of the partitions are merged. The result does not depend on their number, which follows the load.
+//! Each thread reads the keys of all matches, and keeps those of its partition. So a bucket gets
+//! all its documents on one thread and in their order, and only the top buckets of the partitions
+//! are merged. The result does not depend on their number, which follows the load.
 
 use super::slices::Slice;
 use crate::threads::idle_processors;
@@ -19,14 +21,21 @@ pub(super) struct Partition {
 
 impl Default for Partition {
     fn default() -> Self {
-        Partition { number: 0, count: 1 }
+        Partition {
+            number: 0,
+            count: 1,
+        }
     }
 }
 
 impl Partition {
     /// Returns the number of partitions for this many matches.
     pub(super) fn count_for(matches: u64, thresholds: &Thresholds) -> usize {
-        Slice::count_for(matches, thresholds).min(thresholds.slices_max.unwrap_or_else(|| PARTITIONS_MAX.min(1 + idle_processors())))
+        Slice::count_for(matches, thresholds).min(
+            thresholds
+                .slices_max
+                .unwrap_or_else(|| PARTITIONS_MAX.min(1 + idle_processors())),
+        )
     }
 
     pub(super) fn is_whole(self) -> bool {

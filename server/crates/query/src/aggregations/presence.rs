@@ -34,7 +34,12 @@ enum Values {
 
 impl Presence {
     pub(super) fn new(field: ValuesField, memory: &Arc<Memory>) -> Self {
-        Presence { field, memory: Arc::clone(memory), column: Values::None, ords: Read::default() }
+        Presence {
+            field,
+            memory: Arc::clone(memory),
+            column: Values::None,
+            ords: Read::default(),
+        }
     }
 
     pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
@@ -47,12 +52,21 @@ impl Presence {
             self.column = Values::Words(Words::read(leaf.segment, field, &self.memory)?);
             return Ok(());
         }
-        let Some(name) = &self.field.column else { return Ok(()) };
-        let Some(column) = leaf.view.numbers(leaf.segment, name)? else { return Ok(()) };
+        let Some(name) = &self.field.column else {
+            return Ok(());
+        };
+        let Some(column) = leaf.view.numbers(leaf.segment, name)? else {
+            return Ok(());
+        };
         self.column = match self.field.kind {
             ValuesKind::Text => {
                 let texts = leaf.view.texts(leaf.segment, name)?;
-                let entries = self.field.flat_path.as_ref().map(|path| Entries::find(texts.as_ref(), path)).transpose()?;
+                let entries = self
+                    .field
+                    .flat_path
+                    .as_ref()
+                    .map(|path| Entries::find(texts.as_ref(), path))
+                    .transpose()?;
                 Values::Distinct(column, entries)
             }
             ValuesKind::Ip => Values::Distinct(column, None),
@@ -65,19 +79,27 @@ impl Presence {
     pub(super) fn is_full(&self) -> bool {
         match &self.column {
             Values::Constant => true,
-            Values::Column(column) | Values::Distinct(column, None) => column.cardinality() == Cardinality::Full,
+            Values::Column(column) | Values::Distinct(column, None) => {
+                column.cardinality() == Cardinality::Full
+            }
             Values::None | Values::Distinct(..) | Values::Words(_) | Values::Scripted(_) => false,
         }
     }
 
     /// Calls `take` with each document's index in `batch` and its value count.
-    pub(super) fn each(&mut self, batch: &Batch<'_>, take: &mut dyn FnMut(usize, u64)) -> Result<()> {
+    pub(super) fn each(
+        &mut self,
+        batch: &Batch<'_>,
+        take: &mut dyn FnMut(usize, u64),
+    ) -> Result<()> {
         let docs = batch.docs;
         let stands_for_missing = u64::from(self.field.missing.is_some());
         match &self.column {
             Values::None => (0..docs.len()).for_each(|at| take(at, stands_for_missing)),
             Values::Constant => (0..docs.len()).for_each(|at| take(at, 1)),
-            Values::Column(column) if column.cardinality() == Cardinality::Full => (0..docs.len()).for_each(|at| take(at, 1)),
+            Values::Column(column) if column.cardinality() == Cardinality::Full => {
+                (0..docs.len()).for_each(|at| take(at, 1))
+            }
             Values::Column(column) => {
                 for (at, doc) in docs.iter().enumerate() {
                     take(at, u64::from(column.count(*doc)).max(stands_for_missing));
@@ -99,7 +121,12 @@ impl Presence {
                 let mut next = 0;
                 for at in 0..docs.len() {
                     let from = next;
-                    while self.ords.at.get(next).is_some_and(|found| *found as usize == at) {
+                    while self
+                        .ords
+                        .at
+                        .get(next)
+                        .is_some_and(|found| *found as usize == at)
+                    {
                         next += 1;
                     }
                     take(at, ((next - from) as u64).max(stands_for_missing));

@@ -12,10 +12,18 @@ use tantivy::DocId;
 
 impl Entry {
     /// Creates the aggregation's collector, with timers if the search is profiled.
-    pub(super) fn collector<'s>(&'s self, mut building: CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
-        building.query.profile = building.query.profile.map(|parent| parent.add_child(&self.kind, &self.name));
+    pub(super) fn collector<'s>(
+        &'s self,
+        mut building: CollectorContext<'s>,
+    ) -> Result<Box<dyn Collector + 's>> {
+        building.query.profile = building
+            .query
+            .profile
+            .map(|parent| parent.add_child(&self.kind, &self.name));
         let create = || self.aggregation.collector(&self.subs, &building);
-        let Some(node) = &building.query.profile else { return create() };
+        let Some(node) = &building.query.profile else {
+            return create();
+        };
         Ok(Box::new(TimedCollector {
             inner: node.add_timer("initialize").time(1, create)?,
             open: node.add_timer("build_leaf_collector"),
@@ -38,11 +46,13 @@ impl Collector for TimedCollector<'_> {
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        self.collect.time(batch.docs.len(), || self.inner.collect(batch))
+        self.collect
+            .time(batch.docs.len(), || self.inner.collect(batch))
     }
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
-        self.collect.time(docs.len(), || self.inner.collect_run(docs, owning))
+        self.collect
+            .time(docs.len(), || self.inner.collect_run(docs, owning))
     }
 
     fn metric(&mut self, name: &str) -> Result<Option<ByBucket<'_>>> {

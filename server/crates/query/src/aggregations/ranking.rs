@@ -1,7 +1,8 @@
 //! Breaks ties between equal scores as OpenSearch does.
 //!
-//! OpenSearch sorts significant terms by score alone. The order of ties, and so which of them are cut off, results from the iteration order
-//! of a Java `HashMap` and from Lucene's `PriorityQueue`. Both are reproduced here.
+//! OpenSearch sorts significant terms by score alone. The order of ties, and so which of them are
+//! cut off, results from the iteration order of a Java `HashMap` and from Lucene's `PriorityQueue`.
+//! Both are reproduced here.
 
 use tandem_common::hash::java_hash;
 
@@ -22,7 +23,10 @@ pub(super) fn map_order<T>(items: &mut [T], name: impl Fn(&T) -> &str) {
 }
 
 /// The top items by score, the highest first.
-pub(super) fn best_first<T>(items: impl IntoIterator<Item = (f64, T)>, size: usize) -> Vec<(f64, T)> {
+pub(super) fn best_first<T>(
+    items: impl IntoIterator<Item = (f64, T)>,
+    size: usize,
+) -> Vec<(f64, T)> {
     let mut queue = Queue(Vec::new());
     for item in items {
         if queue.0.len() < size {
@@ -47,7 +51,10 @@ struct Queue<T>(Vec<(f64, T)>);
 
 impl<T> Queue<T> {
     fn is_worse(&self, a: usize, b: usize) -> bool {
-        self.0.get(a).zip(self.0.get(b)).is_some_and(|(a, b)| a.0 < b.0)
+        self.0
+            .get(a)
+            .zip(self.0.get(b))
+            .is_some_and(|(a, b)| a.0 < b.0)
     }
 
     /// Moves the last item up.
@@ -65,7 +72,11 @@ impl<T> Queue<T> {
         loop {
             let left = 2 * at + 1;
             let right = 2 * at + 2;
-            let worse = if self.is_worse(right, left) { right } else { left };
+            let worse = if self.is_worse(right, left) {
+                right
+            } else {
+                left
+            };
             if !self.is_worse(worse, at) {
                 return;
             }
@@ -84,13 +95,22 @@ mod tests {
         let found = best_first(names.iter().map(|name| (1.0, *name)), 50);
         let mut all: Vec<(f64, &str)> = found;
         map_order(&mut all, |(_, name)| *name);
-        best_first(all, size).into_iter().map(|(_, name)| name).collect()
+        best_first(all, size)
+            .into_iter()
+            .map(|(_, name)| name)
+            .collect()
     }
 
     #[test]
     fn ties_are_ordered_as_in_opensearch() {
-        assert_eq!(ranked(&["blue", "green", "odd", "rare", "red"], 10), ["green", "blue", "rare", "odd", "red"]);
-        assert_eq!(ranked(&["blue", "green", "odd", "rare"], 10), ["blue", "rare", "odd", "green"]);
+        assert_eq!(
+            ranked(&["blue", "green", "odd", "rare", "red"], 10),
+            ["green", "blue", "rare", "odd", "red"]
+        );
+        assert_eq!(
+            ranked(&["blue", "green", "odd", "rare"], 10),
+            ["blue", "rare", "odd", "green"]
+        );
         let numbers = ["2", "3", "4", "5", "6", "7", "8", "9", "10", "11"];
         assert_eq!(ranked(&numbers, 1), ["11"]);
         assert_eq!(ranked(&numbers, 3), ["2", "3", "11"]);
@@ -100,7 +120,12 @@ mod tests {
     #[test]
     fn the_highest_scores_come_first() {
         let scores = [0.5, 3.0, 1.0, 2.0, 0.1, 2.5];
-        let best = best_first((0..).zip(scores).map(|(at, score): (usize, f64)| (score, at)), 3);
+        let best = best_first(
+            (0..)
+                .zip(scores)
+                .map(|(at, score): (usize, f64)| (score, at)),
+            3,
+        );
         assert_eq!(best, [(3.0, 1), (2.5, 5), (2.0, 3)]);
     }
 }

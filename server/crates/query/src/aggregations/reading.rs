@@ -23,7 +23,8 @@ const SCATTERED_GAP: usize = 32;
 /// Reading one dictionary term costs as much as counting this many documents from doc values.
 const DOCUMENTS_PER_TERM: usize = 500;
 
-/// The values of a batch, as parallel arrays. Each document's values are adjacent and in ascending order.
+/// The values of a batch, as parallel arrays. Each document's values are adjacent and in ascending
+/// order.
 pub(super) struct Read<T> {
     /// For each value, the index of its document in the batch.
     pub(super) at: Vec<u32>,
@@ -33,7 +34,11 @@ pub(super) struct Read<T> {
 
 impl<T> Default for Read<T> {
     fn default() -> Self {
-        Read { at: Vec::new(), values: Vec::new(), block: BlockValues::default() }
+        Read {
+            at: Vec::new(),
+            values: Vec::new(),
+            block: BlockValues::default(),
+        }
     }
 }
 
@@ -53,11 +58,19 @@ impl Read<u64> {
             column.gather_scattered(docs, &mut self.values);
             return;
         }
-        while let Some((first, rest)) = docs.get(from..).and_then(|rest| Some((*rest.first()?, rest))) {
+        while let Some((first, rest)) = docs
+            .get(from..)
+            .and_then(|rest| Some((*rest.first()?, rest)))
+        {
             let is_beside = |doc: &DocId| doc ^ first < BLOCK as DocId;
-            // Usually the whole batch is in one block, which a loop without an early exit finds out much faster.
+            // Usually the whole batch is in one block, which a loop without an early exit finds out
+            // much faster.
             let is_one_block = from == 0 && rest.iter().fold(true, |all, doc| all & is_beside(doc));
-            let part = if is_one_block { rest } else { &rest[..rest.iter().take_while(|doc| is_beside(doc)).count()] };
+            let part = if is_one_block {
+                rest
+            } else {
+                &rest[..rest.iter().take_while(|doc| is_beside(doc)).count()]
+            };
             let positions = from as u32..(from + part.len()) as u32;
             from += part.len();
             match cardinality {
@@ -77,7 +90,8 @@ impl Read<u64> {
         }
     }
 
-    /// Like the next two, appends the values of `docs`, which are in one block and have the indexes `positions` in their batch.
+    /// Like the next two, appends the values of `docs`, which are in one block and have the indexes
+    /// `positions` in their batch.
     fn read_full(&mut self, column: &NumberColumn, docs: &[DocId], positions: Range<u32>) {
         self.at.extend(positions);
         if is_run(docs) {
@@ -95,7 +109,8 @@ impl Read<u64> {
         let mut length = self.at.len();
         self.at.resize(length + docs.len(), 0);
         self.values.resize(length + docs.len(), 0);
-        // Each document is written, and overwritten if it has no value: a branch would be mispredicted.
+        // Each document is written, and overwritten if it has no value: a branch would be
+        // mispredicted.
         for (at, position) in positions.zip(docs.iter().map(|doc| *doc as usize % BLOCK)) {
             (self.at[length], self.values[length]) = (at, numbers[position]);
             length += (present[position / 64] >> (position % 64) & 1) as usize;
@@ -144,12 +159,15 @@ impl<T: Copy + PartialOrd> Read<T> {
     pub(super) fn dedup_each(&mut self) {
         if has_repeats(&self.at) {
             self.compact(|read, next, kept| {
-                kept == 0 || (read.at[kept - 1] != read.at[next]) | (read.values[kept - 1] != read.values[next])
+                kept == 0
+                    || (read.at[kept - 1] != read.at[next])
+                        | (read.values[kept - 1] != read.values[next])
             });
         }
     }
 
-    /// Keeps the values for which `keeps` holds. It is given the index of a value, and how many have been kept before it.
+    /// Keeps the values for which `keeps` holds. It is given the index of a value, and how many
+    /// have been kept before it.
     fn compact(&mut self, mut keeps: impl FnMut(&Self, usize, usize) -> bool) {
         let mut kept = 0;
         for next in 0..self.at.len() {
@@ -175,7 +193,9 @@ impl<T: Copy + PartialOrd> Read<T> {
             let at = std::mem::take(&mut self.at);
             let values = std::mem::take(&mut self.values);
             self.all(documents, missing);
-            at.iter().zip(values).for_each(|(at, value)| self.values[*at as usize] = value);
+            at.iter()
+                .zip(values)
+                .for_each(|(at, value)| self.values[*at as usize] = value);
             return;
         }
         let mut filled = Read::<T>::default();
@@ -203,37 +223,57 @@ impl<T> Read<T> {
     }
 
     /// Replaces the contents with the converted values of `other`, and takes its document indexes.
-    pub(super) fn take_over<U: Copy>(&mut self, other: &mut Read<U>, mut convert: impl FnMut(U) -> T) {
+    pub(super) fn take_over<U: Copy>(
+        &mut self,
+        other: &mut Read<U>,
+        mut convert: impl FnMut(U) -> T,
+    ) {
         std::mem::swap(&mut self.at, &mut other.at);
         self.values.clear();
-        self.values.extend(other.values.iter().map(|value| convert(*value)));
+        self.values
+            .extend(other.values.iter().map(|value| convert(*value)));
     }
 }
 
 /// Whether a sorted list has duplicates. Scans the whole list, which is faster than exiting early.
 pub(super) fn has_repeats(positions: &[u32]) -> bool {
-    positions.iter().zip(positions.iter().skip(1)).fold(false, |found, (a, b)| found | (a == b))
+    positions
+        .iter()
+        .zip(positions.iter().skip(1))
+        .fold(false, |found, (a, b)| found | (a == b))
 }
 
 /// Whether the doc ids are consecutive.
 pub(super) fn is_run(docs: &[DocId]) -> bool {
-    let (Some(first), Some(last)) = (docs.first(), docs.last()) else { return true };
+    let (Some(first), Some(last)) = (docs.first(), docs.last()) else {
+        return true;
+    };
     // The length alone is not enough: repeated documents can hide a gap.
     last.wrapping_sub(*first) as usize + 1 == docs.len()
-        && docs.iter().zip(&docs[1..]).fold(true, |all, (a, b)| all & (a.wrapping_add(1) == *b))
+        && docs
+            .iter()
+            .zip(&docs[1..])
+            .fold(true, |all, (a, b)| all & (a.wrapping_add(1) == *b))
 }
 
 fn column_of(field: &ValuesField, leaf: SegmentContext<'_>) -> Result<Option<Arc<NumberColumn>>> {
     match &field.column {
-        Some(name) if !matches!(field.kind, ValuesKind::Text | ValuesKind::Ip) => leaf.view.numbers(leaf.segment, name),
+        Some(name) if !matches!(field.kind, ValuesKind::Text | ValuesKind::Ip) => {
+            leaf.view.numbers(leaf.segment, name)
+        }
         _ => Ok(None),
     }
 }
 
-/// Returns the name of a field's column if `docs` is all of a large segment, and the values are the column's own. Results over such
-/// documents are worth caching.
-pub(super) fn whole_column<'f>(field: &'f ValuesField, leaf: SegmentContext<'_>, docs: &Range<DocId>) -> Option<&'f str> {
-    let is_whole = *docs == (0..leaf.segment.max_doc()) && docs.end >= leaf.shard.thresholds.cached_documents_min;
+/// Returns the name of a field's column if `docs` is all of a large segment, and the values are the
+/// column's own. Results over such documents are worth caching.
+pub(super) fn whole_column<'f>(
+    field: &'f ValuesField,
+    leaf: SegmentContext<'_>,
+    docs: &Range<DocId>,
+) -> Option<&'f str> {
+    let is_whole = *docs == (0..leaf.segment.max_doc())
+        && docs.end >= leaf.shard.thresholds.cached_documents_min;
     if !is_whole || field.missing.is_some() || field.script.is_some() {
         return None;
     }
@@ -262,8 +302,19 @@ impl Doubles {
     /// # Errors
     /// `missing` is not a number.
     pub(super) fn new(field: ValuesField, now_millis: i64) -> Result<Self> {
-        let missing = field.missing.as_ref().map(|value| field.number_of(value, now_millis, field.format.zone())).transpose()?;
-        Ok(Doubles { field, missing, column: None, scripted: None, numbers: Read::default(), read: Read::default() })
+        let missing = field
+            .missing
+            .as_ref()
+            .map(|value| field.number_of(value, now_millis, field.format.zone()))
+            .transpose()?;
+        Ok(Doubles {
+            field,
+            missing,
+            column: None,
+            scripted: None,
+            numbers: Read::default(),
+            read: Read::default(),
+        })
     }
 
     pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
@@ -272,19 +323,30 @@ impl Doubles {
         Ok(())
     }
 
-    /// Whether a batch's sum is exact in any order of addition, which holds for small enough integers.
+    /// Whether a batch's sum is exact in any order of addition, which holds for small enough
+    /// integers.
     pub(super) fn has_exact_sums(&self) -> bool {
         const EXACT: u64 = (1 << f64::MANTISSA_DIGITS) / BLOCK as u64;
         let is_small = |number: u64| tantivy::u64_to_i64(number).unsigned_abs() < EXACT;
-        let is_whole = matches!(self.field.kind, ValuesKind::Long | ValuesKind::Date) && self.missing.is_none();
-        is_whole && self.column.as_ref().is_some_and(|column| is_small(column.least()) && is_small(column.most()))
+        let is_whole = matches!(self.field.kind, ValuesKind::Long | ValuesKind::Date)
+            && self.missing.is_none();
+        is_whole
+            && self
+                .column
+                .as_ref()
+                .is_some_and(|column| is_small(column.least()) && is_small(column.most()))
     }
 
-    /// Returns bounds on a block's values without decoding them, if each of its documents has exactly one value.
+    /// Returns bounds on a block's values without decoding them, if each of its documents has
+    /// exactly one value.
     pub(super) fn block_bounds(&self, block: usize) -> Option<(f64, f64)> {
         let (least, most) = bounds_of_block(self.column.as_deref(), block)?;
         // Bounds that are no values can be raw numbers that stand for no double.
-        Some((double_of(self.field.kind, least), double_of(self.field.kind, most))).filter(|(least, most)| least <= most)
+        Some((
+            double_of(self.field.kind, least),
+            double_of(self.field.kind, most),
+        ))
+        .filter(|(least, most)| least <= most)
     }
 
     /// Reads the values of documents into [`Doubles::read`].
@@ -305,7 +367,9 @@ impl Doubles {
         let numbers = &mut self.numbers;
         match self.field.kind {
             // The common types get a specialized loop.
-            ValuesKind::Long | ValuesKind::Date => read.take_over(numbers, |number| double_of(ValuesKind::Long, number)),
+            ValuesKind::Long | ValuesKind::Date => {
+                read.take_over(numbers, |number| double_of(ValuesKind::Long, number))
+            }
             ValuesKind::Double => read.take_over(numbers, tantivy::u64_to_f64),
             kind => read.take_over(numbers, |number| double_of(kind, number)),
         }
@@ -320,13 +384,19 @@ fn double_of(kind: ValuesKind, number: u64) -> f64 {
         ValuesKind::Scaled(inverse) => tantivy::u64_to_i64(number) as f64 * inverse,
         ValuesKind::Nanos => millis_of(tantivy::u64_to_i64(number)) as f64,
         ValuesKind::Double => tantivy::u64_to_f64(number),
-        ValuesKind::Unsigned | ValuesKind::Point | ValuesKind::Boolean | ValuesKind::Text | ValuesKind::Ip => number as f64,
+        ValuesKind::Unsigned
+        | ValuesKind::Point
+        | ValuesKind::Boolean
+        | ValuesKind::Text
+        | ValuesKind::Ip => number as f64,
     }
 }
 
 /// Returns bounds on the raw values of a block, if each of its documents has exactly one.
 fn bounds_of_block(column: Option<&NumberColumn>, block: usize) -> Option<(u64, u64)> {
-    let (ends, all_present) = column.filter(|column| column.cardinality() != Cardinality::Multivalued)?.document_bounds(block);
+    let (ends, all_present) = column
+        .filter(|column| column.cardinality() != Cardinality::Multivalued)?
+        .document_bounds(block);
     if all_present { ends } else { None }
 }
 
@@ -386,15 +456,21 @@ impl Longs {
         Some((self.value(column.least()), self.value(column.most())))
     }
 
-    /// Returns bounds on a block's values without decoding them, if each of its documents has exactly one value.
+    /// Returns bounds on a block's values without decoding them, if each of its documents has
+    /// exactly one value.
     pub(super) fn block_bounds(&self, block: usize) -> Option<(i64, i64)> {
         let (least, most) = bounds_of_block(self.column.as_deref(), block)?;
         Some((self.value(least), self.value(most))).filter(|(least, most)| least <= most)
     }
 
-    /// Returns the inverted index of the current segment, if its terms are the values that are read.
+    /// Returns the inverted index of the current segment, if its terms are the values that are
+    /// read.
     fn terms(&self) -> Option<&InvertedIndex> {
-        let is_exact = self.missing.is_none() && matches!(self.field.kind, ValuesKind::Long | ValuesKind::Unsigned | ValuesKind::Boolean);
+        let is_exact = self.missing.is_none()
+            && matches!(
+                self.field.kind,
+                ValuesKind::Long | ValuesKind::Unsigned | ValuesKind::Boolean
+            );
         if !is_exact || self.scripted.is_some() {
             return None;
         }
@@ -406,30 +482,51 @@ impl Longs {
     /// # Errors
     /// The index cannot be read.
     pub(super) fn doc_freq(&self, value: i64) -> Result<Option<u64>> {
-        let Some(index) = self.terms() else { return Ok(None) };
-        let number = if self.field.kind == ValuesKind::Long { tantivy::i64_to_u64(value) } else { value as u64 };
-        Ok(Some(index.get(&number.to_be_bytes())?.map_or(0, |info| u64::from(info.doc_freq))))
+        let Some(index) = self.terms() else {
+            return Ok(None);
+        };
+        let number = if self.field.kind == ValuesKind::Long {
+            tantivy::i64_to_u64(value)
+        } else {
+            value as u64
+        };
+        Ok(Some(
+            index
+                .get(&number.to_be_bytes())?
+                .map_or(0, |info| u64::from(info.doc_freq)),
+        ))
     }
 
-    /// Returns each value's `code` and doc frequency from the term dictionary. Returns `None` unless `docs` is the whole segment and there
-    /// are many documents per term.
+    /// Returns each value's `code` and doc frequency from the term dictionary. Returns `None`
+    /// unless `docs` is the whole segment and there are many documents per term.
     ///
     /// # Errors
     /// The index cannot be read.
-    pub(super) fn frequencies(&self, docs: &Range<DocId>, code: impl Fn(i64) -> u64) -> Result<Option<Vec<(u64, u64)>>> {
+    pub(super) fn frequencies(
+        &self,
+        docs: &Range<DocId>,
+        code: impl Fn(i64) -> u64,
+    ) -> Result<Option<Vec<(u64, u64)>>> {
         let kind = self.field.kind;
         if *docs != (0..self.documents) {
             return Ok(None);
         }
-        let Some(index) = self.terms() else { return Ok(None) };
+        let Some(index) = self.terms() else {
+            return Ok(None);
+        };
         if index.num_terms() > docs.len() / DOCUMENTS_PER_TERM {
             return Ok(None);
         }
         let mut found = Vec::new();
         let mut terms = index.all_terms()?.stream()?;
         while terms.advance() {
-            let Ok(bytes) = <[u8; 8]>::try_from(terms.key()) else { return Ok(None) };
-            found.push((code(value_of(kind, u64::from_be_bytes(bytes))), u64::from(terms.value().doc_freq)));
+            let Ok(bytes) = <[u8; 8]>::try_from(terms.key()) else {
+                return Ok(None);
+            };
+            found.push((
+                code(value_of(kind, u64::from_be_bytes(bytes))),
+                u64::from(terms.value().doc_freq),
+            ));
         }
         Ok(Some(found))
     }
@@ -465,7 +562,11 @@ fn value_of(kind: ValuesKind, number: u64) -> i64 {
         ValuesKind::Scaled(inverse) => (tantivy::u64_to_i64(number) as f64 * inverse) as i64,
         ValuesKind::Nanos => millis_of(tantivy::u64_to_i64(number)),
         ValuesKind::Double => tantivy::u64_to_f64(number) as i64,
-        ValuesKind::Unsigned | ValuesKind::Point | ValuesKind::Boolean | ValuesKind::Text | ValuesKind::Ip => number as i64,
+        ValuesKind::Unsigned
+        | ValuesKind::Point
+        | ValuesKind::Boolean
+        | ValuesKind::Text
+        | ValuesKind::Ip => number as i64,
     }
 }
 
@@ -481,8 +582,17 @@ impl Points {
     /// # Errors
     /// `missing` is not a geo point.
     pub(super) fn new(field: ValuesField) -> Result<Self> {
-        let missing = field.missing.as_ref().map(|value| GeoPoint::read(value, true).map(GeoPoint::encode)).transpose()?;
-        Ok(Points { field, missing, column: None, read: Read::default() })
+        let missing = field
+            .missing
+            .as_ref()
+            .map(|value| GeoPoint::read(value, true).map(GeoPoint::encode))
+            .transpose()?;
+        Ok(Points {
+            field,
+            missing,
+            column: None,
+            read: Read::default(),
+        })
     }
 
     pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
@@ -499,7 +609,11 @@ impl Points {
 
     /// Returns the points last read, each with the index of its document in the batch.
     pub(super) fn each(&self) -> impl Iterator<Item = (usize, GeoPoint)> + '_ {
-        self.read.at.iter().zip(&self.read.values).map(|(at, bits)| (*at as usize, GeoPoint::decode(*bits)))
+        self.read
+            .at
+            .iter()
+            .zip(&self.read.values)
+            .map(|(at, bits)| (*at as usize, GeoPoint::decode(*bits)))
     }
 }
 

@@ -1,4 +1,5 @@
-//! Renders aggregation results as JSON. They are serialized directly, so that `_source` in `top_hits` is passed through verbatim.
+//! Renders aggregation results as JSON. They are serialized directly, so that `_source` in
+//! `top_hits` is passed through verbatim.
 
 use super::answer::{AggregationResult, Body, BucketList, Row, TopHits};
 use serde::ser::{Error as _, Serialize, SerializeMap, Serializer};
@@ -17,7 +18,10 @@ pub struct Rendered<'a, T: ?Sized = [AggregationResult]> {
 
 impl<T: ?Sized> Rendered<'_, T> {
     fn of<'p, P>(&self, part: &'p P) -> Rendered<'p, P> {
-        Rendered { part, typed_keys: self.typed_keys }
+        Rendered {
+            part,
+            typed_keys: self.typed_keys,
+        }
     }
 
     fn name<'n>(&self, answer: &'n AggregationResult) -> Cow<'n, str> {
@@ -27,10 +31,15 @@ impl<T: ?Sized> Rendered<'_, T> {
             Body::Single(single) => single.typed,
             Body::Buckets(buckets) => buckets.typed,
         };
-        if self.typed_keys { format!("{typed}#{}", answer.name).into() } else { answer.name.as_str().into() }
+        if self.typed_keys {
+            format!("{typed}#{}", answer.name).into()
+        } else {
+            answer.name.as_str().into()
+        }
     }
 
-    /// Serializes a bucket's fields and sub-aggregations. A sub-aggregation replaces a field of the same name.
+    /// Serializes a bucket's fields and sub-aggregations. A sub-aggregation replaces a field of the
+    /// same name.
     fn bucket<'f, S: Serializer>(
         &self,
         fields: impl Iterator<Item = (&'f str, &'f Value)>,
@@ -38,7 +47,9 @@ impl<T: ?Sized> Rendered<'_, T> {
         serializer: S,
     ) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(None)?;
-        for (key, value) in fields.filter(|(key, _)| self.typed_keys || subs.iter().all(|sub| sub.name != *key)) {
+        for (key, value) in
+            fields.filter(|(key, _)| self.typed_keys || subs.iter().all(|sub| sub.name != *key))
+        {
             map.serialize_entry(key, value)?;
         }
         for sub in subs {
@@ -56,7 +67,11 @@ impl Serialize for Rendered<'_> {
 
 impl Serialize for Rendered<'_, Row> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        self.bucket(self.part.fields.iter().map(entry), &self.part.subs, serializer)
+        self.bucket(
+            self.part.fields.iter().map(entry),
+            &self.part.subs,
+            serializer,
+        )
     }
 }
 
@@ -64,10 +79,16 @@ impl Serialize for Rendered<'_, AggregationResult> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut meta = self.part.meta.iter().map(|meta| ("meta", meta));
         match &self.part.body {
-            Body::Metric(metric) => serializer.collect_map(meta.chain(metric.fields.iter().map(entry))),
-            Body::Single(single) => {
-                self.bucket(meta.next().into_iter().chain([("doc_count", &single.doc_count.into())]), &single.subs, serializer)
+            Body::Metric(metric) => {
+                serializer.collect_map(meta.chain(metric.fields.iter().map(entry)))
             }
+            Body::Single(single) => self.bucket(
+                meta.next()
+                    .into_iter()
+                    .chain([("doc_count", &single.doc_count.into())]),
+                &single.subs,
+                serializer,
+            ),
             Body::Hits(hits) => {
                 let mut map = serializer.serialize_map(None)?;
                 meta.try_for_each(|(key, value)| map.serialize_entry(key, value))?;
@@ -76,8 +97,13 @@ impl Serialize for Rendered<'_, AggregationResult> {
             }
             Body::Buckets(buckets) => {
                 let mut map = serializer.serialize_map(None)?;
-                let before = buckets.fields.iter().map(entry).filter(|(key, _)| *key != "interval");
-                meta.chain(before).try_for_each(|(key, value)| map.serialize_entry(key, value))?;
+                let before = buckets
+                    .fields
+                    .iter()
+                    .map(entry)
+                    .filter(|(key, _)| *key != "interval");
+                meta.chain(before)
+                    .try_for_each(|(key, value)| map.serialize_entry(key, value))?;
                 map.serialize_entry("buckets", &self.of(buckets))?;
                 // The `interval` of `auto_date_histogram` comes after the buckets.
                 if let Some(interval) = buckets.fields.get("interval") {
@@ -103,7 +129,11 @@ impl Serialize for Rendered<'_, BucketList> {
 
 impl Serialize for TopHits {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let hits: serde_json::Result<Vec<&RawValue>> = self.hits.iter().map(|hit| serde_json::from_str(hit)).collect();
+        let hits: serde_json::Result<Vec<&RawValue>> = self
+            .hits
+            .iter()
+            .map(|hit| serde_json::from_str(hit))
+            .collect();
         let mut map = serializer.serialize_map(None)?;
         map.serialize_entry("total", &json!({"value": self.total, "relation": "eq"}))?;
         map.serialize_entry("max_score", &self.max_score)?;

@@ -20,8 +20,15 @@ pub(super) struct Shapes {
 impl Shapes {
     /// Returns `None` if the aggregation's field is not a `geo_shape`.
     fn find(values: &ValuesParams, context: &QueryContext<'_>) -> Option<Self> {
-        let (_, leaf) = context.shard.schema.mapping().field(values.field.as_deref()?)?;
-        (leaf.field_type == FieldType::GeoShape).then(|| Shapes { path: Arc::clone(&leaf.path), column: None })
+        let (_, leaf) = context
+            .shard
+            .schema
+            .mapping()
+            .field(values.field.as_deref()?)?;
+        (leaf.field_type == FieldType::GeoShape).then(|| Shapes {
+            path: Arc::clone(&leaf.path),
+            column: None,
+        })
     }
 
     pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
@@ -47,13 +54,20 @@ pub(super) enum Geometries {
 
 impl Geometries {
     /// Returns `None` if the field is not mapped. `geo_centroid` takes no shapes.
-    pub(super) fn resolve(values: &ValuesParams, kind: &'static str, building: &CollectorContext<'_>) -> Result<Option<Self>> {
+    pub(super) fn resolve(
+        values: &ValuesParams,
+        kind: &'static str,
+        building: &CollectorContext<'_>,
+    ) -> Result<Option<Self>> {
         if kind != "geo_centroid"
             && let Some(shapes) = Shapes::find(values, &building.query)
         {
             return Ok(Some(Geometries::Shapes(shapes)));
         }
-        values.resolve(kind, Accepts::Points, building)?.map(|field| Ok(Geometries::Points(Box::new(Points::new(field)?)))).transpose()
+        values
+            .resolve(kind, Accepts::Points, building)?
+            .map(|field| Ok(Geometries::Points(Box::new(Points::new(field)?))))
+            .transpose()
     }
 
     pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {

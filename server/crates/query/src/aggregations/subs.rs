@@ -30,16 +30,34 @@ impl<'s> Subs<'s> {
     /// # Errors
     /// Parameters that do not fit the mapping.
     pub(super) fn new(tree: &'s Tree, building: &CollectorContext<'s>) -> Result<Self> {
-        let each = tree.entries.iter().map(|entry| entry.collector(building.below(entry)).map(|collector| Sub { collector, waits: false }));
-        Ok(Subs { collectors: each.collect::<Result<_>>()?, memory: Arc::clone(&building.memory), deferred: None, survivors: None })
+        let each = tree.entries.iter().map(|entry| {
+            entry.collector(building.below(entry)).map(|collector| Sub {
+                collector,
+                waits: false,
+            })
+        });
+        Ok(Subs {
+            collectors: each.collect::<Result<_>>()?,
+            memory: Arc::clone(&building.memory),
+            deferred: None,
+            survivors: None,
+        })
     }
 
-    /// Collects breadth first: the documents wait for [`Subs::replay`], so that buckets which are pruned cost nothing below them. The
-    /// collectors with the indexes `needed` do not wait.
-    pub(super) fn defer(&mut self, needed: impl Iterator<Item = usize>, building: &CollectorContext<'s>) {
+    /// Collects breadth first: the documents wait for [`Subs::replay`], so that buckets which are
+    /// pruned cost nothing below them. The collectors with the indexes `needed` do not wait.
+    pub(super) fn defer(
+        &mut self,
+        needed: impl Iterator<Item = usize>,
+        building: &CollectorContext<'s>,
+    ) {
         self.collectors.iter_mut().for_each(|sub| sub.waits = true);
         needed.for_each(|index| self.collectors[index].waits = false);
-        self.deferred = self.collectors.iter().any(|sub| sub.waits).then(|| Deferred::new(building));
+        self.deferred = self
+            .collectors
+            .iter()
+            .any(|sub| sub.waits)
+            .then(|| Deferred::new(building));
     }
 
     /// As [`Collector::metric`], for the collector with this index.
@@ -52,7 +70,9 @@ impl<'s> Subs<'s> {
     /// # Errors
     /// A sub-aggregation fails.
     pub(super) fn replay(&mut self, buckets: impl Iterator<Item = u32>) -> Result<()> {
-        let Some(deferred) = self.deferred.take() else { return Ok(()) };
+        let Some(deferred) = self.deferred.take() else {
+            return Ok(());
+        };
         let survivors = Survivors::new(buckets);
         deferred.replay(Some(&survivors), self)?;
         self.survivors = Some(survivors);
@@ -61,16 +81,27 @@ impl<'s> Subs<'s> {
 
     /// Returns the collectors that do not wait.
     fn each(&mut self) -> impl Iterator<Item = &mut Sub<'s>> {
-        self.collectors.iter_mut().filter(|sub| !sub.waits).inspect(|_| budget::spend(BATCH_TICKS))
+        self.collectors
+            .iter_mut()
+            .filter(|sub| !sub.waits)
+            .inspect(|_| budget::spend(BATCH_TICKS))
     }
 
     pub(super) fn open_waiting(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
-        self.collectors.iter_mut().filter(|sub| sub.waits).try_for_each(|sub| sub.collector.open(leaf))
+        self.collectors
+            .iter_mut()
+            .filter(|sub| sub.waits)
+            .try_for_each(|sub| sub.collector.open(leaf))
     }
 
     pub(super) fn collect_waiting(&mut self, batch: &Batch<'_>) -> Result<()> {
-        let waiting = self.collectors.iter_mut().filter(|sub| sub.waits && !batch.docs.is_empty());
-        waiting.inspect(|_| budget::spend(BATCH_TICKS)).try_for_each(|sub| sub.collector.collect(batch))
+        let waiting = self
+            .collectors
+            .iter_mut()
+            .filter(|sub| sub.waits && !batch.docs.is_empty());
+        waiting
+            .inspect(|_| budget::spend(BATCH_TICKS))
+            .try_for_each(|sub| sub.collector.collect(batch))
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -78,18 +109,27 @@ impl<'s> Subs<'s> {
     }
 
     pub(super) fn are_sliceable(&self) -> bool {
-        self.deferred.is_none() && self.collectors.iter().all(|sub| sub.collector.is_sliceable())
+        self.deferred.is_none()
+            && self
+                .collectors
+                .iter()
+                .all(|sub| sub.collector.is_sliceable())
     }
 
     pub(super) fn ignore_other_buckets(&self) -> bool {
-        self.collectors.iter().all(|sub| sub.collector.ignores_other_buckets())
+        self.collectors
+            .iter()
+            .all(|sub| sub.collector.ignores_other_buckets())
     }
 
     pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
         if let Some(deferred) = &mut self.deferred {
             deferred.open(leaf);
         }
-        self.collectors.iter_mut().filter(|sub| !sub.waits).try_for_each(|sub| sub.collector.open(leaf))
+        self.collectors
+            .iter_mut()
+            .filter(|sub| !sub.waits)
+            .try_for_each(|sub| sub.collector.open(leaf))
     }
 
     pub(super) fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
@@ -109,7 +149,8 @@ impl<'s> Subs<'s> {
 
     pub(super) fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
         debug_assert!(self.deferred.is_none(), "runs are not deferred");
-        self.each().try_for_each(|sub| sub.collector.collect_run(docs.clone(), owning))
+        self.each()
+            .try_for_each(|sub| sub.collector.collect_run(docs.clone(), owning))
     }
 
     /// Builds a bucket with its sub-aggregation results.
@@ -123,14 +164,24 @@ impl<'s> Subs<'s> {
 
     /// Like [`Subs::bucket`], with results that have been taken.
     pub(super) fn bucket_of(&self, key: Key, doc_count: u64, subs: Vec<Partial>) -> Result<Bucket> {
-        self.memory.take(key.bytes() + size_of::<Bucket>() + size_of_val(subs.as_slice()))?;
-        Ok(Bucket { key, doc_count, known_error: 0, subs })
+        self.memory
+            .take(key.bytes() + size_of::<Bucket>() + size_of_val(subs.as_slice()))?;
+        Ok(Bucket {
+            key,
+            doc_count,
+            known_error: 0,
+            subs,
+        })
     }
 
     /// Takes the results for one owning bucket.
     pub(super) fn take(&mut self, owning: u32) -> Result<Vec<Partial>> {
-        let number = self.survivors.as_mut().map_or(owning, |survivors| survivors.number(owning));
+        let number = self
+            .survivors
+            .as_mut()
+            .map_or(owning, |survivors| survivors.number(owning));
         let each = self.collectors.iter_mut().inspect(|_| budget::tick());
-        each.map(|sub| sub.collector.take(if sub.waits { number } else { owning })).collect()
+        each.map(|sub| sub.collector.take(if sub.waits { number } else { owning }))
+            .collect()
     }
 }

@@ -1,4 +1,5 @@
-//! Maps strings to codes. These are global ordinals where that pays, and otherwise numbers for the terms that the search meets.
+//! Maps strings to codes. These are global ordinals where that pays, and otherwise numbers for the
+//! terms that the search meets.
 
 use super::collector::{Batch, Plan};
 use super::memory::Memory;
@@ -53,7 +54,10 @@ const LEFT_OUT: u32 = u32::MAX;
 impl Texts {
     pub(super) fn new(field: ValuesField, memory: &Arc<Memory>, plan: Option<Rc<Plan>>) -> Self {
         let missing = field.missing.as_ref().map(crate::sort::keys::text_of);
-        let is_column = field.constant.is_none() && field.flat_path.is_none() && field.words.is_none() && field.script.is_none();
+        let is_column = field.constant.is_none()
+            && field.flat_path.is_none()
+            && field.words.is_none()
+            && field.script.is_none();
         Texts {
             field,
             missing,
@@ -73,26 +77,57 @@ impl Texts {
 
     pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
         let name = self.field.column.as_deref();
-        self.ords = name.map(|name| leaf.view.numbers(leaf.segment, name)).transpose()?.flatten();
+        self.ords = name
+            .map(|name| leaf.view.numbers(leaf.segment, name))
+            .transpose()?
+            .flatten();
         if let Some((plan, name)) = self.plan.take().zip(name) {
-            self.global = GlobalOrdinals::if_worthwhile(leaf.shard, name, plan.matches.get())?.map(|ordinals| {
-                let missing = self.missing.as_ref().map(|text| ordinals.find(text.as_bytes()).unwrap_or(ordinals.count.into()));
-                Global { ordinals, of_segment: Arc::default(), missing }
-            });
+            self.global = GlobalOrdinals::if_worthwhile(leaf.shard, name, plan.matches.get())?.map(
+                |ordinals| {
+                    let missing = self.missing.as_ref().map(|text| {
+                        ordinals
+                            .find(text.as_bytes())
+                            .unwrap_or(ordinals.count.into())
+                    });
+                    Global {
+                        ordinals,
+                        of_segment: Arc::default(),
+                        missing,
+                    }
+                },
+            );
         }
         if let Some(global) = &mut self.global {
             global.of_segment = global.ordinals.of_segment(leaf.segment);
             return Ok(());
         }
-        let column = name.map(|name| leaf.view.texts(leaf.segment, name)).transpose()?.flatten();
+        let column = name
+            .map(|name| leaf.view.texts(leaf.segment, name))
+            .transpose()?
+            .flatten();
         self.has_column = column.is_some();
         self.dictionary = Dictionary::of_column(column.clone());
-        self.entries = self.field.flat_path.as_ref().map(|path| Entries::find(column.as_ref(), path)).transpose()?;
+        self.entries = self
+            .field
+            .flat_path
+            .as_ref()
+            .map(|path| Entries::find(column.as_ref(), path))
+            .transpose()?;
         self.scripted = Scripted::open(&self.field, leaf)?;
-        self.words = self.field.words.map(|field| Words::read(leaf.segment, field, &self.memory)).transpose()?;
-        let terms = self.words.as_ref().map(Words::count).or_else(|| column.as_ref().map(|column| column.num_terms())).unwrap_or(0);
+        self.words = self
+            .field
+            .words
+            .map(|field| Words::read(leaf.segment, field, &self.memory))
+            .transpose()?;
+        let terms = self
+            .words
+            .as_ref()
+            .map(Words::count)
+            .or_else(|| column.as_ref().map(|column| column.num_terms()))
+            .unwrap_or(0);
         self.known.clear();
-        self.memory.take(terms.saturating_sub(self.known.capacity()) * size_of::<u32>())?;
+        self.memory
+            .take(terms.saturating_sub(self.known.capacity()) * size_of::<u32>())?;
         self.known.resize(terms, 0);
         Ok(())
     }
@@ -105,7 +140,10 @@ impl Texts {
     /// Returns the term of a code.
     pub(super) fn term(&self, code: u64) -> Option<&[u8]> {
         match &self.global {
-            Some(global) => global.ordinals.term(code).or(self.missing.as_deref().map(str::as_bytes)),
+            Some(global) => global
+                .ordinals
+                .term(code)
+                .or(self.missing.as_deref().map(str::as_bytes)),
             None => self.names.of(code).map(String::as_bytes),
         }
     }
@@ -123,22 +161,46 @@ impl Texts {
             let bytes = text.len();
             return self.names.number(text, bytes);
         }
-        if !self.has_column || self.entries.as_ref().is_some_and(|entries| !entries.has(ord)) {
+        if !self.has_column
+            || self
+                .entries
+                .as_ref()
+                .is_some_and(|entries| !entries.has(ord))
+        {
             return Ok(LEFT_OUT);
         }
-        let text = self.dictionary.term(ord).ok_or_else(|| Error::internal("cannot read the index: a term is missing"))?;
-        self.names.number_of(if self.entries.is_some() { split_flat_entry(&text).1 } else { &text })
+        let text = self
+            .dictionary
+            .term(ord)
+            .ok_or_else(|| Error::internal("cannot read the index: a term is missing"))?;
+        self.names.number_of(if self.entries.is_some() {
+            split_flat_entry(&text).1
+        } else {
+            &text
+        })
     }
 
     pub(super) fn read(&mut self, batch: &Batch<'_>, read: &mut Read<u64>) -> Result<()> {
         if let Some(global) = &self.global {
             read.read(self.ords.as_deref(), batch.docs);
-            read.values.iter_mut().for_each(|ord| *ord = global.of_segment.get(*ord as usize).copied().unwrap_or_default().into());
-            global.missing.into_iter().for_each(|missing| read.fill(batch.docs.len(), missing));
+            read.values.iter_mut().for_each(|ord| {
+                *ord = global
+                    .of_segment
+                    .get(*ord as usize)
+                    .copied()
+                    .unwrap_or_default()
+                    .into()
+            });
+            global
+                .missing
+                .into_iter()
+                .for_each(|missing| read.fill(batch.docs.len(), missing));
             return Ok(());
         }
         match &mut self.scripted {
-            Some(scripted) => scripted.texts(batch, read, &mut |text| self.names.number_of(text))?,
+            Some(scripted) => {
+                scripted.texts(batch, read, &mut |text| self.names.number_of(text))?
+            }
             None => self.read_field(batch.docs, read)?,
         }
         if let Some(missing) = &self.missing {
@@ -158,13 +220,19 @@ impl Texts {
             None => read.read(self.ords.as_deref(), docs),
         }
         for at in 0..read.values.len() {
-            let Some(ord) = read.values.get(at).copied() else { break };
+            let Some(ord) = read.values.get(at).copied() else {
+                break;
+            };
             let known = self.known.get(ord as usize).copied().unwrap_or(0);
             let number = match known {
                 0 => {
                     let number = self.number(ord)?;
                     if let Some(slot) = self.known.get_mut(ord as usize) {
-                        *slot = if number == LEFT_OUT { LEFT_OUT } else { number + 1 };
+                        *slot = if number == LEFT_OUT {
+                            LEFT_OUT
+                        } else {
+                            number + 1
+                        };
                     }
                     number
                 }

@@ -23,8 +23,9 @@ const DEPTH_MAX: usize = 100;
 /// The aggregations of one level. They find each other by a scan of their names.
 const SIBLINGS_MAX: usize = 20_000;
 
-/// Nested aggregations that are certain to make more buckets than this, and than `search.max_buckets`, are refused before they collect.
-/// Below it they fail at the limit, with the error that OpenSearch gives.
+/// Nested aggregations that are certain to make more buckets than this, and than
+/// `search.max_buckets`, are refused before they collect. Below it they fail at the limit, with the
+/// error that OpenSearch gives.
 const FIXED_BUCKETS_MAX: usize = 1 << 20;
 /// With more aggregations than this, the reduce may take too long for a network thread.
 const QUICK_AGGREGATIONS_MAX: usize = 8;
@@ -48,17 +49,23 @@ pub(crate) trait Aggregation: Debug + Send + Sync {
     ///
     /// # Errors
     /// Parameters that do not fit the mapping.
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>>;
+    fn collector<'s>(
+        &'s self,
+        subs: &'s Tree,
+        building: &CollectorContext<'s>,
+    ) -> Result<Box<dyn Collector + 's>>;
 
     /// Merges another shard's result into `into`.
     ///
     /// # Errors
-    /// The results have incompatible types, as when a field is numeric in one index and a keyword in another.
+    /// The results have incompatible types, as when a field is numeric in one index and a keyword
+    /// in another.
     fn merge(&self, into: &mut Partial, other: Partial, subs: &Tree) -> Result<()> {
         into.merge(other, subs)
     }
 
-    /// Turns the merged result of a shard's slices, which have kept all their buckets, or of its partitions into that of the shard.
+    /// Turns the merged result of a shard's slices, which have kept all their buckets, or of its
+    /// partitions into that of the shard.
     fn prune(&self, _partial: &mut Partial, _subs: &Tree) {}
 
     /// The final reduce: converts the merged result of all shards to its response form.
@@ -67,7 +74,8 @@ pub(crate) trait Aggregation: Debug + Send + Sync {
     /// Too many buckets, or a sub-aggregation fails.
     fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body>;
 
-    /// Returns the metric `name` from a partial result, to order buckets before the final reduce. `None` if there is no such metric.
+    /// Returns the metric `name` from a partial result, to order buckets before the final reduce.
+    /// `None` if there is no such metric.
     fn number(&self, _partial: &Partial, _name: &str) -> Option<f64> {
         None
     }
@@ -112,7 +120,8 @@ pub(crate) trait Aggregation: Debug + Send + Sync {
         self.takes_subs() && self.sorts() != Sorts::Single
     }
 
-    /// Returns how many buckets there are whatever the documents, such as one for each range; 1 if that depends on them.
+    /// Returns how many buckets there are whatever the documents, such as one for each range; 1 if
+    /// that depends on them.
     fn fixed_buckets(&self) -> usize {
         1
     }
@@ -141,11 +150,19 @@ const NUMBER_BYTES: usize = 240;
 impl Reducing {
     /// Starts a reduce under `limits`.
     pub(crate) fn new(limits: Limits) -> Self {
-        Reducing { buckets: std::cell::Cell::new(0), scripts: StoredScripts::new(), memory: Memory::new(limits) }
+        Reducing {
+            buckets: std::cell::Cell::new(0),
+            scripts: StoredScripts::new(),
+            memory: Memory::new(limits),
+        }
     }
 
     /// Compiles a script that runs in the final reduce.
-    pub(super) fn runner(&self, script: &Script, context: &'static ScriptContext) -> Result<Runner> {
+    pub(super) fn runner(
+        &self,
+        script: &Script,
+        context: &'static ScriptContext,
+    ) -> Result<Runner> {
         Ok(script.compile(context, &self.scripts)?.runner())
     }
 
@@ -178,7 +195,11 @@ impl Reducing {
         budget::spend(8);
         let buckets = self.buckets.get().saturating_add(count);
         let limit = self.memory.buckets_max();
-        if buckets > limit { Err(Error::TooManyBuckets { limit, buckets }) } else { Ok(()) }
+        if buckets > limit {
+            Err(Error::TooManyBuckets { limit, buckets })
+        } else {
+            Ok(())
+        }
     }
 }
 
@@ -240,7 +261,11 @@ impl Aggregations {
     pub(crate) fn read(node: &Node<'_>) -> Result<Self> {
         let tree = Tree::read(node, 0)?;
         tree.check(None)?;
-        Ok(Aggregations { tree: Arc::new(tree), json: Arc::new(node.to_value()?), has_scripts: names_script(node) })
+        Ok(Aggregations {
+            tree: Arc::new(tree),
+            json: Arc::new(node.to_value()?),
+            has_scripts: names_script(node),
+        })
     }
 
     /// Whether the request has no aggregations.
@@ -253,7 +278,8 @@ impl Aggregations {
         self.tree.nothing()
     }
 
-    /// Whether the reduce takes time in proportion to the results of the shards, and runs no script.
+    /// Whether the reduce takes time in proportion to the results of the shards, and runs no
+    /// script.
     pub fn reduces_quickly(&self) -> bool {
         self.tree.reduce_cost() <= QUICK_AGGREGATIONS_MAX
     }
@@ -273,26 +299,41 @@ impl Aggregations {
                 fields.extend(value["field"].as_str());
             }
             pending.extend(value.as_array().into_iter().flatten());
-            pending.extend(value.as_object().into_iter().flat_map(|object| object.values()));
+            pending.extend(
+                value
+                    .as_object()
+                    .into_iter()
+                    .flat_map(|object| object.values()),
+            );
         }
         fields
     }
 
     /// Whether a shard without matches still contributes to the result.
     pub fn sees_all_documents(&self) -> bool {
-        self.tree.entries.iter().any(|entry| entry.aggregation.sees_all_documents())
+        self.tree
+            .entries
+            .iter()
+            .any(|entry| entry.aggregation.sees_all_documents())
     }
 
     /// Returns the aggregations of all levels.
     fn all(&self) -> impl Iterator<Item = &dyn Aggregation> {
         let mut left: Vec<&Entry> = self.tree.entries.iter().collect();
-        std::iter::from_fn(move || left.pop().inspect(|entry| left.extend(&entry.subs.entries)).map(|entry| &*entry.aggregation as _))
+        std::iter::from_fn(move || {
+            left.pop()
+                .inspect(|entry| left.extend(&entry.subs.entries))
+                .map(|entry| &*entry.aggregation as _)
+        })
     }
 
     /// Calls `visitor` with each outermost query in them.
     pub fn visit_queries<'q>(&'q self, visitor: &mut dyn FnMut(&'q Query)) {
-        self.all().flat_map(Aggregation::queries).for_each(&mut *visitor);
-        self.searches().for_each(|search| search.visit_queries(visitor));
+        self.all()
+            .flat_map(Aggregation::queries)
+            .for_each(&mut *visitor);
+        self.searches()
+            .for_each(|search| search.visit_queries(visitor));
     }
 
     /// Returns the searches of `top_hits`.
@@ -321,11 +362,20 @@ impl Aggregations {
     /// Runs the final reduce. Returns the results and their memory reservation.
     ///
     /// # Errors
-    /// The bucket limit or the memory limit is exceeded, or a pipeline aggregation has invalid input.
-    pub fn reduce(&self, partials: Vec<Partial>, limits: Limits, scripts: &StoredScripts) -> Result<(Vec<AggregationResult>, Held)> {
+    /// The bucket limit or the memory limit is exceeded, or a pipeline aggregation has invalid
+    /// input.
+    pub fn reduce(
+        &self,
+        partials: Vec<Partial>,
+        limits: Limits,
+        scripts: &StoredScripts,
+    ) -> Result<(Vec<AggregationResult>, Held)> {
         // Merging takes time for each shard's result, however few buckets remain.
         const BUCKETS_PER_PARTIAL: usize = 2_000;
-        let reducing = Reducing { scripts: scripts.clone(), ..Reducing::new(limits) };
+        let reducing = Reducing {
+            scripts: scripts.clone(),
+            ..Reducing::new(limits)
+        };
         let answers = budget::Step::new("the final reduction of the aggregations").run(|| {
             budget::grant(partials.len() * BUCKETS_PER_PARTIAL, budget::Per::Result);
             self.tree.finish(partials, &reducing)
@@ -337,14 +387,18 @@ impl Aggregations {
 impl Tree {
     fn read(node: &Node<'_>, depth: usize) -> Result<Tree> {
         if depth > DEPTH_MAX {
-            return Err(Error::illegal_argument(format!("aggregations are nested deeper than [{DEPTH_MAX}]")));
+            return Err(Error::illegal_argument(format!(
+                "aggregations are nested deeper than [{DEPTH_MAX}]"
+            )));
         }
         let mut tree = Tree::default();
         for field in node.fields() {
             let (name, definition) = field?;
             check_name(name, definition)?;
             if tree.entries.len() + tree.pipelines.len() >= SIBLINGS_MAX {
-                return Err(Error::illegal_argument(format!("there are more than [{SIBLINGS_MAX}] aggregations on one level")));
+                return Err(Error::illegal_argument(format!(
+                    "there are more than [{SIBLINGS_MAX}] aggregations on one level"
+                )));
             }
             tree.read_one(name, definition, depth)?;
         }
@@ -356,7 +410,10 @@ impl Tree {
     fn read_one(&mut self, name: &str, node: &Node<'_>, depth: usize) -> Result<()> {
         budget::spend(16);
         if !node.is_object() {
-            let reason = format!("Aggregation definition for [{name} starts with a [{}], expected a [START_OBJECT].", node.kind_name());
+            let reason = format!(
+                "Aggregation definition for [{name} starts with a [{}], expected a [START_OBJECT].",
+                node.kind_name()
+            );
             return Err(parsing_at(node.location, reason));
         }
         let mut found = None;
@@ -368,20 +425,26 @@ impl Tree {
                 "meta" if value.is_object() => meta = Some(value.to_value()?),
                 "aggs" | "aggregations" if value.is_object() => {
                     if subs.is_some() {
-                        let reason = format!("Found two sub aggregation definitions under [{name}]");
+                        let reason =
+                            format!("Found two sub aggregation definitions under [{name}]");
                         return Err(parsing_at(value.location, reason));
                     }
                     subs = Some(Tree::read(value, depth + 1)?);
                 }
                 _ if value.is_object() => {
                     if let Some((first, _)) = &found {
-                        let reason = format!("Found two aggregation type definitions in [{name}]: [{first}] and [{key}]");
+                        let reason = format!(
+                            "Found two aggregation type definitions in [{name}]: [{first}] and [{key}]"
+                        );
                         return Err(parsing_at(value.location, reason));
                     }
                     found = Some((key.to_owned(), catalogue::read(name, key, value)?));
                 }
                 _ => {
-                    let reason = format!("Expected [START_OBJECT] under [{key}], but got a [{}] in [{name}]", value.kind_name());
+                    let reason = format!(
+                        "Expected [START_OBJECT] under [{key}], but got a [{}] in [{name}]",
+                        value.kind_name()
+                    );
                     return Err(parsing_at(value.location, reason));
                 }
             }
@@ -393,14 +456,26 @@ impl Tree {
                 Err(parsing_at(node.close, reason))
             }
             Some((kind, catalogue::Read::Aggregation(aggregation))) => {
-                self.entries.push(Entry { name: name.to_owned(), kind, aggregation, meta, subs });
+                self.entries.push(Entry {
+                    name: name.to_owned(),
+                    kind,
+                    aggregation,
+                    meta,
+                    subs,
+                });
                 Ok(())
             }
             Some((_, catalogue::Read::Pipeline(pipeline))) => {
                 if !subs.is_empty() {
-                    return Err(Error::illegal_argument(format!("Aggregation [{name}] cannot define sub-aggregations")));
+                    return Err(Error::illegal_argument(format!(
+                        "Aggregation [{name}] cannot define sub-aggregations"
+                    )));
                 }
-                self.pipelines.push(PipelineEntry { name: name.to_owned(), pipeline, meta });
+                self.pipelines.push(PipelineEntry {
+                    name: name.to_owned(),
+                    pipeline,
+                    meta,
+                });
                 Ok(())
             }
         }
@@ -417,7 +492,10 @@ impl Tree {
         }
         for entry in &self.entries {
             if !entry.subs.is_empty() && !entry.aggregation.takes_subs() {
-                let reason = format!("Aggregator [{}] of type [{}] cannot accept sub-aggregations", entry.name, entry.kind);
+                let reason = format!(
+                    "Aggregator [{}] of type [{}] cannot accept sub-aggregations",
+                    entry.name, entry.kind
+                );
                 return Err(Error::AggregationInitialization { reason });
             }
             entry.subs.check(Some(entry))?;
@@ -427,7 +505,13 @@ impl Tree {
 
     /// Counts the aggregations at all levels. One that may run a script counts as too many.
     fn reduce_cost(&self) -> usize {
-        let cost = |entry: &Entry| 1 + if entry.kind == "scripted_metric" { QUICK_AGGREGATIONS_MAX } else { entry.subs.reduce_cost() };
+        let cost = |entry: &Entry| {
+            1 + if entry.kind == "scripted_metric" {
+                QUICK_AGGREGATIONS_MAX
+            } else {
+                entry.subs.reduce_cost()
+            }
+        };
         self.entries.iter().map(cost).sum::<usize>() + self.pipelines.len() * QUICK_AGGREGATIONS_MAX
     }
 
@@ -444,13 +528,23 @@ impl Tree {
 
     /// Returns the highest product of fixed buckets along a path of the tree.
     fn fixed_buckets(&self) -> usize {
-        self.entries.iter().map(|entry| entry.aggregation.fixed_buckets().saturating_mul(entry.subs.fixed_buckets())).max().unwrap_or(1)
+        self.entries
+            .iter()
+            .map(|entry| {
+                entry
+                    .aggregation
+                    .fixed_buckets()
+                    .saturating_mul(entry.subs.fixed_buckets())
+            })
+            .max()
+            .unwrap_or(1)
     }
 
     /// Whether this level has an aggregation or pipeline aggregation called `name`.
     pub(super) fn has(&self, name: &str) -> bool {
         budget::spend(1 + self.entries.len() / 4);
-        self.entries.iter().any(|entry| entry.name == name) || self.pipelines.iter().any(|entry| entry.name == name)
+        self.entries.iter().any(|entry| entry.name == name)
+            || self.pipelines.iter().any(|entry| entry.name == name)
     }
 
     /// Whether this level has no aggregations.
@@ -460,7 +554,9 @@ impl Tree {
 
     /// Whether any aggregation in the tree needs scores.
     pub(super) fn needs_scores(&self) -> bool {
-        self.entries.iter().any(|entry| entry.aggregation.needs_scores() || entry.subs.needs_scores())
+        self.entries
+            .iter()
+            .any(|entry| entry.aggregation.needs_scores() || entry.subs.needs_scores())
     }
 
     /// Returns an empty result for each aggregation.
@@ -499,7 +595,10 @@ impl Tree {
                 Partial::Single(single) => entry.subs.prune(&mut single.subs),
                 Partial::Buckets(buckets) => {
                     buckets.lists = 1;
-                    buckets.list.iter_mut().for_each(|bucket| entry.subs.prune(&mut bucket.subs));
+                    buckets
+                        .list
+                        .iter_mut()
+                        .for_each(|bucket| entry.subs.prune(&mut bucket.subs));
                 }
                 _ => {}
             }
@@ -510,12 +609,18 @@ impl Tree {
     ///
     /// # Errors
     /// Too many buckets, or a pipeline aggregation has invalid input.
-    pub(super) fn finish(&self, partials: Vec<Partial>, reducing: &Reducing) -> Result<Vec<AggregationResult>> {
+    pub(super) fn finish(
+        &self,
+        partials: Vec<Partial>,
+        reducing: &Reducing,
+    ) -> Result<Vec<AggregationResult>> {
         // This is called for each bucket, also for one without sub-aggregations.
         budget::tick();
         let mut answers = Vec::with_capacity(self.entries.len() + self.pipelines.len());
         // A node returns no results for aggregations that it does not know. Treat those as empty.
-        let partials = partials.into_iter().chain(std::iter::repeat(Partial::Empty));
+        let partials = partials
+            .into_iter()
+            .chain(std::iter::repeat(Partial::Empty));
         for (entry, partial) in self.entries.iter().zip(partials) {
             budget::spend(8);
             let mut body = entry.aggregation.finish(partial, &entry.subs, reducing)?;
@@ -525,15 +630,25 @@ impl Tree {
             if let Body::Buckets(buckets) = &mut body {
                 for inner in &entry.subs.pipelines {
                     budget::spend(1 + buckets.rows.len());
-                    inner.pipeline.within(&inner.name, inner.meta.as_ref(), buckets, reducing)?;
+                    inner
+                        .pipeline
+                        .within(&inner.name, inner.meta.as_ref(), buckets, reducing)?;
                 }
             }
-            answers.push(AggregationResult { name: entry.name.clone(), meta: entry.meta.clone(), body });
+            answers.push(AggregationResult {
+                name: entry.name.clone(),
+                meta: entry.meta.clone(),
+                body,
+            });
         }
         for entry in &self.pipelines {
             budget::spend(64);
             if let Some(body) = entry.pipeline.beside(&entry.name, &answers)? {
-                answers.push(AggregationResult { name: entry.name.clone(), meta: entry.meta.clone(), body });
+                answers.push(AggregationResult {
+                    name: entry.name.clone(),
+                    meta: entry.meta.clone(),
+                    body,
+                });
             }
         }
         Ok(answers)
@@ -541,28 +656,51 @@ impl Tree {
 
     /// Resolves a path such as `sales>price.avg` against the partial results of one bucket.
     pub(super) fn number(&self, partials: &[Partial], path: &str) -> Option<f64> {
-        let (first, rest) = path.split_once('>').map_or((path, None), |(first, rest)| (first, Some(rest)));
+        let (first, rest) = path
+            .split_once('>')
+            .map_or((path, None), |(first, rest)| (first, Some(rest)));
         let (name, property) = match rest {
             Some(_) => (first, ""),
             None => self.split_step(first),
         };
-        let (entry, partial) = self.entries.iter().zip(partials).find(|(entry, _)| entry.name == name)?;
+        let (entry, partial) = self
+            .entries
+            .iter()
+            .zip(partials)
+            .find(|(entry, _)| entry.name == name)?;
         match (rest, partial) {
             (Some(rest), Partial::Single(single)) => entry.subs.number(&single.subs, rest),
             (Some(_), _) => None,
-            (None, Partial::Single(single)) if property.is_empty() || property == "doc_count" => Some(single.doc_count as f64),
-            (None, partial) => entry.aggregation.number(partial, if property.is_empty() { "value" } else { property }),
+            (None, Partial::Single(single)) if property.is_empty() || property == "doc_count" => {
+                Some(single.doc_count as f64)
+            }
+            (None, partial) => entry.aggregation.number(
+                partial,
+                if property.is_empty() {
+                    "value"
+                } else {
+                    property
+                },
+            ),
         }
     }
 
-    /// Returns the index of the aggregation at this level that `path` ends in, and the name of the metric as its collector knows it.
+    /// Returns the index of the aggregation at this level that `path` ends in, and the name of the
+    /// metric as its collector knows it.
     pub(super) fn metric_at<'t>(&'t self, path: &'t str) -> Option<(usize, &'t str)> {
         let (name, property) = self.split_step(path);
         if path.contains('>') {
             return None;
         }
         let index = self.entries.iter().position(|entry| entry.name == name)?;
-        Some((index, if property.is_empty() || property == "value" { self.entries[index].kind.as_str() } else { property }))
+        Some((
+            index,
+            if property.is_empty() || property == "value" {
+                self.entries[index].kind.as_str()
+            } else {
+                property
+            },
+        ))
     }
 
     /// Checks that buckets can be ordered by `path`.
@@ -570,12 +708,15 @@ impl Tree {
     /// # Errors
     /// The path names an unknown aggregation or metric.
     pub(super) fn check_path(&self, path: &str) -> Result<()> {
-        self.check_step(path).map_err(|reason| invalid_path(path, &reason))
+        self.check_step(path)
+            .map_err(|reason| invalid_path(path, &reason))
     }
 
     fn check_step(&self, path: &str) -> std::result::Result<(), String> {
         let refused = |reason: &str| Err(reason.to_owned());
-        let (first, rest) = path.split_once('>').map_or((path, None), |(first, rest)| (first, Some(rest)));
+        let (first, rest) = path
+            .split_once('>')
+            .map_or((path, None), |(first, rest)| (first, Some(rest)));
         let (name, property) = self.split_step(first);
         let Some(entry) = self.entries.iter().find(|entry| entry.name == name) else {
             return refused(&format!(
@@ -592,15 +733,19 @@ impl Tree {
             (None, Sorts::Number) => refused(&format!(
                 "Ordering on a single-value metrics aggregation can only be done on its value. Either drop the key (a la \"{name}\") or change it to \"value\" (a la \"{name}.value\")"
             )),
-            (None, Sorts::Numbers) if property.is_empty() => {
-                refused("When ordering on a multi-value metrics aggregation a metric name must be specified.")
-            }
+            (None, Sorts::Numbers) if property.is_empty() => refused(
+                "When ordering on a multi-value metrics aggregation a metric name must be specified.",
+            ),
             (None, Sorts::Numbers) => match entry.aggregation.number(&Partial::Empty, property) {
                 Some(_) => Ok(()),
-                None => refused(&format!("Unknown metric name [{property}] on multi-value metrics aggregation [{name}]")),
+                None => refused(&format!(
+                    "Unknown metric name [{property}] on multi-value metrics aggregation [{name}]"
+                )),
             },
             _ => {
-                let inner = rest.map(|_| format!(" [{name}] is not single-bucket.")).unwrap_or_default();
+                let inner = rest
+                    .map(|_| format!(" [{name}] is not single-bucket."))
+                    .unwrap_or_default();
                 refused(&format!(
                     "Buckets can only be sorted on a sub-aggregator path that is built out of zero or more single-bucket aggregations within the path \
                      and a final single-bucket or a metrics aggregation at the path end.{inner}"
@@ -611,10 +756,13 @@ impl Tree {
 
     /// Like [`Tree::split_property`], and also splits `price[avg]`.
     fn split_step<'p>(&self, step: &'p str) -> (&'p str, &'p str) {
-        step.strip_suffix(']').and_then(|inner| inner.split_once('[')).unwrap_or_else(|| self.split_property(step))
+        step.strip_suffix(']')
+            .and_then(|inner| inner.split_once('['))
+            .unwrap_or_else(|| self.split_property(step))
     }
 
-    /// Splits `price.avg` into an aggregation name and a metric name, unless the whole text names an aggregation: names may contain dots.
+    /// Splits `price.avg` into an aggregation name and a metric name, unless the whole text names
+    /// an aggregation: names may contain dots.
     pub(super) fn split_property<'p>(&self, text: &'p str) -> (&'p str, &'p str) {
         if self.entries.iter().any(|entry| entry.name == text) {
             return (text, "");
@@ -628,11 +776,16 @@ fn check_name(name: &str, node: &Node<'_>) -> Result<()> {
     if !name.is_empty() && !name.contains(['[', ']', '>']) {
         return Ok(());
     }
-    let reason = format!("Invalid aggregation name [{name}]. Aggregation names can contain any character except '[', ']', and '>'");
+    let reason = format!(
+        "Invalid aggregation name [{name}]. Aggregation names can contain any character except '[', ']', and '>'"
+    );
     Err(parsing_at(node.key_location, reason))
 }
 
 /// Whether a parameter at any depth is a script: `script`, `map_script` and their like.
 fn names_script(node: &Node<'_>) -> bool {
-    node.fields().flatten().any(|(key, value)| key.ends_with("script") || names_script(value)) || node.items().flatten().any(names_script)
+    node.fields()
+        .flatten()
+        .any(|(key, value)| key.ends_with("script") || names_script(value))
+        || node.items().flatten().any(names_script)
 }

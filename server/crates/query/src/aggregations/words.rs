@@ -1,4 +1,5 @@
-//! Fielddata: the terms of each document in a field without doc values, uninverted from the postings of a segment.
+//! Fielddata: the terms of each document in a field without doc values, uninverted from the
+//! postings of a segment.
 
 use super::memory::Memory;
 use super::reading::Read;
@@ -46,7 +47,11 @@ impl Words {
                 *at += 1;
             }
         })?;
-        Ok(Words { index, starts, terms })
+        Ok(Words {
+            index,
+            starts,
+            terms,
+        })
     }
 
     /// Reads the term ordinals of the documents, in order.
@@ -54,8 +59,16 @@ impl Words {
         read.at.clear();
         read.values.clear();
         for (at, doc) in (0..).zip(docs) {
-            let start = |doc: DocId| self.starts.get(doc as usize).map_or(self.terms.len(), |start| *start as usize);
-            for term in self.terms.get(start(*doc)..start(*doc + 1)).unwrap_or_default() {
+            let start = |doc: DocId| {
+                self.starts
+                    .get(doc as usize)
+                    .map_or(self.terms.len(), |start| *start as usize)
+            };
+            for term in self
+                .terms
+                .get(start(*doc)..start(*doc + 1))
+                .unwrap_or_default()
+            {
                 read.at.push(at);
                 read.values.push(u64::from(*term));
             }
@@ -83,7 +96,8 @@ fn each(index: &InvertedIndexReader, take: &mut dyn FnMut(DocId, u32)) -> Result
     let mut stream = index.terms().stream()?;
     while stream.advance() {
         let position = u32::try_from(stream.term_ord()).unwrap_or(u32::MAX);
-        let mut postings = index.read_postings_from_terminfo(stream.value(), IndexRecordOption::Basic)?;
+        let mut postings =
+            index.read_postings_from_terminfo(stream.value(), IndexRecordOption::Basic)?;
         while postings.doc() != TERMINATED {
             take(postings.doc(), position);
             postings.advance();

@@ -30,27 +30,50 @@ enum Number {
 
 impl Explanation {
     pub(crate) fn new(value: Score, description: impl Into<String>) -> Self {
-        Explanation { matched: true, value: Number::Float(value), description: description.into(), details: Vec::new() }
+        Explanation {
+            matched: true,
+            value: Number::Float(value),
+            description: description.into(),
+            details: Vec::new(),
+        }
     }
 
     pub(crate) fn long(value: i64, description: &str) -> Self {
-        Explanation { value: Number::Long(value), ..Self::new(0.0, description) }
+        Explanation {
+            value: Number::Long(value),
+            ..Self::new(0.0, description)
+        }
     }
 
     pub(crate) fn double(value: f64, description: &str) -> Self {
-        Explanation { value: Number::Double(value), ..Self::new(0.0, description) }
+        Explanation {
+            value: Number::Double(value),
+            ..Self::new(0.0, description)
+        }
     }
 
     /// Says why a document does not match.
     pub(crate) fn miss(description: impl Into<String>) -> Self {
-        Explanation { matched: false, ..Self::new(0.0, description) }
+        Explanation {
+            matched: false,
+            ..Self::new(0.0, description)
+        }
     }
 
     /// Converts tantivy's explanation, whose parts are accessible only by serializing it.
     pub(super) fn of_library(explanation: &tantivy::query::Explanation) -> Self {
         fn convert(json: &Value) -> Explanation {
-            Explanation::new(json["value"].as_f64().unwrap_or_default() as Score, json["description"].as_str().unwrap_or_default())
-                .with(json["details"].as_array().into_iter().flatten().map(convert))
+            Explanation::new(
+                json["value"].as_f64().unwrap_or_default() as Score,
+                json["description"].as_str().unwrap_or_default(),
+            )
+            .with(
+                json["details"]
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .map(convert),
+            )
         }
         convert(&serde_json::to_value(explanation).unwrap_or_default())
     }
@@ -60,9 +83,14 @@ impl Explanation {
         self
     }
 
-    /// Returns a copy, without the details if there are too many. Nested repetitions would otherwise grow exponentially.
+    /// Returns a copy, without the details if there are too many. Nested repetitions would
+    /// otherwise grow exponentially.
     pub(crate) fn repeated(&self) -> Self {
-        if self.nodes() <= REPEATED_NODES_MAX { self.clone() } else { Self::new(self.value(), self.description.as_str()) }
+        if self.nodes() <= REPEATED_NODES_MAX {
+            self.clone()
+        } else {
+            Self::new(self.value(), self.description.as_str())
+        }
     }
 
     fn nodes(&self) -> usize {
@@ -82,7 +110,8 @@ impl Explanation {
     }
 
     pub(crate) fn to_json(&self) -> Result<Box<RawValue>> {
-        to_raw_value(self).map_err(|error| Error::internal(format!("an explanation cannot be written: {error}")))
+        to_raw_value(self)
+            .map_err(|error| Error::internal(format!("an explanation cannot be written: {error}")))
     }
 }
 

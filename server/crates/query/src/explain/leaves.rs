@@ -21,16 +21,22 @@ fn field_of<'s>(shard: &'s ShardSearcher, term: &Term) -> &'s str {
 
 fn value_of(shard: &ShardSearcher, term: &Term) -> String {
     let value = term.value();
-    let field_type = shard.schema.mapping().field(field_of(shard, term)).map(|(_, leaf)| leaf.field_type);
+    let field_type = shard
+        .schema
+        .mapping()
+        .field(field_of(shard, term))
+        .map(|(_, leaf)| leaf.field_type);
     let text = match (term.typ(), field_type) {
-        (Type::I64, Some(FieldType::Integer | FieldType::Short | FieldType::Byte)) => {
-            value.as_i64().map(|number| number.clamp(i32::MIN.into(), i32::MAX.into()).to_string())
-        }
+        (Type::I64, Some(FieldType::Integer | FieldType::Short | FieldType::Byte)) => value
+            .as_i64()
+            .map(|number| number.clamp(i32::MIN.into(), i32::MAX.into()).to_string()),
         (Type::I64, _) => value.as_i64().map(|number| number.to_string()),
         (Type::U64, _) => value.as_u64().map(|number| number.to_string()),
         (Type::F64, Some(FieldType::Double)) => value.as_f64().map(java_double),
         (Type::F64, _) => value.as_f64().map(|number| java_float(number as f32)),
-        (Type::Bool, _) => value.as_bool().map(|flag| if flag { "T" } else { "F" }.to_owned()),
+        (Type::Bool, _) => value
+            .as_bool()
+            .map(|flag| if flag { "T" } else { "F" }.to_owned()),
         (Type::IpAddr, _) => value.as_ip_addr().map(print_ip),
         _ => value.as_str().map(str::to_owned),
     };
@@ -45,18 +51,33 @@ pub(super) fn terms_of(query: &dyn IndexQuery) -> Vec<Term> {
 
 fn describe_list(shard: &ShardSearcher, terms: &[Term], (open, close): (char, char)) -> String {
     let values: Vec<String> = terms.iter().map(|term| value_of(shard, term)).collect();
-    format!("{}:{open}{}{close}", terms.first().map_or("", |first| field_of(shard, first)), values.join(" "))
+    format!(
+        "{}:{open}{}{close}",
+        terms.first().map_or("", |first| field_of(shard, first)),
+        values.join(" ")
+    )
 }
 
 fn describe_set(shard: &ShardSearcher, mut terms: Vec<Term>) -> String {
     terms.sort();
     terms.dedup();
-    describe_list(shard, &terms, if terms.iter().all(|term| term.typ() == Type::Str) { ('(', ')') } else { ('{', '}') })
+    describe_list(
+        shard,
+        &terms,
+        if terms.iter().all(|term| term.typ() == Type::Str) {
+            ('(', ')')
+        } else {
+            ('{', '}')
+        },
+    )
 }
 
 /// Describes a union of unscored terms, which stands for a small `terms` query.
 pub(super) fn term_set(shard: &ShardSearcher, query: &BooleanQuery) -> Option<String> {
-    let is_set = query.clauses().iter().all(|(occur, clause)| *occur == Occur::Should && clause.is::<TermQuery>());
+    let is_set = query
+        .clauses()
+        .iter()
+        .all(|(occur, clause)| *occur == Occur::Should && clause.is::<TermQuery>());
     (is_set && !query.clauses().is_empty()).then(|| describe_set(shard, terms_of(query)))
 }
 
@@ -107,7 +128,10 @@ impl Explain for PhraseQuery {
 impl Explain for ExistsQuery {
     fn describe(&self, _: &ShardSearcher) -> String {
         // tantivy reveals the field only in the debug output.
-        format!("FieldExistsQuery [field={}]", format!("{self:?}").split('"').nth(1).unwrap_or_default())
+        format!(
+            "FieldExistsQuery [field={}]",
+            format!("{self:?}").split('"').nth(1).unwrap_or_default()
+        )
     }
 }
 
@@ -121,8 +145,16 @@ impl Explain for Between {
             }
             Bound::Unbounded => "*".to_owned(),
         });
-        let open = if matches!(self.lower, Bound::Excluded(_)) { '{' } else { '[' };
-        let close = if matches!(self.upper, Bound::Excluded(_)) { '}' } else { ']' };
+        let open = if matches!(self.lower, Bound::Excluded(_)) {
+            '{'
+        } else {
+            '['
+        };
+        let close = if matches!(self.upper, Bound::Excluded(_)) {
+            '}'
+        } else {
+            ']'
+        };
         format!("{field}:{open}{lower} TO {upper}{close}")
     }
 }

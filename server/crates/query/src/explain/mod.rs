@@ -1,9 +1,10 @@
 //! Describes a built query in Lucene's notation, and explains the score that it gives a document.
 //!
-//! - *What it is*: a walk over the tantivy query tree. A query type takes part by implementing [`Explain`].
+//! - *What it is*: a walk over the tantivy query tree. A query type takes part by implementing
+//!   [`Explain`].
 //! - *Types to know*: [`Explanation`], [`Explainer`].
-//! - **Invariants**: whether a query matches, and its score, come from the scorer that a search would use. As in Lucene, boosts are
-//!   passed down to the leaves.
+//! - **Invariants**: whether a query matches, and its score, come from the scorer that a search
+//!   would use. As in Lucene, boosts are passed down to the leaves.
 //! - *How it fails*: as a search with the same query does.
 //! - *How it is tested*: the scenarios `search/explain.yaml` and `search/validate.yaml`.
 
@@ -30,7 +31,8 @@ pub(crate) trait Explain: IndexQuery {
     /// Returns the query as Lucene prints it.
     fn describe(&self, shard: &ShardSearcher) -> String;
 
-    /// Explains the score of a document, or why it does not match. By default the query's `Weight` does.
+    /// Explains the score of a document, or why it does not match. By default the query's `Weight`
+    /// does.
     fn explain(&self, at: Explainer<'_>) -> Result<Explanation> {
         at.by_weight(&*self.box_clone())
     }
@@ -74,7 +76,8 @@ fn explainable(query: &dyn IndexQuery) -> Option<&dyn Explain> {
     TYPES.iter().find_map(|downcast| downcast(query))
 }
 
-/// Returns a query as Lucene prints it, or the name of its type if it does not implement [`Explain`].
+/// Returns a query as Lucene prints it, or the name of its type if it does not implement
+/// [`Explain`].
 pub(crate) fn describe(shard: &ShardSearcher, query: &dyn IndexQuery) -> String {
     budget::tick();
     match explainable(query) {
@@ -90,7 +93,11 @@ pub(crate) fn type_name(query: &dyn IndexQuery) -> String {
         fn write_str(&mut self, text: &str) -> fmt::Result {
             let end = text.find(|letter: char| !letter.is_alphanumeric());
             self.0.push_str(text.split_at(end.unwrap_or(text.len())).0);
-            if end.is_some() { Err(fmt::Error) } else { Ok(()) }
+            if end.is_some() {
+                Err(fmt::Error)
+            } else {
+                Ok(())
+            }
         }
     }
     let mut word = FirstWord(String::new());
@@ -100,11 +107,27 @@ pub(crate) fn type_name(query: &dyn IndexQuery) -> String {
 }
 
 /// Explains the score of one document.
-pub(crate) fn explain(context: &QueryContext<'_>, query: &dyn IndexQuery, segment: u32, doc: DocId) -> Result<Explanation> {
+pub(crate) fn explain(
+    context: &QueryContext<'_>,
+    query: &dyn IndexQuery,
+    segment: u32,
+    doc: DocId,
+) -> Result<Explanation> {
     let shard = context.shard;
     let unknown = || Error::internal(format!("the searcher has no segment [{segment}]"));
-    let segment = shard.searcher.segment_readers().get(segment as usize).ok_or_else(unknown)?;
-    let explanation = Explainer { shard, segment, doc, boost: 1.0, statistics: &shard.searcher }.explain(query)?;
+    let segment = shard
+        .searcher
+        .segment_readers()
+        .get(segment as usize)
+        .ok_or_else(unknown)?;
+    let explanation = Explainer {
+        shard,
+        segment,
+        doc,
+        boost: 1.0,
+        statistics: &shard.searcher,
+    }
+    .explain(query)?;
     context.failure.check()?;
     Ok(explanation)
 }
@@ -122,7 +145,10 @@ pub(crate) struct Explainer<'e> {
 impl<'e> Explainer<'e> {
     pub(crate) fn explain(self, query: &dyn IndexQuery) -> Result<Explanation> {
         budget::spend(64);
-        explainable(query).map_or_else(|| self.by_weight(query), |query| Explain::explain(query, self))
+        explainable(query).map_or_else(
+            || self.by_weight(query),
+            |query| Explain::explain(query, self),
+        )
     }
 
     pub(crate) fn scoring(self) -> EnableScoring<'e> {
@@ -131,13 +157,21 @@ impl<'e> Explainer<'e> {
 
     /// Returns the document's score, or `None` if it does not match.
     pub(crate) fn score(self, query: &dyn IndexQuery) -> Result<Option<Score>> {
-        let mut scorer = query.weight(self.scoring()).and_then(|weight| weight.scorer(self.segment, self.boost)).map_err(index_error)?;
+        let mut scorer = query
+            .weight(self.scoring())
+            .and_then(|weight| weight.scorer(self.segment, self.boost))
+            .map_err(index_error)?;
         Ok(reaches(&mut scorer, self.doc).then(|| scorer.score()))
     }
 
     pub(crate) fn matches(self, query: &dyn IndexQuery) -> Result<bool> {
-        let weight = query.weight(EnableScoring::disabled_from_searcher(&self.shard.searcher)).map_err(index_error)?;
-        Ok(reaches(&mut weight.scorer(self.segment, 1.0).map_err(index_error)?, self.doc))
+        let weight = query
+            .weight(EnableScoring::disabled_from_searcher(&self.shard.searcher))
+            .map_err(index_error)?;
+        Ok(reaches(
+            &mut weight.scorer(self.segment, 1.0).map_err(index_error)?,
+            self.doc,
+        ))
     }
 
     /// Explains a query, printed as `text`, whose matches all score the boost.
@@ -155,17 +189,23 @@ impl<'e> Explainer<'e> {
     }
 
     fn by_weight(self, query: &dyn IndexQuery) -> Result<Explanation> {
-        let Some(score) = self.score(query)? else { return Ok(self.miss(&describe(self.shard, query))) };
+        let Some(score) = self.score(query)? else {
+            return Ok(self.miss(&describe(self.shard, query)));
+        };
         let own = self.unboosted_by_weight(query)?;
         if self.boost == 1.0 {
             return Ok(own);
         }
-        Ok(Explanation::new(score, "product of:").with([Explanation::new(self.boost, "boost"), own]))
+        Ok(Explanation::new(score, "product of:")
+            .with([Explanation::new(self.boost, "boost"), own]))
     }
 
     /// The document must match.
     fn unboosted_by_weight(self, query: &dyn IndexQuery) -> Result<Explanation> {
-        let own = query.weight(self.scoring()).and_then(|weight| weight.explain(self.segment, self.doc)).map_err(index_error)?;
+        let own = query
+            .weight(self.scoring())
+            .and_then(|weight| weight.explain(self.segment, self.doc))
+            .map_err(index_error)?;
         Ok(Explanation::of_library(&own))
     }
 }
@@ -173,14 +213,24 @@ impl<'e> Explainer<'e> {
 /// Advances `docs` to `doc` unless it is past it, and returns whether it contains `doc`.
 pub(crate) fn reaches(docs: &mut Box<dyn library::Scorer>, doc: DocId) -> bool {
     let current = docs.doc();
-    doc == if current < doc { docs.seek(doc) } else { current }
+    doc == if current < doc {
+        docs.seek(doc)
+    } else {
+        current
+    }
 }
 
 /// Implements `Weight::explain` for a query whose details come from [`Explain`].
-pub(crate) fn score_only(weight: &dyn library::Weight, segment: &SegmentReader, doc: DocId) -> tantivy::Result<library::Explanation> {
+pub(crate) fn score_only(
+    weight: &dyn library::Weight,
+    segment: &SegmentReader,
+    doc: DocId,
+) -> tantivy::Result<library::Explanation> {
     let mut scorer = weight.scorer(segment, 1.0)?;
     if !reaches(&mut scorer, doc) {
-        return Err(tantivy::TantivyError::InvalidArgument(format!("document [{doc}] does not match")));
+        return Err(tantivy::TantivyError::InvalidArgument(format!(
+            "document [{doc}] does not match"
+        )));
     }
     Ok(library::Explanation::new("score", scorer.score()))
 }
@@ -194,7 +244,9 @@ mod tests {
 
     impl fmt::Debug for Endless {
         fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-            ["End", "less(", "term"].iter().try_for_each(|part| out.write_str(part))?;
+            ["End", "less(", "term"]
+                .iter()
+                .try_for_each(|part| out.write_str(part))?;
             panic!("the whole query is printed")
         }
     }

@@ -17,10 +17,23 @@ pub(super) struct DerivedFetcher<'s> {
 }
 
 impl<'s> DerivedFetcher<'s> {
-    pub(super) fn new(context: &QueryContext<'_>, source: &'s SearchSource, query: Option<&Query>) -> Result<Self> {
-        let requested = source.fields.iter().map(|(name, _)| name.as_str()).chain(source.highlight.iter().flat_map(Highlight::names));
-        // A pattern finds the subfields of an object only if they are declared, or the query names them.
-        let mut known: Vec<String> = context.derived.names().chain(context.shard.derived.names()).collect();
+    pub(super) fn new(
+        context: &QueryContext<'_>,
+        source: &'s SearchSource,
+        query: Option<&Query>,
+    ) -> Result<Self> {
+        let requested = source
+            .fields
+            .iter()
+            .map(|(name, _)| name.as_str())
+            .chain(source.highlight.iter().flat_map(Highlight::names));
+        // A pattern finds the subfields of an object only if they are declared, or the query names
+        // them.
+        let mut known: Vec<String> = context
+            .derived
+            .names()
+            .chain(context.shard.derived.names())
+            .collect();
         if !known.is_empty()
             && let Some(query) = query
         {
@@ -28,7 +41,10 @@ impl<'s> DerivedFetcher<'s> {
         }
         let mut names = BTreeSet::new();
         for name in requested {
-            let fitting = known.iter().map(String::as_str).filter(|known| pattern::matches(name, known));
+            let fitting = known
+                .iter()
+                .map(String::as_str)
+                .filter(|known| pattern::matches(name, known));
             names.extend(fitting);
             if !name.contains('*') {
                 names.insert(name);
@@ -36,7 +52,10 @@ impl<'s> DerivedFetcher<'s> {
         }
         let mut fields = Vec::new();
         for name in names {
-            fields.extend(Derived::find(context, name)?.map(|derived| (derived, query.map(|query| query.parts_on(name)))));
+            fields.extend(
+                Derived::find(context, name)?
+                    .map(|derived| (derived, query.map(|query| query.parts_on(name)))),
+            );
         }
         Ok(DerivedFetcher { source, fields })
     }
@@ -50,9 +69,14 @@ impl<'s> DerivedFetcher<'s> {
         for (derived, query) in &self.fields {
             budget::spend(64);
             let (source, _) = derived.read(&mut derived.open(segment), doc)?;
-            SourceFields::resolve(&derived.template.index, &self.source.fields)?.add_to(fields, &source, &[])?;
+            SourceFields::resolve(&derived.template.index, &self.source.fields)?.add_to(
+                fields,
+                &source,
+                &[],
+            )?;
             if let Some(request) = &self.source.highlight {
-                let highlighter = Highlighter::new(&derived.template.context(), request, query.as_ref())?;
+                let highlighter =
+                    Highlighter::new(&derived.template.context(), request, query.as_ref())?;
                 highlights.extend(highlighter.highlight(id, doc, &source)?.unwrap_or_default());
             }
         }

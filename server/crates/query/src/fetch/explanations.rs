@@ -10,7 +10,8 @@ use serde_json::value::RawValue;
 use std::cell::Cell;
 use tandem_common::{Error, Result};
 
-/// The limit on the clauses times the hits of one fetch. Each clause is looked up anew for each hit.
+/// The limit on the clauses times the hits of one fetch. Each clause is looked up anew for each
+/// hit.
 const EXPLAINED_CLAUSES_MAX: usize = 250_000;
 
 pub(super) struct Explanations<'s> {
@@ -33,10 +34,15 @@ impl<'s> Explanations<'s> {
         let clauses = Cell::new(0);
         let build = |query: Option<&Query>, boost: Option<f32>| {
             let context = context.separate(context.scope);
-            build_boosted(&context, query, boost).inspect(|_| clauses.set(clauses.get() + context.clause_count()))
+            build_boosted(&context, query, boost)
+                .inspect(|_| clauses.set(clauses.get() + context.clause_count()))
         };
         let queries = Queries::new(selector, build)?;
-        Ok(Explanations { queries, clauses: clauses.get(), hits: 0 })
+        Ok(Explanations {
+            queries,
+            clauses: clauses.get(),
+            hits: 0,
+        })
     }
 
     /// Counts hits that are about to be explained.
@@ -54,10 +60,19 @@ impl<'s> Explanations<'s> {
     }
 
     /// Returns the `_explanation` of a hit.
-    pub(super) fn of(&self, context: &QueryContext<'_>, top_doc: &TopDoc, windows: &Windows) -> Result<Box<RawValue>> {
+    pub(super) fn of(
+        &self,
+        context: &QueryContext<'_>,
+        top_doc: &TopDoc,
+        windows: &Windows,
+    ) -> Result<Box<RawValue>> {
         let mut explanation = self.queries.explain(context, top_doc, windows)?;
-        // The search may have summed the term scores in another order. Only a difference small enough to come from rounding is corrected.
-        if let Some(score) = top_doc.score.filter(|score| (score - explanation.value()).abs() <= score.abs() * 8.0 * f32::EPSILON) {
+        // The search may have summed the term scores in another order. Only a difference small
+        // enough to come from rounding is corrected.
+        if let Some(score) = top_doc
+            .score
+            .filter(|score| (score - explanation.value()).abs() <= score.abs() * 8.0 * f32::EPSILON)
+        {
             explanation.set_value(score);
         }
         explanation.to_json()
@@ -65,28 +80,63 @@ impl<'s> Explanations<'s> {
 }
 
 impl<'s> Queries<'s> {
-    fn new(selector: Selector<'s>, build: impl Fn(Option<&Query>, Option<f32>) -> Result<Built>) -> Result<Self> {
-        let Some(search) = selector.search else { return Ok(Self::Query { query: build(selector.query, None)?, rescorers: Vec::new() }) };
+    fn new(
+        selector: Selector<'s>,
+        build: impl Fn(Option<&Query>, Option<f32>) -> Result<Built>,
+    ) -> Result<Self> {
+        let Some(search) = selector.search else {
+            return Ok(Self::Query {
+                query: build(selector.query, None)?,
+                rescorers: Vec::new(),
+            });
+        };
         let subsearches = subsearches(search)?;
         if !subsearches.is_empty() {
-            return subsearches.iter().map(|part| build(part.query.as_ref(), part.index_boost)).collect::<Result<_>>().map(Self::Hybrid);
+            return subsearches
+                .iter()
+                .map(|part| build(part.query.as_ref(), part.index_boost))
+                .collect::<Result<_>>()
+                .map(Self::Hybrid);
         }
-        let rescorers = search.rescore.iter().map(|rescorer| Ok((rescorer, build(Some(&rescorer.query), None)?))).collect::<Result<_>>()?;
-        Ok(Self::Query { query: build(search.query.as_ref(), search.index_boost)?, rescorers })
+        let rescorers = search
+            .rescore
+            .iter()
+            .map(|rescorer| Ok((rescorer, build(Some(&rescorer.query), None)?)))
+            .collect::<Result<_>>()?;
+        Ok(Self::Query {
+            query: build(search.query.as_ref(), search.index_boost)?,
+            rescorers,
+        })
     }
 
-    fn explain(&self, context: &QueryContext<'_>, top_doc: &TopDoc, windows: &Windows) -> Result<Explanation> {
+    fn explain(
+        &self,
+        context: &QueryContext<'_>,
+        top_doc: &TopDoc,
+        windows: &Windows,
+    ) -> Result<Explanation> {
         let explain = |query: &Built| explain(context, &**query, top_doc.segment, top_doc.doc);
         match self {
-            Self::Query { query, rescorers } => {
-                rescorers.iter().zip(windows).try_fold(explain(query)?, |first, ((rescorer, query), window)| {
-                    let second = window.contains(&top_doc.address()).then(|| explain(query)).transpose()?;
-                    Ok(rescored(rescorer, first, second.filter(|second| second.matched)))
-                })
-            }
+            Self::Query { query, rescorers } => rescorers.iter().zip(windows).try_fold(
+                explain(query)?,
+                |first, ((rescorer, query), window)| {
+                    let second = window
+                        .contains(&top_doc.address())
+                        .then(|| explain(query))
+                        .transpose()?;
+                    Ok(rescored(
+                        rescorer,
+                        first,
+                        second.filter(|second| second.matched),
+                    ))
+                },
+            ),
             Self::Hybrid(subqueries) => {
                 let parts = subqueries.iter().map(explain).collect::<Result<Vec<_>>>()?;
-                let combined = Explanation::new(top_doc.score.unwrap_or(0.0), "combination of the normalized scores of:");
+                let combined = Explanation::new(
+                    top_doc.score.unwrap_or(0.0),
+                    "combination of the normalized scores of:",
+                );
                 Ok(combined.with(parts.into_iter().filter(|part| part.matched)))
             }
         }
@@ -95,10 +145,14 @@ impl<'s> Queries<'s> {
 
 fn rescored(rescorer: &Rescorer, first: Explanation, second: Option<Explanation>) -> Explanation {
     let weighted = |inner: Explanation, weight: f32, name: &str| {
-        Explanation::new(inner.value() * weight, "product of:").with([inner, Explanation::new(weight, name)])
+        Explanation::new(inner.value() * weight, "product of:")
+            .with([inner, Explanation::new(weight, name)])
     };
     let score = rescorer.combine(first.value(), second.as_ref().map(Explanation::value));
     let first = weighted(first, rescorer.query_weight, "primaryWeight");
     let Some(second) = second else { return first };
-    Explanation::new(score, rescorer.description()).with([first, weighted(second, rescorer.rescore_query_weight, "secondaryWeight")])
+    Explanation::new(score, rescorer.description()).with([
+        first,
+        weighted(second, rescorer.rescore_query_weight, "secondaryWeight"),
+    ])
 }

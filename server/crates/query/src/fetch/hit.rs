@@ -28,7 +28,8 @@ pub struct Hit {
     pub ignored: Vec<String>,
     /// The requested values, by field name.
     pub fields: Option<Box<Map<String, Value>>>,
-    /// The named queries that match the hit, each with its score, or with 0 if scores were not requested.
+    /// The named queries that match the hit, each with its score, or with 0 if scores were not
+    /// requested.
     #[serde(default)]
     pub matched_queries: Vec<(String, f32)>,
     /// `_nested`: which object of its document a nested hit is.

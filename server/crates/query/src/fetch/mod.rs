@@ -1,4 +1,5 @@
-//! The fetch phase: loads the hits for the top docs. Inner hits and `top_hits` are loaded in the same way.
+//! The fetch phase: loads the hits for the top docs. Inner hits and `top_hits` are loaded in the
+//! same way.
 
 mod derived;
 mod doc_values;
@@ -45,14 +46,16 @@ use tandem_index::searcher::ShardSearcher;
 use tantivy::DocId;
 use tantivy::schema::Field;
 
-/// A highlighted source gets this many times the CPU time of another, because it is analyzed again, often for several subfields.
+/// A highlighted source gets this many times the CPU time of another, because it is analyzed again,
+/// often for several subfields.
 const HIGHLIGHT_WEIGHT: usize = 10;
 
-/// Loads the hits for `top_docs`, in the same order. `shard` and `now_millis` must be those used in the query phase. At the
-/// timeout of the search, only the first hits are returned.
+/// Loads the hits for `top_docs`, in the same order. `shard` and `now_millis` must be those used in
+/// the query phase. At the timeout of the search, only the first hits are returned.
 ///
 /// # Errors
-/// A top doc that is not in this searcher, an option that does not fit the mapping, or a script that fails.
+/// A top doc that is not in this searcher, an option that does not fit the mapping, or a script
+/// that fails.
 pub fn fetch_phase(
     shard: &ShardSearcher,
     source: &SearchSource,
@@ -61,21 +64,44 @@ pub fn fetch_phase(
     settings: &Settings,
 ) -> Result<Vec<Hit>> {
     let _lookups = TermLookups::begin(shard);
-    // A scroll would skip the missing hits. So would an older coordinating node, which brings no budget.
-    let timeout = if source.scroll.is_none() && budget::limits().is_some() { source.timeout } else { None };
+    // A scroll would skip the missing hits. So would an older coordinating node, which brings no
+    // budget.
+    let timeout = if source.scroll.is_none() && budget::limits().is_some() {
+        source.timeout
+    } else {
+        None
+    };
     let load = |top_docs: &[TopDoc]| {
         budget::grant(shard.searcher.num_docs() as usize, Per::Document);
-        let context = QueryContext { search: Some(source), ..QueryContext::of(shard, settings, now_millis, source) };
-        let windows = if source.explain && !source.rescore.is_empty() { rescore_windows(&context, source)? } else { Windows::new() };
+        let context = QueryContext {
+            search: Some(source),
+            ..QueryContext::of(shard, settings, now_millis, source)
+        };
+        let windows = if source.explain && !source.rescore.is_empty() {
+            rescore_windows(&context, source)?
+        } else {
+            Windows::new()
+        };
         let mut fetcher = Fetcher::new(context, source, Selector::of(source))?;
-        if timeout.is_some() { fetcher.fetch_until_timeout(top_docs, windows) } else { fetcher.fetch(top_docs, windows) }
+        if timeout.is_some() {
+            fetcher.fetch_until_timeout(top_docs, windows)
+        } else {
+            fetcher.fetch(top_docs, windows)
+        }
     };
-    let fetch = |top_docs: &[TopDoc]| Step::new("loading the hits of a shard").run(|| load(top_docs));
+    let fetch =
+        |top_docs: &[TopDoc]| Step::new("loading the hits of a shard").run(|| load(top_docs));
     let _searching = Searching::begin();
     let fetch_all = || -> Result<Vec<Hit>> {
         let helper =
-            if top_docs.len() >= shard.thresholds.parallel_hits_min && source.has_light_fetch() { Searching::join() } else { None };
-        let Some(helper) = helper else { return fetch(top_docs) };
+            if top_docs.len() >= shard.thresholds.parallel_hits_min && source.has_light_fetch() {
+                Searching::join()
+            } else {
+                None
+            };
+        let Some(helper) = helper else {
+            return fetch(top_docs);
+        };
         let (mine, theirs) = top_docs.split_at(top_docs.len() / 2);
         let (mut hits, rest) = helper.beside(|| fetch(mine), || fetch(theirs))?;
         if hits.len() == mine.len() {
@@ -86,7 +112,8 @@ pub fn fetch_phase(
     budget::with_timeout(timeout, fetch_all).unwrap_or_else(|| Ok(Vec::new()))
 }
 
-/// Validates the options that OpenSearch checks before the query phase. They are rejected even if nothing matches.
+/// Validates the options that OpenSearch checks before the query phase. They are rejected even if
+/// nothing matches.
 pub(crate) fn check_fetch(context: &QueryContext<'_>, source: &SearchSource) -> Result<()> {
     StoredValues::of_search(context.shard, source.stored_fields.as_ref())?;
     docvalue_fields(context, source)?;
@@ -111,13 +138,25 @@ pub(crate) struct Selector<'s> {
 
 impl<'s> Selector<'s> {
     pub(crate) fn of(search: &'s SearchSource) -> Self {
-        // An alias filter wraps the query in a `bool`, as its first clause. The filter must not show in highlights, names or inner hits.
-        let own = |query: &'s Query| if search.alias_filter.is_some() { query.children().into_iter().next() } else { Some(query) };
-        Selector { query: search.query.as_ref().and_then(own), search: Some(search) }
+        // An alias filter wraps the query in a `bool`, as its first clause. The filter must not
+        // show in highlights, names or inner hits.
+        let own = |query: &'s Query| {
+            if search.alias_filter.is_some() {
+                query.children().into_iter().next()
+            } else {
+                Some(query)
+            }
+        };
+        Selector {
+            query: search.query.as_ref().and_then(own),
+            search: Some(search),
+        }
     }
 
     fn queries(self) -> impl Iterator<Item = &'s Query> {
-        self.query.into_iter().chain(self.search.and_then(|search| search.post_filter.as_ref()))
+        self.query
+            .into_iter()
+            .chain(self.search.and_then(|search| search.post_filter.as_ref()))
     }
 }
 
@@ -143,15 +182,26 @@ pub(crate) struct Fetcher<'s> {
 
 impl<'s> Fetcher<'s> {
     /// `source` says what to show of each hit.
-    pub(crate) fn new(context: QueryContext<'s>, source: &'s SearchSource, selector: Selector<'s>) -> Result<Self> {
+    pub(crate) fn new(
+        context: QueryContext<'s>,
+        source: &'s SearchSource,
+        selector: Selector<'s>,
+    ) -> Result<Self> {
         if source.seq_no_primary_term && context.scope.is_some() {
-            return Err(Error::UnsupportedOperation { reason: "nested documents are not assigned sequence numbers".to_owned() });
+            return Err(Error::UnsupportedOperation {
+                reason: "nested documents are not assigned sequence numbers".to_owned(),
+            });
         }
         let shard = context.shard;
-        let doc_values = docvalue_fields(&context, source)?.into_iter().map(|(name, format)| DocValueField::resolve(shard, name, format));
-        let inner = inner_hits_of(selector.queries())?.into_iter().filter_map(|join| InnerHitsFetcher::new(&context, join).transpose());
-        let highlighter =
-            source.highlight.as_ref().map(|request| Highlighter::new(&context.separate(context.scope), request, selector.query));
+        let doc_values = docvalue_fields(&context, source)?
+            .into_iter()
+            .map(|(name, format)| DocValueField::resolve(shard, name, format));
+        let inner = inner_hits_of(selector.queries())?
+            .into_iter()
+            .filter_map(|join| InnerHitsFetcher::new(&context, join).transpose());
+        let highlighter = source.highlight.as_ref().map(|request| {
+            Highlighter::new(&context.separate(context.scope), request, selector.query)
+        });
         let mut fetcher = Fetcher {
             source,
             visible: SourceFilter::of_mapping(shard.schema.mapping()),
@@ -164,7 +214,10 @@ impl<'s> Fetcher<'s> {
             percolations: Percolations::new(&context, selector.query, source.highlight.as_ref())?,
             scripts: source.script_fields.compile(&context)?,
             named: NamedQueries::new(&context, selector.queries())?,
-            explanations: source.explain.then(|| Explanations::new(&context, selector)).transpose()?,
+            explanations: source
+                .explain
+                .then(|| Explanations::new(&context, selector))
+                .transpose()?,
             rescore_windows: Windows::new(),
             inner: inner.collect::<Result<_>>()?,
             context,
@@ -180,25 +233,47 @@ impl<'s> Fetcher<'s> {
             return Vec::new();
         }
         let is_shown = |path: &str| self.source.shows_source() && !self.source.source.removes(path);
-        let is_unused = |path: &str| self.visible.removes(path) || !(is_shown(path) || self.source_fields.reads(path));
-        let unused = (0..).zip(schema.mapping().leaves()).filter(|(_, leaf)| leaf.options().vector.is_some() && is_unused(&leaf.path));
-        unused.filter_map(|(number, _)| schema.leaf_field(number)).collect()
+        let is_unused = |path: &str| {
+            self.visible.removes(path) || !(is_shown(path) || self.source_fields.reads(path))
+        };
+        let unused = (0..)
+            .zip(schema.mapping().leaves())
+            .filter(|(_, leaf)| leaf.options().vector.is_some() && is_unused(&leaf.path));
+        unused
+            .filter_map(|(number, _)| schema.leaf_field(number))
+            .collect()
     }
 
     /// Returns the hits in the order of `top_docs`.
-    pub(crate) fn fetch(&mut self, top_docs: &[TopDoc], rescore_windows: Windows) -> Result<Vec<Hit>> {
+    pub(crate) fn fetch(
+        &mut self,
+        top_docs: &[TopDoc],
+        rescore_windows: Windows,
+    ) -> Result<Vec<Hit>> {
         self.rescore_windows = rescore_windows;
         self.fetch_within(top_docs, &mut InnerHitsBudget::default())
     }
 
-    /// Like [`Fetcher::fetch`], in batches of doubling size, so that the best hits are whole when the timeout stops it.
-    fn fetch_until_timeout(&mut self, top_docs: &[TopDoc], rescore_windows: Windows) -> Result<Vec<Hit>> {
+    /// Like [`Fetcher::fetch`], in batches of doubling size, so that the best hits are whole when
+    /// the timeout stops it.
+    fn fetch_until_timeout(
+        &mut self,
+        top_docs: &[TopDoc],
+        rescore_windows: Windows,
+    ) -> Result<Vec<Hit>> {
         self.rescore_windows = rescore_windows;
         let mut hits = Vec::with_capacity(top_docs.len());
         let mut inner_hits = InnerHitsBudget::default();
-        let first_batch = if self.source.has_light_fetch() { self.context.shard.thresholds.parallel_hits_min } else { 1 };
+        let first_batch = if self.source.has_light_fetch() {
+            self.context.shard.thresholds.parallel_hits_min
+        } else {
+            1
+        };
         let fetch = || -> Result<()> {
-            while let Some(batch) = top_docs[hits.len()..].chunks(hits.len().max(first_batch)).next() {
+            while let Some(batch) = top_docs[hits.len()..]
+                .chunks(hits.len().max(first_batch))
+                .next()
+            {
                 hits.extend(self.fetch_within(batch, &mut inner_hits)?);
             }
             Ok(())
@@ -207,8 +282,14 @@ impl<'s> Fetcher<'s> {
         Ok(hits)
     }
 
-    fn fetch_within(&mut self, top_docs: &[TopDoc], budget: &mut InnerHitsBudget) -> Result<Vec<Hit>> {
-        self.explanations.iter_mut().try_for_each(|explanations| explanations.admit(top_docs.len()))?;
+    fn fetch_within(
+        &mut self,
+        top_docs: &[TopDoc],
+        budget: &mut InnerHitsBudget,
+    ) -> Result<Vec<Hit>> {
+        self.explanations
+            .iter_mut()
+            .try_for_each(|explanations| explanations.admit(top_docs.len()))?;
         let mut hits = vec![Hit::default(); top_docs.len()];
         // In index order, each compressed block of stored documents is read once.
         let mut ordered: Vec<_> = top_docs.iter().zip(&mut hits).collect();
@@ -228,12 +309,31 @@ impl<'s> Fetcher<'s> {
         budget::spend(64);
         let source = self.source;
         let leaf = segment_of(self.context.shard, top_doc.address())?;
-        let is_identified = source.stored_fields != Some(StoredFields::None) || self.context.scope.is_some();
+        let is_identified =
+            source.stored_fields != Some(StoredFields::None) || self.context.scope.is_some();
         let is_loaded = is_identified || self.highlighter.is_some();
-        let document = if is_loaded { self.loader.load(leaf, top_doc.doc)? } else { Document::unloaded(top_doc.doc) };
+        let document = if is_loaded {
+            self.loader.load(leaf, top_doc.doc)?
+        } else {
+            Document::unloaded(top_doc.doc)
+        };
         budget::grant(1, Per::Result);
-        budget::grant(document.source.len() * if self.highlighter.is_some() { HIGHLIGHT_WEIGHT } else { 1 }, Per::Byte);
-        let number = |column| Ok::<_, Error>(leaf.view.numbers_named(leaf.segment, column)?.and_then(|column| column.first(document.root)));
+        budget::grant(
+            document.source.len()
+                * if self.highlighter.is_some() {
+                    HIGHLIGHT_WEIGHT
+                } else {
+                    1
+                },
+            Per::Byte,
+        );
+        let number = |column| {
+            Ok::<_, Error>(
+                leaf.view
+                    .numbers_named(leaf.segment, column)?
+                    .and_then(|column| column.first(document.root)),
+            )
+        };
         if self.visible.is_off() && source.shows_source() && !source.source.shows_all() {
             return Err(Error::illegal_argument(format!(
                 "unable to fetch fields from _source field: _source is disabled in the mappings for index [{}]",
@@ -241,46 +341,108 @@ impl<'s> Fetcher<'s> {
             )));
         }
         let shows_source = source.shows_source() && !self.visible.is_off();
-        let explanation = self.explanations.as_ref().map(|explanations| explanations.of(&self.context, top_doc, &self.rescore_windows));
-        let highlight = self.highlighter.as_ref().map(|highlighter| highlighter.highlight(&document.id, top_doc.doc, &document.source));
+        let explanation = self
+            .explanations
+            .as_ref()
+            .map(|explanations| explanations.of(&self.context, top_doc, &self.rescore_windows));
+        let highlight = self
+            .highlighter
+            .as_ref()
+            .map(|highlighter| highlighter.highlight(&document.id, top_doc.doc, &document.source));
         let mut highlight = highlight.transpose()?.flatten().unwrap_or_default();
         let mut fields = self.fields(leaf, top_doc.doc, &document)?;
-        self.derived.add_to((&mut fields, &mut highlight), leaf.segment, (&document.id, top_doc.doc))?;
-        highlight.extend(self.percolations.add_to(&mut fields, leaf.ord, top_doc.doc)?);
+        self.derived.add_to(
+            (&mut fields, &mut highlight),
+            leaf.segment,
+            (&document.id, top_doc.doc),
+        )?;
+        highlight.extend(
+            self.percolations
+                .add_to(&mut fields, leaf.ord, top_doc.doc)?,
+        );
         Ok(Hit {
             score: top_doc.score,
             sort: top_doc.sort.iter().map(SortValue::to_json).collect(),
-            source: shows_source.then(|| self.loader.shown_source(&document, [&self.visible, &source.source])).transpose()?,
-            version: if source.version { number("_version")?.map(tantivy::u64_to_i64) } else { None },
-            seq_no: if source.seq_no_primary_term { number("_seq_no")?.map(tantivy::u64_to_i64) } else { None },
-            primary_term: if source.seq_no_primary_term { number("_primary_term")? } else { None },
+            source: shows_source
+                .then(|| {
+                    self.loader
+                        .shown_source(&document, [&self.visible, &source.source])
+                })
+                .transpose()?,
+            version: if source.version {
+                number("_version")?.map(tantivy::u64_to_i64)
+            } else {
+                None
+            },
+            seq_no: if source.seq_no_primary_term {
+                number("_seq_no")?.map(tantivy::u64_to_i64)
+            } else {
+                None
+            },
+            primary_term: if source.seq_no_primary_term {
+                number("_primary_term")?
+            } else {
+                None
+            },
             fields: (!fields.is_empty()).then(|| Box::new(fields)),
             explanation: explanation.transpose()?,
             highlight: (!highlight.is_empty()).then(|| Box::new(highlight)),
-            id: if is_identified { document.id } else { String::new() },
-            routing: if is_identified { document.routing } else { None },
+            id: if is_identified {
+                document.id
+            } else {
+                String::new()
+            },
+            routing: if is_identified {
+                document.routing
+            } else {
+                None
+            },
             ignored: document.ignored,
             nested: document.nested.map(Box::new),
             ..Hit::default()
         })
     }
 
-    fn fields(&mut self, leaf: SegmentContext<'_>, doc: DocId, document: &Document) -> Result<Map<String, Value>> {
+    fn fields(
+        &mut self,
+        leaf: SegmentContext<'_>,
+        doc: DocId,
+        document: &Document,
+    ) -> Result<Map<String, Value>> {
         let mut fields = self.stored.in_scope(&document.source, self.context.scope);
         for field in &self.doc_values {
             budget::tick();
-            let values = field.values(leaf, if matches!(field.name, "_id" | "_seq_no") { document.root } else { doc })?;
+            let values = field.values(
+                leaf,
+                if matches!(field.name, "_id" | "_seq_no") {
+                    document.root
+                } else {
+                    doc
+                },
+            )?;
             if !values.is_empty() {
                 // A field requested twice returns its values twice.
-                match fields.entry(field.name).or_insert_with(|| Value::Array(Vec::new())) {
+                match fields
+                    .entry(field.name)
+                    .or_insert_with(|| Value::Array(Vec::new()))
+                {
                     Value::Array(shown) => shown.extend(values),
                     other => *other = values.into(),
                 }
             }
         }
-        self.scripts.add_to(&mut fields, leaf.ord, doc, Some(&*document.source).filter(|source| !source.is_empty()))?;
+        self.scripts.add_to(
+            &mut fields,
+            leaf.ord,
+            doc,
+            Some(&*document.source).filter(|source| !source.is_empty()),
+        )?;
         if !self.source.fields.is_empty() {
-            self.source_fields.add_to(&mut fields, &self.visible.apply(&document.source)?, &document.ignored)?;
+            self.source_fields.add_to(
+                &mut fields,
+                &self.visible.apply(&document.source)?,
+                &document.ignored,
+            )?;
         }
         Ok(fields)
     }

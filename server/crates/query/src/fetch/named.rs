@@ -11,7 +11,10 @@ pub(crate) struct NamedQueries<'s>(Vec<(&'s str, DocScorer<'s>)>);
 
 impl<'s> NamedQueries<'s> {
     /// Scores are 0 unless the search asks for them.
-    pub(crate) fn new(context: &QueryContext<'s>, queries: impl Iterator<Item = &'s Query>) -> Result<Self> {
+    pub(crate) fn new(
+        context: &QueryContext<'s>,
+        queries: impl Iterator<Item = &'s Query>,
+    ) -> Result<Self> {
         let mut named = NamedQueries(Vec::new());
         for query in queries {
             named.collect(context, query, context.scope)?;
@@ -19,16 +22,30 @@ impl<'s> NamedQueries<'s> {
         Ok(named)
     }
 
-    fn collect(&mut self, context: &QueryContext<'s>, query: &'s Query, scope: Option<&'s str>) -> Result<()> {
+    fn collect(
+        &mut self,
+        context: &QueryContext<'s>,
+        query: &'s Query,
+        scope: Option<&'s str>,
+    ) -> Result<()> {
         for child in query.children() {
             self.collect(context, child, query.inner_scope(scope))?;
         }
         if let Some(name) = query.name() {
-            let open =
-                if context.search.is_some_and(|search| search.named_queries_score) { DocScorer::scoring } else { DocScorer::matching };
+            let open = if context
+                .search
+                .is_some_and(|search| search.named_queries_score)
+            {
+                DocScorer::scoring
+            } else {
+                DocScorer::matching
+            };
             budget::spend(1 + self.0.len() / 16);
             self.0.retain(|(earlier, _)| *earlier != name);
-            self.0.push((name, open(context.shard, &*query.build(&context.separate(scope))?)?));
+            self.0.push((
+                name,
+                open(context.shard, &*query.build(&context.separate(scope))?)?,
+            ));
         }
         Ok(())
     }
@@ -39,10 +56,12 @@ impl<'s> NamedQueries<'s> {
         for (name, scorer) in &self.0 {
             for (hit, score) in hits.iter_mut().zip(scorer.scores(&docs)?) {
                 budget::tick();
-                hit.matched_queries.extend(score.map(|score| ((*name).to_owned(), score)));
+                hit.matched_queries
+                    .extend(score.map(|score| ((*name).to_owned(), score)));
             }
         }
-        hits.iter_mut().for_each(|hit| order(&mut hit.matched_queries));
+        hits.iter_mut()
+            .for_each(|hit| order(&mut hit.matched_queries));
         Ok(())
     }
 }
@@ -66,12 +85,27 @@ mod tests {
     #[test]
     fn names_are_in_java_hash_map_order() {
         for (names, expected) in [
-            (vec!["first", "second", "third", "fourth"], vec!["third", "fourth", "first", "second"]),
-            (vec!["foxes", "as", "zz", "b", "alpha", "whole"], vec!["zz", "as", "b", "alpha", "whole", "foxes"]),
+            (
+                vec!["first", "second", "third", "fourth"],
+                vec!["third", "fourth", "first", "second"],
+            ),
+            (
+                vec!["foxes", "as", "zz", "b", "alpha", "whole"],
+                vec!["zz", "as", "b", "alpha", "whole", "foxes"],
+            ),
         ] {
-            let mut names: Vec<(String, f32)> = names.into_iter().map(|name| (name.to_owned(), 0.0)).collect();
+            let mut names: Vec<(String, f32)> = names
+                .into_iter()
+                .map(|name| (name.to_owned(), 0.0))
+                .collect();
             order(&mut names);
-            assert_eq!(names.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>(), expected);
+            assert_eq!(
+                names
+                    .iter()
+                    .map(|(name, _)| name.as_str())
+                    .collect::<Vec<_>>(),
+                expected
+            );
         }
     }
 }

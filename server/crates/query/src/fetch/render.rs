@@ -15,7 +15,8 @@ pub struct HitFormat {
     pub named_scores: bool,
 }
 
-/// Serializes a hit with OpenSearch's keys, in its order. An unfiltered `_source` is written byte for byte as it was indexed.
+/// Serializes a hit with OpenSearch's keys, in its order. An unfiltered `_source` is written byte
+/// for byte as it was indexed.
 #[derive(Clone, Copy, Debug)]
 pub struct RenderedHit<'h> {
     index: &'h str,
@@ -40,7 +41,12 @@ struct RenderedHits<'h> {
 impl<'h> RenderedHit<'h> {
     /// Renders a hit of `index`.
     pub fn new(index: &'h str, hit: &'h Hit, format: HitFormat) -> Self {
-        RenderedHit { index, hit, origin: hit.origin.as_deref(), format }
+        RenderedHit {
+            index,
+            hit,
+            origin: hit.origin.as_deref(),
+            format,
+        }
     }
 
     fn inner(&self, inner: &'h InnerHits) -> (&'h str, RenderedInnerHits<'h>) {
@@ -48,15 +54,31 @@ impl<'h> RenderedHit<'h> {
             total if self.format.total_as_number => Some(total.map_or(json!(-1), Value::from)),
             total => total.map(|value| json!({"value": value, "relation": inner.relation})),
         };
-        let hits = inner.hits.iter().map(|(index, hit)| match index.is_empty() {
-            true => RenderedHit { hit, ..*self },
-            false => RenderedHit::new(index, hit, self.format),
-        });
-        (&inner.name, RenderedInnerHits { hits: RenderedHits { total, max_score: inner.max_score, hits: hits.collect() } })
+        let hits = inner
+            .hits
+            .iter()
+            .map(|(index, hit)| match index.is_empty() {
+                true => RenderedHit { hit, ..*self },
+                false => RenderedHit::new(index, hit, self.format),
+            });
+        (
+            &inner.name,
+            RenderedInnerHits {
+                hits: RenderedHits {
+                    total,
+                    max_score: inner.max_score,
+                    hits: hits.collect(),
+                },
+            },
+        )
     }
 }
 
-fn optional<M: SerializeMap>(map: &mut M, key: &str, value: Option<impl Serialize>) -> Result<(), M::Error> {
+fn optional<M: SerializeMap>(
+    map: &mut M,
+    key: &str,
+    value: Option<impl Serialize>,
+) -> Result<(), M::Error> {
     value.map_or(Ok(()), |value| map.serialize_entry(key, &value))
 }
 
@@ -78,22 +100,42 @@ impl Serialize for RenderedHit<'_> {
         optional(&mut map, "_primary_term", hit.primary_term)?;
         map.serialize_entry("_score", &hit.score)?;
         optional(&mut map, "_routing", hit.routing.as_ref())?;
-        optional(&mut map, "_ignored", (!hit.ignored.is_empty()).then_some(&hit.ignored))?;
+        optional(
+            &mut map,
+            "_ignored",
+            (!hit.ignored.is_empty()).then_some(&hit.ignored),
+        )?;
         optional(&mut map, "_source", hit.source.as_ref())?;
         optional(&mut map, "fields", hit.fields.as_ref())?;
         optional(&mut map, "highlight", hit.highlight.as_ref())?;
-        optional(&mut map, "sort", (!hit.sort.is_empty()).then_some(&hit.sort))?;
+        optional(
+            &mut map,
+            "sort",
+            (!hit.sort.is_empty()).then_some(&hit.sort),
+        )?;
         if !hit.matched_queries.is_empty() {
-            let matched = hit.matched_queries.iter().map(|(name, score)| (name, *score));
+            let matched = hit
+                .matched_queries
+                .iter()
+                .map(|(name, score)| (name, *score));
             if self.format.named_scores {
                 map.serialize_entry("matched_queries", &matched.collect::<BTreeMap<_, _>>())?;
             } else {
-                map.serialize_entry("matched_queries", &matched.map(|(name, _)| name).collect::<Vec<_>>())?;
+                map.serialize_entry(
+                    "matched_queries",
+                    &matched.map(|(name, _)| name).collect::<Vec<_>>(),
+                )?;
             }
         }
         optional(&mut map, "_explanation", hit.explanation.as_ref())?;
         if !hit.inner_hits.is_empty() {
-            map.serialize_entry("inner_hits", &hit.inner_hits.iter().map(|inner| self.inner(inner)).collect::<BTreeMap<_, _>>())?;
+            map.serialize_entry(
+                "inner_hits",
+                &hit.inner_hits
+                    .iter()
+                    .map(|inner| self.inner(inner))
+                    .collect::<BTreeMap<_, _>>(),
+            )?;
         }
         map.end()
     }

@@ -13,11 +13,30 @@ use tantivy::{DocAddress, DocId, Score};
 /// # Errors
 /// The address, which may come from another node, is not one of this searcher.
 pub(crate) fn segment_of(shard: &ShardSearcher, address: DocAddress) -> Result<SegmentContext<'_>> {
-    let DocAddress { segment_ord: ord, doc_id: doc } = address;
-    match shard.searcher.segment_readers().get(ord as usize).zip(shard.views().get(ord as usize)) {
-        Some((segment, view)) if doc < segment.max_doc() && !shard.hides(segment, doc) => Ok(SegmentContext { shard, segment, view, ord }),
-        Some(_) => Err(Error::internal(format!("the segment has no document [{doc}]"))),
-        None => Err(Error::internal(format!("the searcher has no segment [{ord}]"))),
+    let DocAddress {
+        segment_ord: ord,
+        doc_id: doc,
+    } = address;
+    match shard
+        .searcher
+        .segment_readers()
+        .get(ord as usize)
+        .zip(shard.views().get(ord as usize))
+    {
+        Some((segment, view)) if doc < segment.max_doc() && !shard.hides(segment, doc) => {
+            Ok(SegmentContext {
+                shard,
+                segment,
+                view,
+                ord,
+            })
+        }
+        Some(_) => Err(Error::internal(format!(
+            "the segment has no document [{doc}]"
+        ))),
+        None => Err(Error::internal(format!(
+            "the searcher has no segment [{ord}]"
+        ))),
     }
 }
 
@@ -35,14 +54,26 @@ pub(crate) struct DocScorer<'s> {
 
 impl<'s> DocScorer<'s> {
     pub(crate) fn scoring(shard: &'s ShardSearcher, query: &dyn IndexQuery) -> Result<Self> {
-        let weight = query.weight(EnableScoring::enabled_from_searcher(&shard.searcher)).map_err(index_error)?;
-        Ok(DocScorer { shard, weight, with_scores: true })
+        let weight = query
+            .weight(EnableScoring::enabled_from_searcher(&shard.searcher))
+            .map_err(index_error)?;
+        Ok(DocScorer {
+            shard,
+            weight,
+            with_scores: true,
+        })
     }
 
     /// As [`DocScorer::scoring`], but every match scores 0.
     pub(crate) fn matching(shard: &'s ShardSearcher, query: &dyn IndexQuery) -> Result<Self> {
-        let weight = query.weight(EnableScoring::disabled_from_searcher(&shard.searcher)).map_err(index_error)?;
-        Ok(DocScorer { shard, weight, with_scores: false })
+        let weight = query
+            .weight(EnableScoring::disabled_from_searcher(&shard.searcher))
+            .map_err(index_error)?;
+        Ok(DocScorer {
+            shard,
+            weight,
+            with_scores: false,
+        })
     }
 
     /// Returns the score of each document, or `None` where it does not match.
@@ -52,12 +83,23 @@ impl<'s> DocScorer<'s> {
         let mut ordered: Vec<_> = docs.iter().zip(&mut scores).collect();
         ordered.sort_by_key(|(address, _)| **address);
         for in_segment in ordered.chunk_by_mut(|(a, _), (b, _)| a.segment_ord == b.segment_ord) {
-            let Some((first, _)) = in_segment.first() else { continue };
+            let Some((first, _)) = in_segment.first() else {
+                continue;
+            };
             budget::spend(64);
-            let mut scorer = self.weight.scorer(segment_of(self.shard, **first)?.segment, 1.0).map_err(index_error)?;
+            let mut scorer = self
+                .weight
+                .scorer(segment_of(self.shard, **first)?.segment, 1.0)
+                .map_err(index_error)?;
             for (address, score) in in_segment {
                 budget::tick();
-                **score = reaches(&mut scorer, address.doc_id).then(|| if self.with_scores { scorer.score() } else { 0.0 });
+                **score = reaches(&mut scorer, address.doc_id).then(|| {
+                    if self.with_scores {
+                        scorer.score()
+                    } else {
+                        0.0
+                    }
+                });
             }
         }
         Ok(scores)

@@ -1,4 +1,5 @@
-//! Finds the values of a field in a source, where objects may be in arrays and keys may contain dots.
+//! Finds the values of a field in a source, where objects may be in arrays and keys may contain
+//! dots.
 
 use tandem_common::json::{Node, NodeValue};
 
@@ -16,7 +17,10 @@ fn find<'n, 't>(node: &'n Node<'t>, path: &str, found: &mut Vec<&'n Node<'t>>) {
             for (key, value) in fields {
                 match path.strip_prefix(&**key) {
                     Some("") => found.push(value),
-                    Some(rest) => rest.strip_prefix('.').into_iter().for_each(|rest| find(value, rest, found)),
+                    Some(rest) => rest
+                        .strip_prefix('.')
+                        .into_iter()
+                        .for_each(|rest| find(value, rest, found)),
                     None => {}
                 }
             }
@@ -26,7 +30,10 @@ fn find<'n, 't>(node: &'n Node<'t>, path: &str, found: &mut Vec<&'n Node<'t>>) {
 }
 
 /// Replaces arrays by their items, at any depth, except those that `is_value` accepts.
-pub(crate) fn flattened<'n, 't>(mut pending: Vec<&'n Node<'t>>, is_value: impl Fn(&[Node<'_>]) -> bool) -> Vec<&'n Node<'t>> {
+pub(crate) fn flattened<'n, 't>(
+    mut pending: Vec<&'n Node<'t>>,
+    is_value: impl Fn(&[Node<'_>]) -> bool,
+) -> Vec<&'n Node<'t>> {
     let mut flat = Vec::with_capacity(pending.len());
     while let Some(node) = pending.pop() {
         match &node.value {
@@ -39,6 +46,11 @@ pub(crate) fn flattened<'n, 't>(mut pending: Vec<&'n Node<'t>>, is_value: impl F
 }
 
 /// Returns the objects at a path, in source order.
-pub(super) fn objects_at<'n, 't>(root: &'n Node<'t>, path: &str) -> impl Iterator<Item = &'n Node<'t>> + use<'n, 't> {
-    flattened(values_at(root, path), |_| false).into_iter().filter(|node| node.is_object())
+pub(super) fn objects_at<'n, 't>(
+    root: &'n Node<'t>,
+    path: &str,
+) -> impl Iterator<Item = &'n Node<'t>> + use<'n, 't> {
+    flattened(values_at(root, path), |_| false)
+        .into_iter()
+        .filter(|node| node.is_object())
 }

@@ -5,13 +5,15 @@ use std::ops::Range;
 use tandem_common::{Result, budget};
 use tandem_index::columns::{BLOCK, BlockBits};
 
-/// Asks the rarest clauses first, so that the frequent ones are asked only about the few documents that can still reach the minimum.
+/// Asks the rarest clauses first, so that the frequent ones are asked only about the few documents
+/// that can still reach the minimum.
 pub(super) struct AtLeast<'s> {
     /// Rarest first.
     parts: Vec<Box<dyn Matcher + 's>>,
     /// How many parts a match may lack.
     misses_max: usize,
-    /// For each document of a block, how many more parts it may lack: one bitset for each binary digit, lowest first.
+    /// For each document of a block, how many more parts it may lack: one bitset for each binary
+    /// digit, lowest first.
     digits: Vec<BlockBits>,
 }
 
@@ -20,20 +22,29 @@ impl<'s> AtLeast<'s> {
     pub(super) fn new(mut parts: Vec<Box<dyn Matcher + 's>>, minimum: usize) -> Self {
         parts.sort_by_cached_key(|part| part.most());
         let misses_max = parts.len() - minimum;
-        AtLeast { parts, misses_max, digits: vec![[0; BLOCK / 64]; (usize::BITS - misses_max.leading_zeros()) as usize] }
+        AtLeast {
+            parts,
+            misses_max,
+            digits: vec![[0; BLOCK / 64]; (usize::BITS - misses_max.leading_zeros()) as usize],
+        }
     }
 }
 
 impl Matcher for AtLeast<'_> {
     fn keep(&mut self, block: usize, bits: &mut BlockBits) -> Result<()> {
         for (place, digit) in self.digits.iter_mut().enumerate() {
-            digit.fill(if self.misses_max >> place & 1 == 1 { u64::MAX } else { 0 });
+            digit.fill(if self.misses_max >> place & 1 == 1 {
+                u64::MAX
+            } else {
+                0
+            });
         }
         for part in &mut self.parts {
             budget::spend(16);
             let mut found = *bits;
             part.keep(block, &mut found)?;
-            // Subtracts 1 for each document that lacks the part. A borrow from beyond the highest digit rules the document out.
+            // Subtracts 1 for each document that lacks the part. A borrow from beyond the highest
+            // digit rules the document out.
             let mut borrows = found.map(|word| !word);
             for digit in &mut self.digits {
                 for (word, borrow) in digit.iter_mut().zip(&mut borrows) {
@@ -41,7 +52,9 @@ impl Matcher for AtLeast<'_> {
                     *borrow &= *word;
                 }
             }
-            bits.iter_mut().zip(borrows).for_each(|(bits, borrow)| *bits &= !borrow);
+            bits.iter_mut()
+                .zip(borrows)
+                .for_each(|(bits, borrow)| *bits &= !borrow);
             if is_empty(bits) {
                 break;
             }
@@ -55,7 +68,11 @@ impl Matcher for AtLeast<'_> {
     }
 
     fn rules_out(&self, blocks: Range<usize>) -> bool {
-        self.parts.iter().filter(|part| part.rules_out(blocks.clone())).count() > self.misses_max
+        self.parts
+            .iter()
+            .filter(|part| part.rules_out(blocks.clone()))
+            .count()
+            > self.misses_max
     }
 
     fn most(&self) -> u32 {

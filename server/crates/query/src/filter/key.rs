@@ -9,7 +9,8 @@ use std::sync::Arc;
 use tantivy::Term;
 use tantivy::schema::Field;
 
-/// The key of the [`Filter`] of the same name. A shape and a pattern stand in their debug form, since floats and automata have no hash.
+/// The key of the [`Filter`] of the same name. A shape and a pattern stand in their debug form,
+/// since floats and automata have no hash.
 #[derive(PartialEq, Eq, Hash)]
 pub(crate) enum FilterKey {
     Term(Term),
@@ -28,19 +29,30 @@ pub(crate) enum FilterKey {
 }
 
 impl FilterKey {
-    /// Returns `None` if the filter is not cacheable. A cacheable filter's matches in a segment never change.
+    /// Returns `None` if the filter is not cacheable. A cacheable filter's matches in a segment
+    /// never change.
     pub(super) fn of(filter: &Filter) -> Option<Arc<Self>> {
         let all = |parts: &[Filter]| parts.iter().map(Self::of).collect::<Option<Vec<_>>>();
         Some(Arc::new(match filter {
-            Filter::Same(_) | Filter::Library(_) | Filter::Phrase(..) | Filter::Terms(_) => return None,
+            Filter::Same(_) | Filter::Library(_) | Filter::Phrase(..) | Filter::Terms(_) => {
+                return None;
+            }
             Filter::Recurring(_, key) => return Some(Arc::clone(key)),
             Filter::Term(term) => Self::Term(term.clone()),
             Filter::Numbers(path, bounds) => Self::Numbers(path.clone(), *bounds),
             Filter::Ranges(ranges) => Self::Ranges(ranges.ranges.clone()),
-            Filter::Predicate(ColumnPredicate { path, key, .. }) => Self::Predicate { shape: key.clone()?, path: path.clone() },
-            Filter::Texts(path, between) => Self::Texts(path.clone(), between.lower.clone(), between.upper.clone()),
+            Filter::Predicate(ColumnPredicate { path, key, .. }) => Self::Predicate {
+                shape: key.clone()?,
+                path: path.clone(),
+            },
+            Filter::Texts(path, between) => {
+                Self::Texts(path.clone(), between.lower.clone(), between.upper.clone())
+            }
             Filter::Addresses(path, bounds) => Self::Addresses(path.clone(), *bounds),
-            Filter::Fitting(path, glob, _) => Self::Fitting { path: path.clone(), pattern: format!("{glob:?}") },
+            Filter::Fitting(path, glob, _) => Self::Fitting {
+                path: path.clone(),
+                pattern: format!("{glob:?}"),
+            },
             Filter::Pattern(pattern) => Self::Pattern(pattern.field, Arc::clone(&pattern.key)),
             Filter::Every(parts) => Self::Every(all(parts)?),
             Filter::Any(parts) => Self::Any(all(parts)?),

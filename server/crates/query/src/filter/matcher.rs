@@ -11,7 +11,8 @@ use tantivy::{COLLECT_BLOCK_BUFFER_LEN, DocId, TERMINATED};
 /// No more blocks.
 pub(crate) const NO_BLOCK: usize = usize::MAX;
 
-/// Computes the matches of a block. Blocks may be requested in any order, but ascending order is cheapest.
+/// Computes the matches of a block. Blocks may be requested in any order, but ascending order is
+/// cheapest.
 pub(super) trait Matcher {
     /// Unsets the bits of those documents of a block that do not match.
     fn keep(&mut self, block: usize, bits: &mut BlockBits) -> Result<()>;
@@ -21,7 +22,8 @@ pub(super) trait Matcher {
         block
     }
 
-    /// Whether it is known without reading anything that these blocks have no match. Unlike [`Matcher::next`], it is cheap in any order.
+    /// Whether it is known without reading anything that these blocks have no match. Unlike
+    /// [`Matcher::next`], it is cheap in any order.
     fn rules_out(&self, _blocks: Range<usize>) -> bool {
         false
     }
@@ -49,7 +51,8 @@ pub(super) trait Matcher {
 pub(super) struct Found {
     source: Bits,
     count: u32,
-    /// The blocks without a match that [`Matcher::next`] has last passed over. A match or the end follows them.
+    /// The blocks without a match that [`Matcher::next`] has last passed over. A match or the end
+    /// follows them.
     gap: Range<usize>,
 }
 
@@ -60,11 +63,19 @@ enum Bits {
 
 impl Found {
     pub(super) fn new(blocks: Vec<BlockBits>) -> Self {
-        Found { count: blocks.iter().map(count).sum(), source: Bits::Own(blocks), gap: 0..0 }
+        Found {
+            count: blocks.iter().map(count).sum(),
+            source: Bits::Own(blocks),
+            gap: 0..0,
+        }
     }
 
     pub(super) fn cached(matches: Arc<CachedMatches>) -> Self {
-        Found { count: matches.count, source: Bits::Cached(matches), gap: 0..0 }
+        Found {
+            count: matches.count,
+            source: Bits::Cached(matches),
+            gap: 0..0,
+        }
     }
 
     fn blocks(&self) -> &[BlockBits] {
@@ -78,7 +89,9 @@ impl Found {
 impl Matcher for Found {
     fn keep(&mut self, block: usize, bits: &mut BlockBits) -> Result<()> {
         let found = self.blocks().get(block).copied().unwrap_or_default();
-        bits.iter_mut().zip(found).for_each(|(bits, found)| *bits &= found);
+        bits.iter_mut()
+            .zip(found)
+            .for_each(|(bits, found)| *bits &= found);
         Ok(())
     }
 
@@ -86,13 +99,22 @@ impl Matcher for Found {
         if self.gap.contains(&block) {
             return self.gap.end;
         }
-        let next = self.blocks().iter().skip(block).position(|bits| !is_empty(bits)).map_or(NO_BLOCK, |further| block + further);
+        let next = self
+            .blocks()
+            .iter()
+            .skip(block)
+            .position(|bits| !is_empty(bits))
+            .map_or(NO_BLOCK, |further| block + further);
         self.gap = block..next;
         next
     }
 
     fn rules_out(&self, blocks: Range<usize>) -> bool {
-        self.blocks().iter().take(blocks.end).skip(blocks.start).all(is_empty)
+        self.blocks()
+            .iter()
+            .take(blocks.end)
+            .skip(blocks.start)
+            .all(is_empty)
     }
 
     fn most(&self) -> u32 {
@@ -110,7 +132,11 @@ impl Matcher for Found {
 
 /// The block of a document.
 pub(super) fn block_of(doc: DocId) -> usize {
-    if doc == TERMINATED { NO_BLOCK } else { doc as usize / BLOCK }
+    if doc == TERMINATED {
+        NO_BLOCK
+    } else {
+        doc as usize / BLOCK
+    }
 }
 
 /// The blocks that have any of these documents.
@@ -160,7 +186,8 @@ impl Matcher for Same {
 /// A conjunction.
 pub(super) struct Every<'s> {
     parts: Vec<Box<dyn Matcher + 's>>,
-    /// The blocks that [`Matcher::next`] has last passed over. Asking the parts about them would rewind their postings.
+    /// The blocks that [`Matcher::next`] has last passed over. Asking the parts about them would
+    /// rewind their postings.
     gap: Range<usize>,
 }
 
@@ -193,7 +220,13 @@ impl Matcher for Every<'_> {
         }
         let mut block = first;
         loop {
-            let next = self.parts.iter_mut().fold(block, |block, part| if block == NO_BLOCK { block } else { part.next(block) });
+            let next = self.parts.iter_mut().fold(block, |block, part| {
+                if block == NO_BLOCK {
+                    block
+                } else {
+                    part.next(block)
+                }
+            });
             if next == block || next == NO_BLOCK {
                 self.gap = first..next;
                 return next;
@@ -241,12 +274,16 @@ impl Matcher for Any<'_> {
             budget::spend(16);
             let mut found = rest;
             part.keep(block, &mut found)?;
-            rest.iter_mut().zip(found).for_each(|(rest, found)| *rest &= !found);
+            rest.iter_mut()
+                .zip(found)
+                .for_each(|(rest, found)| *rest &= !found);
             if is_empty(&rest) {
                 break;
             }
         }
-        bits.iter_mut().zip(rest).for_each(|(bits, rest)| *bits &= !rest);
+        bits.iter_mut()
+            .zip(rest)
+            .for_each(|(bits, rest)| *bits &= !rest);
         Ok(())
     }
 
@@ -259,7 +296,9 @@ impl Matcher for Any<'_> {
     }
 
     fn most(&self) -> u32 {
-        self.0.iter().fold(0, |sum, part| sum.saturating_add(part.most()))
+        self.0
+            .iter()
+            .fold(0, |sum, part| sum.saturating_add(part.most()))
     }
 
     fn is_costly(&self) -> bool {
@@ -281,7 +320,9 @@ impl Matcher for Not<'_> {
     fn keep(&mut self, block: usize, bits: &mut BlockBits) -> Result<()> {
         let mut found = *bits;
         self.inner.keep(block, &mut found)?;
-        bits.iter_mut().zip(found).for_each(|(bits, found)| *bits &= !found);
+        bits.iter_mut()
+            .zip(found)
+            .for_each(|(bits, found)| *bits &= !found);
         Ok(())
     }
 
@@ -304,7 +345,13 @@ impl Scanned {
     pub(super) fn new(scorer: Box<dyn Scorer>) -> Self {
         // The size hint is an estimate, and may be 0 even if there are matches.
         let most = scorer.size_hint().max(1);
-        Scanned { scorer, buffer: [0; COLLECT_BLOCK_BUFFER_LEN], pending: 0..0, found: Vec::new(), most }
+        Scanned {
+            scorer,
+            buffer: [0; COLLECT_BLOCK_BUFFER_LEN],
+            pending: 0..0,
+            found: Vec::new(),
+            most,
+        }
     }
 
     /// Returns the next match that has not been added to a block yet.
@@ -313,7 +360,14 @@ impl Scanned {
             budget::spend(COLLECT_BLOCK_BUFFER_LEN);
             self.pending = 0..self.scorer.fill_buffer(&mut self.buffer);
         }
-        if self.pending.is_empty() { TERMINATED } else { self.buffer.get(self.pending.start).copied().unwrap_or(TERMINATED) }
+        if self.pending.is_empty() {
+            TERMINATED
+        } else {
+            self.buffer
+                .get(self.pending.start)
+                .copied()
+                .unwrap_or(TERMINATED)
+        }
     }
 
     fn scan_to(&mut self, block: usize) {
@@ -337,12 +391,19 @@ impl Matcher for Scanned {
     fn keep(&mut self, block: usize, bits: &mut BlockBits) -> Result<()> {
         self.scan_to(block);
         let found = self.found.get(block).copied().unwrap_or_default();
-        bits.iter_mut().zip(found).for_each(|(bits, found)| *bits &= found);
+        bits.iter_mut()
+            .zip(found)
+            .for_each(|(bits, found)| *bits &= found);
         Ok(())
     }
 
     fn next(&mut self, block: usize) -> usize {
-        let known = self.found.iter().enumerate().skip(block).find(|(_, bits)| !is_empty(bits));
+        let known = self
+            .found
+            .iter()
+            .enumerate()
+            .skip(block)
+            .find(|(_, bits)| !is_empty(bits));
         match known {
             Some((found, _)) => found,
             None => block.max(block_of(self.peek())),
@@ -355,6 +416,11 @@ impl Matcher for Scanned {
 }
 
 /// The scorer of a query whose scores do not matter.
-pub(super) fn scan(weight: &dyn tantivy::query::Weight, segment: &tantivy::SegmentReader) -> Result<Box<dyn Matcher>> {
-    Ok(Box::new(Scanned::new(weight.scorer(segment, 1.0).map_err(index_error)?)))
+pub(super) fn scan(
+    weight: &dyn tantivy::query::Weight,
+    segment: &tantivy::SegmentReader,
+) -> Result<Box<dyn Matcher>> {
+    Ok(Box::new(Scanned::new(
+        weight.scorer(segment, 1.0).map_err(index_error)?,
+    )))
 }

@@ -18,7 +18,12 @@ pub(crate) struct Segment<'s> {
 
 impl<'s> Segment<'s> {
     pub(crate) fn new(leaf: SegmentContext<'s>, filter: &'s Filter, order: Order) -> Self {
-        Segment { leaf, filter, order, matches: None }
+        Segment {
+            leaf,
+            filter,
+            order,
+            matches: None,
+        }
     }
 
     /// Returns the segment's matches, opening them on first use.
@@ -37,7 +42,11 @@ impl<'s> Segment<'s> {
 ///
 /// # Errors
 /// The index cannot be read.
-pub(crate) fn count_matches(segments: &mut [Segment<'_>], limit: u64, deadline: &Deadline) -> Result<u64> {
+pub(crate) fn count_matches(
+    segments: &mut [Segment<'_>],
+    limit: u64,
+    deadline: &Deadline,
+) -> Result<u64> {
     let mut by_size: Vec<&mut Segment<'_>> = segments.iter_mut().collect();
     // Largest segment first: it usually exceeds the limit on its own.
     by_size.sort_by_key(|segment| std::cmp::Reverse(segment.leaf.segment.max_doc()));
@@ -46,16 +55,23 @@ pub(crate) fn count_matches(segments: &mut [Segment<'_>], limit: u64, deadline: 
         if total > limit || deadline.ends() {
             break;
         }
-        total += deadline.attempt(|| segment.matches()?.count(limit - total, deadline))?.unwrap_or(0);
+        total += deadline
+            .attempt(|| segment.matches()?.count(limit - total, deadline))?
+            .unwrap_or(0);
     }
     Ok(total)
 }
 
-/// Returns whether fewer than one in `one_in` documents match. `total` is the exact number of matches, if known.
+/// Returns whether fewer than one in `one_in` documents match. `total` is the exact number of
+/// matches, if known.
 ///
 /// # Errors
 /// The index cannot be read.
-pub(crate) fn are_rare(segments: &mut [Segment<'_>], total: Option<u64>, one_in: u64) -> Result<bool> {
+pub(crate) fn are_rare(
+    segments: &mut [Segment<'_>],
+    total: Option<u64>,
+    one_in: u64,
+) -> Result<bool> {
     let mut most = 0;
     let mut documents = 0;
     for segment in segments {
@@ -83,17 +99,36 @@ impl<'s> Matches<'s> {
         let live_docs = leaf.shard.live_docs(leaf.ord);
         let deleted = leaf.segment.num_deleted_docs();
         let documents = leaf.segment.max_doc();
-        Matches { matcher, live_docs, deleted, documents, counted: Vec::new(), counted_end: 0, counted_total: 0 }
+        Matches {
+            matcher,
+            live_docs,
+            deleted,
+            documents,
+            counted: Vec::new(),
+            counted_end: 0,
+            counted_total: 0,
+        }
     }
 
     /// Lets deleted documents match too.
     pub(super) fn with_deleted(self) -> Self {
-        Matches { live_docs: None, deleted: 0, ..self }
+        Matches {
+            live_docs: None,
+            deleted: 0,
+            ..self
+        }
     }
 
     /// Returns the first counted block from `block` on that has a match.
     fn counted_from(&self, block: usize) -> Option<&(usize, BlockBits)> {
-        if block < self.counted_end { self.counted.get(self.counted.partition_point(|(counted, _)| *counted < block)) } else { None }
+        if block < self.counted_end {
+            self.counted.get(
+                self.counted
+                    .partition_point(|(counted, _)| *counted < block),
+            )
+        } else {
+            None
+        }
     }
 
     /// Whether it is known without reading anything that these blocks have no match.
@@ -123,7 +158,14 @@ impl<'s> Matches<'s> {
     /// # Errors
     /// The index cannot be read.
     pub(crate) fn block(&mut self, block: usize) -> Result<BlockBits> {
-        self.among(block, first_bits((self.documents as usize).saturating_sub(block * BLOCK).min(BLOCK)))
+        self.among(
+            block,
+            first_bits(
+                (self.documents as usize)
+                    .saturating_sub(block * BLOCK)
+                    .min(BLOCK),
+            ),
+        )
     }
 
     /// Returns the matches in a block among the candidates in `bits`.
@@ -133,8 +175,14 @@ impl<'s> Matches<'s> {
     pub(crate) fn among(&mut self, block: usize, mut bits: BlockBits) -> Result<BlockBits> {
         budget::spend(32);
         if block < self.counted_end {
-            let known = self.counted_from(block).filter(|(found, _)| *found == block).map(|(_, known)| *known).unwrap_or_default();
-            bits.iter_mut().zip(known).for_each(|(bits, known)| *bits &= known);
+            let known = self
+                .counted_from(block)
+                .filter(|(found, _)| *found == block)
+                .map(|(_, known)| *known)
+                .unwrap_or_default();
+            bits.iter_mut()
+                .zip(known)
+                .for_each(|(bits, known)| *bits &= known);
             return Ok(bits);
         }
         self.matcher.keep(block, &mut bits)?;
@@ -149,12 +197,14 @@ impl<'s> Matches<'s> {
         self.matcher.most()
     }
 
-    /// Estimates the number of matches from the blocks that have been counted, if any. It is 0 only if there are none.
+    /// Estimates the number of matches from the blocks that have been counted, if any. It is 0 only
+    /// if there are none.
     pub(crate) fn estimate(&self) -> u32 {
         match self.counted_end {
             0 => self.most(),
             end if end >= self.blocks() => self.counted_total,
-            end => ((u64::from(self.counted_total) + 1) * self.blocks() as u64 / end as u64).min(self.most().into()) as u32,
+            end => ((u64::from(self.counted_total) + 1) * self.blocks() as u64 / end as u64)
+                .min(self.most().into()) as u32,
         }
     }
 
@@ -163,8 +213,16 @@ impl<'s> Matches<'s> {
         if blocks.end > self.counted_end {
             return None;
         }
-        let from_start = &self.counted[self.counted.partition_point(|(block, _)| *block < blocks.start)..];
-        Some(from_start.iter().take_while(|(block, _)| *block < blocks.end).map(|(_, bits)| count(bits)).sum())
+        let from_start = &self.counted[self
+            .counted
+            .partition_point(|(block, _)| *block < blocks.start)..];
+        Some(
+            from_start
+                .iter()
+                .take_while(|(block, _)| *block < blocks.end)
+                .map(|(_, bits)| count(bits))
+                .sum(),
+        )
     }
 
     /// Estimates the number of matches from those in one of `one_in` blocks.
@@ -173,7 +231,9 @@ impl<'s> Matches<'s> {
     /// The index cannot be read.
     pub(crate) fn sample(&mut self, one_in: usize) -> Result<u64> {
         let sampled = (one_in / 2..self.blocks()).step_by(one_in);
-        sampled.map(|block| Ok(u64::from(count(&self.block(block)?)) * one_in as u64)).sum()
+        sampled
+            .map(|block| Ok(u64::from(count(&self.block(block)?)) * one_in as u64))
+            .sum()
     }
 
     /// Returns a lower bound on the number of matches.
@@ -187,7 +247,9 @@ impl<'s> Matches<'s> {
     /// The index cannot be read.
     fn count(&mut self, limit: u64, deadline: &Deadline) -> Result<u64> {
         let least = u64::from(self.least());
-        if least > limit || (self.live_docs.is_none() && self.matcher.least() == self.matcher.most()) {
+        if least > limit
+            || (self.live_docs.is_none() && self.matcher.least() == self.matcher.most())
+        {
             return Ok(least);
         }
         let mut total = 0;

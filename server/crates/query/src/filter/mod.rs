@@ -1,7 +1,9 @@
-//! Finds a query's matches directly from doc values, term dictionaries and postings, without a scorer where possible.
+//! Finds a query's matches directly from doc values, term dictionaries and postings, without a
+//! scorer where possible.
 //!
-//! A [`Filter`] is a non-scoring query for one shard. [`Filter::open`] returns its [`Matches`] in one segment, which give random access to
-//! blocks of 512 documents. Unsupported queries fall back to a tantivy scorer, which finds documents one by one.
+//! A [`Filter`] is a non-scoring query for one shard. [`Filter::open`] returns its [`Matches`] in
+//! one segment, which give random access to blocks of 512 documents. Unsupported queries fall back
+//! to a tantivy scorer, which finds documents one by one.
 
 mod addresses;
 mod at_least;
@@ -45,18 +47,22 @@ use tandem_index::columns::{BLOCK, CacheLookup, CachedMatches, NumberColumn, Seg
 use tandem_index::inverted::InvertedIndex;
 use tandem_index::searcher::ShardSearcher;
 use tantivy::columnar::Cardinality;
-use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, EnableScoring, Occur, Query as IndexQuery, Weight};
+use tantivy::query::{
+    AllQuery, BooleanQuery, EmptyQuery, EnableScoring, Occur, Query as IndexQuery, Weight,
+};
 use tantivy::schema::{Field, Type};
 use tantivy::{SegmentReader, Term};
 
-/// The minimum segment size for the filter cache. Smaller segments are too fast to search for caching to pay off.
+/// The minimum segment size for the filter cache. Smaller segments are too fast to search for
+/// caching to pay off.
 const LARGE: u32 = 10_000;
 
-/// In a conjunction, a term more than this many times as frequent as the rarest clause is checked against doc values.
+/// In a conjunction, a term more than this many times as frequent as the rarest clause is checked
+/// against doc values.
 const FREQUENT: u32 = 4;
 
-/// A range of keywords goes through its postings only if they are this rare. They are all read at once, whereas a rare clause beside the
-/// range would let a scan skip most of the column.
+/// A range of keywords goes through its postings only if they are this rare. They are all read at
+/// once, whereas a rare clause beside the range would let a scan skip most of the column.
 const DOCUMENTS_PER_KEYWORD_POSTING: usize = BLOCK;
 
 /// A non-scoring query.
@@ -97,7 +103,8 @@ pub(crate) enum Filter {
 pub(crate) enum Order {
     /// Sequential access.
     Ascending,
-    /// Sequential access by one of several readers in a search. It does not count as a use of the filter for the cache.
+    /// Sequential access by one of several readers in a search. It does not count as a use of the
+    /// filter for the cache.
     Sliced,
     /// Sequential access that skips most documents.
     Probing,
@@ -119,29 +126,49 @@ impl<'s> SegmentContext<'s> {
     /// Returns all segments of the searcher.
     pub(crate) fn all(shard: &'s ShardSearcher) -> impl Iterator<Item = SegmentContext<'s>> {
         let segments = shard.searcher.segment_readers().iter().zip(shard.views());
-        (0..).zip(segments).map(|(ord, (segment, view))| SegmentContext { shard, segment, view, ord })
+        (0..)
+            .zip(segments)
+            .map(|(ord, (segment, view))| SegmentContext {
+                shard,
+                segment,
+                view,
+                ord,
+            })
     }
 
     /// Returns the segment with this ordinal.
     pub(crate) fn at(shard: &'s ShardSearcher, ord: u32) -> Self {
-        SegmentContext { shard, segment: shard.searcher.segment_reader(ord), view: &shard.views()[ord as usize], ord }
+        SegmentContext {
+            shard,
+            segment: shard.searcher.segment_reader(ord),
+            view: &shard.views()[ord as usize],
+            ord,
+        }
     }
 
     /// Returns the terms and postings of a field.
     pub(crate) fn inverted_index(&self, field: Field) -> Result<Arc<InvertedIndex>> {
-        self.view.inverted_index(self.segment, field).map_err(index_error)
+        self.view
+            .inverted_index(self.segment, field)
+            .map_err(index_error)
     }
 
     fn column_of(&self, term: &Term) -> Result<Option<Arc<NumberColumn>>> {
         let entry = self.shard.schema.tantivy().get_field_entry(term.field());
-        if entry.is_fast() { self.view.numbers(self.segment, entry.name()) } else { Ok(None) }
+        if entry.is_fast() {
+            self.view.numbers(self.segment, entry.name())
+        } else {
+            Ok(None)
+        }
     }
 }
 
 /// Returns the raw doc value of a numeric term.
 fn number_of(term: &Term) -> Option<u64> {
     let value = term.value();
-    let whole = value.as_u64().or_else(|| value.as_i64().map(tantivy::i64_to_u64));
+    let whole = value
+        .as_u64()
+        .or_else(|| value.as_i64().map(tantivy::i64_to_u64));
     whole.or_else(|| value.as_f64().map(tantivy::f64_to_u64))
 }
 
@@ -177,7 +204,11 @@ impl Filter {
             return Ok(Filter::Same(false));
         }
         if let Some(term) = query.downcast_ref::<TermQuery>()
-            && shard.schema.tantivy().get_field_entry(term.term().field()).is_indexed()
+            && shard
+                .schema
+                .tantivy()
+                .get_field_entry(term.term().field())
+                .is_indexed()
         {
             return Ok(Filter::Term(term.term().clone()));
         }
@@ -198,7 +229,13 @@ impl Filter {
         if query.is::<TermSetQuery>() {
             let mut terms = Vec::new();
             query.query_terms(&mut |term, _| terms.push(term.clone()));
-            if terms.iter().all(|term| shard.schema.tantivy().get_field_entry(term.field()).is_indexed()) {
+            if terms.iter().all(|term| {
+                shard
+                    .schema
+                    .tantivy()
+                    .get_field_entry(term.field())
+                    .is_indexed()
+            }) {
                 return Ok(Filter::Terms(terms));
             }
         }
@@ -208,27 +245,44 @@ impl Filter {
         if let Some(fitting) = query.downcast_ref::<Fitting>() {
             let entry = shard.schema.tantivy().get_field_entry(fitting.field);
             if entry.is_fast() {
-                return Ok(Filter::Fitting(entry.name().to_owned(), fitting.glob.clone(), Arc::clone(&fitting.inner)).cacheable());
+                return Ok(Filter::Fitting(
+                    entry.name().to_owned(),
+                    fitting.glob.clone(),
+                    Arc::clone(&fitting.inner),
+                )
+                .cacheable());
             }
             return Self::of(shard, &*fitting.inner);
         }
         if let Some(best) = query.downcast_ref::<DisMax>() {
-            return Ok(Self::union(best.clauses.iter().map(|clause| Self::of(shard, &**clause)).collect::<Result<_>>()?));
+            return Ok(Self::union(
+                best.clauses
+                    .iter()
+                    .map(|clause| Self::of(shard, &**clause))
+                    .collect::<Result<_>>()?,
+            ));
         }
         if let Some(boolean) = query.downcast_ref::<BooleanQuery>() {
             return Self::boolean(shard, boolean);
         }
         if let Some(word) = CombinedTerm::within(query) {
-            return Ok(Self::union(word.terms().cloned().map(Filter::Term).collect()));
+            return Ok(Self::union(
+                word.terms().cloned().map(Filter::Term).collect(),
+            ));
         }
         if let Some((phrase, words)) = Phrase::with_words(query) {
             return Ok(Filter::Phrase(Arc::new(phrase), Box::new(words)));
         }
-        if let Some(inner) = query.downcast_ref::<FormulaQuery>().and_then(FormulaQuery::plain_matches) {
+        if let Some(inner) = query
+            .downcast_ref::<FormulaQuery>()
+            .and_then(FormulaQuery::plain_matches)
+        {
             return Self::of(shard, inner);
         }
         let scoring = EnableScoring::disabled_from_searcher(&shard.searcher);
-        Ok(Filter::Library(query.weight(scoring).map_err(index_error)?.into()))
+        Ok(Filter::Library(
+            query.weight(scoring).map_err(index_error)?.into(),
+        ))
     }
 
     /// Whether the filter has no `Library` clause, which always needs a tantivy scorer.
@@ -245,7 +299,9 @@ impl Filter {
             | Filter::Predicate(_)
             | Filter::Phrase(..)
             | Filter::Terms(_) => true,
-            Filter::Every(parts) | Filter::Any(parts) | Filter::AtLeast(parts, _) => parts.iter().all(Filter::is_known),
+            Filter::Every(parts) | Filter::Any(parts) | Filter::AtLeast(parts, _) => {
+                parts.iter().all(Filter::is_known)
+            }
             Filter::Not(inner) | Filter::Recurring(inner, _) => inner.is_known(),
             Filter::Library(_) => false,
         }
@@ -262,13 +318,27 @@ impl Filter {
         }
     }
 
-    /// Like [`Filter::cacheable`], unless the filter is as fast without the cache or already caches its parts.
+    /// Like [`Filter::cacheable`], unless the filter is as fast without the cache or already caches
+    /// its parts.
     pub(crate) fn cacheable_if_costly(self) -> Filter {
-        if matches!(self, Filter::Numbers(..) | Filter::Ranges(_) | Filter::Any(_)) { self.cacheable() } else { self }
+        if matches!(
+            self,
+            Filter::Numbers(..) | Filter::Ranges(_) | Filter::Any(_)
+        ) {
+            self.cacheable()
+        } else {
+            self
+        }
     }
 
-    /// Returns the filter's cached matches in a segment, computing them first if it has now been used often enough.
-    fn kept(&self, key: &Arc<FilterKey>, leaf: SegmentContext<'_>, order: Order) -> Result<Option<Arc<CachedMatches>>> {
+    /// Returns the filter's cached matches in a segment, computing them first if it has now been
+    /// used often enough.
+    fn kept(
+        &self,
+        key: &Arc<FilterKey>,
+        leaf: SegmentContext<'_>,
+        order: Order,
+    ) -> Result<Option<Arc<CachedMatches>>> {
         if leaf.segment.max_doc() < LARGE {
             return Ok(None);
         }
@@ -280,7 +350,9 @@ impl Filter {
             CacheLookup::Cached(matches) => Ok(Some(matches)),
             CacheLookup::Often => {
                 let mut matches = self.open(leaf, Order::Ascending)?.with_deleted();
-                let blocks = (0..matches.blocks()).map(|block| matches.block(block)).collect::<Result<_>>()?;
+                let blocks = (0..matches.blocks())
+                    .map(|block| matches.block(block))
+                    .collect::<Result<_>>()?;
                 Ok(Some(leaf.view.filters.keep(Arc::clone(key), blocks)))
             }
         }
@@ -288,7 +360,8 @@ impl Filter {
 
     fn between(shard: &ShardSearcher, between: &Between) -> Option<Filter> {
         let term = match (&between.lower, &between.upper) {
-            (Bound::Included(term) | Bound::Excluded(term), _) | (_, Bound::Included(term) | Bound::Excluded(term)) => term,
+            (Bound::Included(term) | Bound::Excluded(term), _)
+            | (_, Bound::Included(term) | Bound::Excluded(term)) => term,
             _ => return None,
         };
         let entry = shard.schema.tantivy().get_field_entry(term.field());
@@ -325,13 +398,25 @@ impl Filter {
                 part => flat.push(part),
             }
         }
-        if flat.len() == 1 { flat.remove(0) } else { Filter::Any(flat) }
+        if flat.len() == 1 {
+            flat.remove(0)
+        } else {
+            Filter::Any(flat)
+        }
     }
 
     fn boolean(shard: &ShardSearcher, query: &BooleanQuery) -> Result<Filter> {
-        let count = |wanted: Occur| query.clauses().iter().filter(|(occur, _)| *occur == wanted).count();
+        let count = |wanted: Occur| {
+            query
+                .clauses()
+                .iter()
+                .filter(|(occur, _)| *occur == wanted)
+                .count()
+        };
         // A boolean query without a positive clause matches nothing.
-        let minimum = query.get_minimum_number_should_match().max(usize::from(count(Occur::Must) == 0));
+        let minimum = query
+            .get_minimum_number_should_match()
+            .max(usize::from(count(Occur::Must) == 0));
         if minimum > count(Occur::Should) {
             return Ok(Filter::Same(false));
         }
@@ -353,7 +438,9 @@ impl Filter {
         if every.len() == 1 {
             return Ok(every.remove(0));
         }
-        Ok(Filter::Every(every.into_iter().map(Filter::cacheable).collect()))
+        Ok(Filter::Every(
+            every.into_iter().map(Filter::cacheable).collect(),
+        ))
     }
 
     /// Returns the matches in one segment, excluding deleted documents.
@@ -367,13 +454,20 @@ impl Filter {
     fn matcher<'s>(&self, leaf: SegmentContext<'s>, order: Order) -> Result<Box<dyn Matcher + 's>> {
         let documents = leaf.segment.max_doc();
         let same = |matches: bool| Ok(Box::new(Same { matches, documents }) as Box<dyn Matcher>);
-        let all = |parts: &[Filter]| parts.iter().map(|part| part.matcher(leaf, order)).collect::<Result<Vec<_>>>();
+        let all = |parts: &[Filter]| {
+            parts
+                .iter()
+                .map(|part| part.matcher(leaf, order))
+                .collect::<Result<Vec<_>>>()
+        };
         match self {
             Filter::Same(matches) => same(*matches),
             Filter::Term(term) => {
                 if order == Order::Any
                     && let Some(number) = number_of(term)
-                    && let Some(column) = leaf.column_of(term)?.filter(|column| column.cardinality() == Cardinality::Full)
+                    && let Some(column) = leaf
+                        .column_of(term)?
+                        .filter(|column| column.cardinality() == Cardinality::Full)
                 {
                     return Ok(Box::new(InColumn::new(column, (number, number), documents)));
                 }
@@ -384,19 +478,35 @@ impl Filter {
                 }
             }
             Filter::Terms(terms) => Ok(Box::new(postings::of_any(terms, leaf)?)),
-            Filter::Numbers(path, bounds) => Ok(column::between(leaf.view.numbers(leaf.segment, path)?, *bounds, documents)),
+            Filter::Numbers(path, bounds) => Ok(column::between(
+                leaf.view.numbers(leaf.segment, path)?,
+                *bounds,
+                documents,
+            )),
             Filter::Ranges(ColumnRanges { ranges, inner }) => {
-                let columns = ranges.iter().map(|(path, _)| leaf.view.numbers(leaf.segment, path)).collect::<Result<Vec<_>>>()?;
-                if columns.iter().flatten().any(|column| column.cardinality() == Cardinality::Multivalued) {
+                let columns = ranges
+                    .iter()
+                    .map(|(path, _)| leaf.view.numbers(leaf.segment, path))
+                    .collect::<Result<Vec<_>>>()?;
+                if columns
+                    .iter()
+                    .flatten()
+                    .any(|column| column.cardinality() == Cardinality::Multivalued)
+                {
                     return scan_query(&**inner, leaf);
                 }
-                let parts = columns.into_iter().zip(ranges).map(|(column, (_, bounds))| column::between(column, *bounds, documents));
+                let parts = columns
+                    .into_iter()
+                    .zip(ranges)
+                    .map(|(column, (_, bounds))| column::between(column, *bounds, documents));
                 Ok(Box::new(Every::new(parts.collect())))
             }
-            Filter::Predicate(predicate) => match leaf.view.numbers(leaf.segment, &predicate.path)? {
-                Some(column) => Ok(points::predicate_matcher(predicate, &column, leaf)),
-                None => same(false),
-            },
+            Filter::Predicate(predicate) => {
+                match leaf.view.numbers(leaf.segment, &predicate.path)? {
+                    Some(column) => Ok(points::predicate_matcher(predicate, &column, leaf)),
+                    None => same(false),
+                }
+            }
             Filter::Texts(path, between) => texts_between(path, between, leaf),
             Filter::Addresses(path, bounds) => addresses::matcher(path, *bounds, leaf),
             Filter::Pattern(pattern) => pattern_matcher(pattern, leaf),
@@ -406,10 +516,17 @@ impl Filter {
                 Some(matches) => Ok(Box::new(Found::cached(matches))),
                 None => inner.matcher(leaf, order),
             },
-            Filter::Every(parts) => Ok(Box::new(Every::new(Self::cheapest(parts, all(parts)?, leaf)?))),
+            Filter::Every(parts) => Ok(Box::new(Every::new(Self::cheapest(
+                parts,
+                all(parts)?,
+                leaf,
+            )?))),
             Filter::Any(parts) => {
                 let (rare, others) = postings::merge_rare_terms(parts, leaf)?;
-                let mut opened = others.into_iter().map(|part| part.matcher(leaf, order)).collect::<Result<Vec<_>>>()?;
+                let mut opened = others
+                    .into_iter()
+                    .map(|part| part.matcher(leaf, order))
+                    .collect::<Result<Vec<_>>>()?;
                 if let Some(rare) = rare {
                     opened.push(Box::new(rare));
                 }
@@ -419,21 +536,35 @@ impl Filter {
                 Ok(Box::new(Any::new(opened)))
             }
             Filter::AtLeast(parts, minimum) => Ok(Box::new(AtLeast::new(all(parts)?, *minimum))),
-            Filter::Phrase(phrase, words) => Ok(Box::new(VerifiedPhrase::new(phrase, words.matcher(leaf, order)?, leaf))),
-            Filter::Not(inner) => Ok(Box::new(Not { inner: inner.matcher(leaf, order)?, documents })),
-            Filter::Library(weight) if order == Order::Probing => Ok(Box::new(Probed::open(weight, leaf.segment)?)),
+            Filter::Phrase(phrase, words) => Ok(Box::new(VerifiedPhrase::new(
+                phrase,
+                words.matcher(leaf, order)?,
+                leaf,
+            ))),
+            Filter::Not(inner) => Ok(Box::new(Not {
+                inner: inner.matcher(leaf, order)?,
+                documents,
+            })),
+            Filter::Library(weight) if order == Order::Probing => {
+                Ok(Box::new(Probed::open(weight, leaf.segment)?))
+            }
             Filter::Library(weight) => scan(&**weight, leaf.segment),
         }
     }
 
-    /// Whether this is a term that is in fewer documents than the segment has blocks. Its postings are read faster than a cached bitset.
+    /// Whether this is a term that is in fewer documents than the segment has blocks. Its postings
+    /// are read faster than a cached bitset.
     fn is_rare_term(&self, leaf: SegmentContext<'_>) -> Result<bool> {
-        let Filter::Term(term) = self else { return Ok(false) };
+        let Filter::Term(term) = self else {
+            return Ok(false);
+        };
         let documents = leaf.segment.max_doc();
-        Ok(documents >= LARGE && term_info(leaf, term)?.is_none_or(|info| info.doc_freq < documents / BLOCK as u32))
+        Ok(documents >= LARGE
+            && term_info(leaf, term)?.is_none_or(|info| info.doc_freq < documents / BLOCK as u32))
     }
 
-    /// Switches a conjunction's frequent terms from postings to doc values, which are faster when a rare clause leaves few candidates.
+    /// Switches a conjunction's frequent terms from postings to doc values, which are faster when a
+    /// rare clause leaves few candidates.
     fn cheapest<'s>(
         parts: &[Filter],
         mut opened: Vec<Box<dyn Matcher + 's>>,
@@ -441,15 +572,23 @@ impl Filter {
     ) -> Result<Vec<Box<dyn Matcher + 's>>> {
         let rarest = opened.iter().map(|part| part.most()).min().unwrap_or(0);
         for (part, opened) in parts.iter().zip(&mut opened) {
-            let part = if let Filter::Recurring(inner, _) = part { inner } else { part };
-            if matches!(part, Filter::Term(term) if number_of(term).is_some()) && !opened.is_kept() && opened.most() / FREQUENT > rarest {
+            let part = if let Filter::Recurring(inner, _) = part {
+                inner
+            } else {
+                part
+            };
+            if matches!(part, Filter::Term(term) if number_of(term).is_some())
+                && !opened.is_kept()
+                && opened.most() / FREQUENT > rarest
+            {
                 *opened = part.matcher(leaf, Order::Any)?;
             }
         }
         Ok(opened)
     }
 
-    /// Builds a wildcard matcher. For a single-valued column it scans only the dictionary terms with the pattern's literal prefix.
+    /// Builds a wildcard matcher. For a single-valued column it scans only the dictionary terms
+    /// with the pattern's literal prefix.
     fn fitting<'s>(
         &self,
         (path, glob, query): (&str, &Glob, &Arc<dyn IndexQuery>),
@@ -460,18 +599,35 @@ impl Filter {
         // 0xFF never occurs in UTF-8, so `end` sorts after every term with the prefix.
         let end = [first, &[u8::MAX]].concat();
         let bounds = (Bound::Included(first), Bound::Excluded(end.as_slice()));
-        let range = TermRange { path, bounds, fits: &|term| glob.fits(term), documents_per_posting: DOCUMENTS_PER_KEYWORD_POSTING };
+        let range = TermRange {
+            path,
+            bounds,
+            fits: &|term| glob.fits(term),
+            documents_per_posting: DOCUMENTS_PER_KEYWORD_POSTING,
+        };
         if !first.is_empty()
             && let Some(matcher) = range.matcher(leaf)?
         {
             return Ok(matcher);
         }
 
-        let opened = leaf.view.numbers(leaf.segment, path)?.zip(leaf.view.texts(leaf.segment, path)?);
-        let Some((column, texts)) = opened else { return Ok(Box::new(Same { matches: false, documents })) };
+        let opened = leaf
+            .view
+            .numbers(leaf.segment, path)?
+            .zip(leaf.view.texts(leaf.segment, path)?);
+        let Some((column, texts)) = opened else {
+            return Ok(Box::new(Same {
+                matches: false,
+                documents,
+            }));
+        };
         let is_multivalued = column.cardinality() == Cardinality::Multivalued;
         if let Some(pattern) = query.downcast_ref::<AutomatonQuery>()
-            && (is_multivalued || (glob.literal_prefix().is_empty() && pattern.has_fast_infix_search(leaf.segment).map_err(index_error)?))
+            && (is_multivalued
+                || (glob.literal_prefix().is_empty()
+                    && pattern
+                        .has_fast_infix_search(leaf.segment)
+                        .map_err(index_error)?))
         {
             return pattern_matcher(pattern, leaf);
         }
@@ -482,7 +638,11 @@ impl Filter {
         let dictionary = texts.dictionary();
         if glob.is_prefix() {
             let (lower, upper) = dictionary.term_bounds_to_ord(bounds.0, bounds.1)?;
-            return Ok(Box::new(InColumn::new(column, number_bounds(lower, upper), documents)));
+            return Ok(Box::new(InColumn::new(
+                column,
+                number_bounds(lower, upper),
+                documents,
+            )));
         }
         let mut chosen = vec![0_u64; dictionary.num_terms().div_ceil(64)];
         let mut terms = dictionary.range().ge(first).lt(&end).into_stream()?;
@@ -498,24 +658,55 @@ impl Filter {
     }
 }
 
-fn texts_between(path: &str, between: &Between, leaf: SegmentContext<'_>) -> Result<Box<dyn Matcher>> {
+fn texts_between(
+    path: &str,
+    between: &Between,
+    leaf: SegmentContext<'_>,
+) -> Result<Box<dyn Matcher>> {
     let documents = leaf.segment.max_doc();
-    let bounds = (between.lower.as_ref().map(Term::serialized_value_bytes), between.upper.as_ref().map(Term::serialized_value_bytes));
-    let range = TermRange { path, bounds, fits: &|_| true, documents_per_posting: DOCUMENTS_PER_KEYWORD_POSTING };
+    let bounds = (
+        between.lower.as_ref().map(Term::serialized_value_bytes),
+        between.upper.as_ref().map(Term::serialized_value_bytes),
+    );
+    let range = TermRange {
+        path,
+        bounds,
+        fits: &|_| true,
+        documents_per_posting: DOCUMENTS_PER_KEYWORD_POSTING,
+    };
     if let Some(matcher) = range.matcher(leaf)? {
         return Ok(matcher);
     }
 
-    let opened = leaf.view.numbers(leaf.segment, path)?.zip(leaf.view.texts(leaf.segment, path)?);
-    let Some((column, texts)) = opened else { return Ok(Box::new(Same { matches: false, documents })) };
+    let opened = leaf
+        .view
+        .numbers(leaf.segment, path)?
+        .zip(leaf.view.texts(leaf.segment, path)?);
+    let Some((column, texts)) = opened else {
+        return Ok(Box::new(Same {
+            matches: false,
+            documents,
+        }));
+    };
     let (lower, upper) = texts.dictionary().term_bounds_to_ord(bounds.0, bounds.1)?;
-    Ok(Box::new(InColumn::new(column, number_bounds(lower, upper), documents)))
+    Ok(Box::new(InColumn::new(
+        column,
+        number_bounds(lower, upper),
+        documents,
+    )))
 }
 
 fn pattern_matcher(pattern: &AutomatonQuery, leaf: SegmentContext<'_>) -> Result<Box<dyn Matcher>> {
-    Ok(Box::new(Found::cached(pattern.matches(leaf.segment).map_err(index_error)?)))
+    Ok(Box::new(Found::cached(
+        pattern.matches(leaf.segment).map_err(index_error)?,
+    )))
 }
 
 fn scan_query(query: &dyn IndexQuery, leaf: SegmentContext<'_>) -> Result<Box<dyn Matcher>> {
-    scan(&*query.weight(EnableScoring::disabled_from_searcher(&leaf.shard.searcher)).map_err(index_error)?, leaf.segment)
+    scan(
+        &*query
+            .weight(EnableScoring::disabled_from_searcher(&leaf.shard.searcher))
+            .map_err(index_error)?,
+        leaf.segment,
+    )
 }

@@ -1,6 +1,7 @@
 //! Matches a range of terms through their postings, if the range has few.
 //!
-//! The values of ids and addresses are scattered, so no block of their column can be skipped, and a scan reads all of it for a single hit.
+//! The values of ids and addresses are scattered, so no block of their column can be skipped, and a
+//! scan reads all of it for a single hit.
 
 use super::SegmentContext;
 use super::matcher::{Matcher, Same};
@@ -10,7 +11,8 @@ use tandem_common::{Result, budget};
 use tantivy::schema::{FieldEntry, FieldType};
 use tantivy_fst::automaton::AlwaysMatch;
 
-/// A segment may visit one term for this many documents. A range that turns out to have more has then wasted a part of a scan's time.
+/// A segment may visit one term for this many documents. A range that turns out to have more has
+/// then wasted a part of a scan's time.
 const DOCUMENTS_PER_TERM: usize = 4_096;
 /// So many terms and postings cost less than opening a column.
 const TERMS_MIN: usize = 16;
@@ -29,7 +31,11 @@ impl TermRange<'_> {
     /// Returns `None` if only the column can answer, or is faster.
     pub(super) fn matcher(&self, leaf: SegmentContext<'_>) -> Result<Option<Box<dyn Matcher>>> {
         let schema = leaf.shard.schema.tantivy();
-        let Some(field) = schema.get_field(self.path).ok().filter(|field| has_terms_like_column(schema.get_field_entry(*field))) else {
+        let Some(field) = schema
+            .get_field(self.path)
+            .ok()
+            .filter(|field| has_terms_like_column(schema.get_field_entry(*field)))
+        else {
             return Ok(None);
         };
         let index = leaf.inverted_index(field)?;
@@ -56,25 +62,35 @@ impl TermRange<'_> {
                 postings += entry.doc_freq as usize;
             }
             are_few = terms <= terms_max && postings <= postings_max;
-            Ok(if are_few { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
+            Ok(if are_few {
+                ControlFlow::Continue(())
+            } else {
+                ControlFlow::Break(())
+            })
         })?;
 
         if !are_few {
             return Ok(None);
         }
         if entries.is_empty() {
-            return Ok(Some(Box::new(Same { matches: false, documents })));
+            return Ok(Some(Box::new(Same {
+                matches: false,
+                documents,
+            })));
         }
-        Ok(Some(Box::new(postings::of_entries(&index, &entries, documents)?)))
+        Ok(Some(Box::new(postings::of_entries(
+            &index, &entries, documents,
+        )?)))
     }
 }
 
-/// The bounds are values of the column. Those of a `version` field are sort keys, and not its terms.
+/// The bounds are values of the column. Those of a `version` field are sort keys, and not its
+/// terms.
 fn has_terms_like_column(entry: &FieldEntry) -> bool {
     match entry.field_type() {
-        FieldType::Str(options) => {
-            options.get_indexing_options().is_some_and(|indexing| Some(indexing.tokenizer()) == options.get_fast_field_tokenizer_name())
-        }
+        FieldType::Str(options) => options.get_indexing_options().is_some_and(|indexing| {
+            Some(indexing.tokenizer()) == options.get_fast_field_tokenizer_name()
+        }),
         other => other.is_indexed(),
     }
 }

@@ -1,4 +1,5 @@
-//! Matches a phrase in two phases: postings give the documents that have all its words, and positions are read only in those.
+//! Matches a phrase in two phases: postings give the documents that have all its words, and
+//! positions are read only in those.
 
 use super::matcher::Matcher;
 use super::{Filter, SegmentContext};
@@ -10,7 +11,8 @@ use tandem_index::columns::{BLOCK, BlockBits, first_bits, set_bits};
 use tantivy::query::Query as IndexQuery;
 use tantivy::{DocId, Term};
 
-/// Each request for an earlier block skips through the postings from their start. After this many, the blocks are verified in order.
+/// Each request for an earlier block skips through the postings from their start. After this many,
+/// the blocks are verified in order.
 const REWINDS_MAX: usize = 256;
 
 pub(crate) enum Phrase {
@@ -21,7 +23,8 @@ pub(crate) enum Phrase {
 }
 
 impl Phrase {
-    /// If `query` is a phrase, returns it with the filter for the documents that have all its words.
+    /// If `query` is a phrase, returns it with the filter for the documents that have all its
+    /// words.
     pub(crate) fn with_words(query: &dyn IndexQuery) -> Option<(Phrase, Filter)> {
         let filters = |terms: &[Term]| terms.iter().cloned().map(Filter::Term).collect::<Vec<_>>();
         if let Some(exact) = query.downcast_ref::<PhraseQuery>() {
@@ -31,7 +34,12 @@ impl Phrase {
         }
         let positional = query.downcast_ref::<PositionalQuery>()?;
         let (slots, _) = positional.phrase()?;
-        let words = Filter::Every(slots.into_iter().map(|(_, terms)| Filter::Any(filters(terms))).collect());
+        let words = Filter::Every(
+            slots
+                .into_iter()
+                .map(|(_, terms)| Filter::Any(filters(terms)))
+                .collect(),
+        );
         Some((Phrase::Positional(Box::new(positional.clone())), words))
     }
 
@@ -39,7 +47,9 @@ impl Phrase {
         match self {
             Phrase::Exact(terms) => {
                 let mut phrase = ExactPhrase::open(leaf, terms)?;
-                Ok(Box::new(move |doc| (phrase.frequency(doc) > 0).then_some(1.0)))
+                Ok(Box::new(move |doc| {
+                    (phrase.frequency(doc) > 0).then_some(1.0)
+                }))
             }
             Phrase::Positional(query) => query.verifier(leaf.segment, 1.0),
         }
@@ -60,7 +70,11 @@ pub(super) struct VerifiedPhrase<'s> {
 }
 
 impl<'s> VerifiedPhrase<'s> {
-    pub(super) fn new(phrase: &Arc<Phrase>, words: Box<dyn Matcher + 's>, leaf: SegmentContext<'s>) -> Self {
+    pub(super) fn new(
+        phrase: &Arc<Phrase>,
+        words: Box<dyn Matcher + 's>,
+        leaf: SegmentContext<'s>,
+    ) -> Self {
         VerifiedPhrase {
             phrase: Arc::clone(phrase),
             words,
@@ -97,16 +111,23 @@ impl Matcher for VerifiedPhrase<'_> {
             return self.verify(block, bits);
         }
         for next in self.verified.len()..=block {
-            let mut found = first_bits((self.leaf.segment.max_doc() as usize).saturating_sub(next * BLOCK));
+            let mut found =
+                first_bits((self.leaf.segment.max_doc() as usize).saturating_sub(next * BLOCK));
             self.verify(next, &mut found)?;
             self.verified.push(found);
         }
-        bits.iter_mut().zip(self.verified[block]).for_each(|(bits, found)| *bits &= found);
+        bits.iter_mut()
+            .zip(self.verified[block])
+            .for_each(|(bits, found)| *bits &= found);
         Ok(())
     }
 
     fn next(&mut self, block: usize) -> usize {
-        if self.rewinds <= REWINDS_MAX { self.words.next(block) } else { block }
+        if self.rewinds <= REWINDS_MAX {
+            self.words.next(block)
+        } else {
+            block
+        }
     }
 
     fn is_costly(&self) -> bool {
@@ -127,12 +148,21 @@ mod tests {
     #[test]
     fn a_phrase_has_the_same_matches_however_often_it_is_rewound() {
         let shard = shard(&mut Random(3), 4_000);
-        let leaf = SegmentContext::all(&shard).max_by_key(|leaf| leaf.segment.max_doc()).unwrap();
+        let leaf = SegmentContext::all(&shard)
+            .max_by_key(|leaf| leaf.segment.max_doc())
+            .unwrap();
         let field = shard.schema.tantivy().get_field("text").unwrap();
         let query = PhraseQuery::new_with_offset(
-            ["fox", "dog", "owl"].map(|word| Term::from_field_text(field, word)).into_iter().enumerate().collect(),
+            ["fox", "dog", "owl"]
+                .map(|word| Term::from_field_text(field, word))
+                .into_iter()
+                .enumerate()
+                .collect(),
         );
-        let mut matches = Filter::of(&shard, &query).unwrap().open(leaf, Order::Any).unwrap();
+        let mut matches = Filter::of(&shard, &query)
+            .unwrap()
+            .open(leaf, Order::Any)
+            .unwrap();
         let expected = [0, 1].map(|block| matches.block(block).unwrap());
         assert_ne!(expected, [BlockBits::default(); 2]);
         for _ in 0..REWINDS_MAX + 2 {

@@ -1,6 +1,8 @@
-//! Finds the points of a small area in a sorted list of a segment's points, which the node's cache holds.
+//! Finds the points of a small area in a sorted list of a segment's points, which the node's cache
+//! holds.
 //!
-//! The list includes deleted documents, so document-level security may share it. Field-level security has segment views of its own.
+//! The list includes deleted documents, so document-level security may share it. Field-level
+//! security has segment views of its own.
 
 use super::SegmentContext;
 use super::column::{Accepted, InColumn};
@@ -22,10 +24,12 @@ const POINTS_MAX: usize = 1 << 21;
 /// Building the list costs about as much as this many scans.
 const SCANS_PER_BUILD: u64 = 16;
 
-/// If more than one in this many points is a candidate, the column is scanned, because such a search often ends early.
+/// If more than one in this many points is a candidate, the column is scanned, because such a
+/// search often ends early.
 const SELECTIVE: usize = 8;
 
-/// More candidates than this are checked only when the search reaches them, since other clauses may rule most out.
+/// More candidates than this are checked only when the search reaches them, since other clauses may
+/// rule most out.
 const CHECKED_MAX: usize = 8_192;
 
 #[derive(PartialEq, Eq, Hash)]
@@ -34,7 +38,8 @@ enum CacheKey {
     Scans(String),
 }
 
-/// An encoded point, with the latitude in its upper half and the longitude in its lower, and its document.
+/// An encoded point, with the latitude in its upper half and the longitude in its lower, and its
+/// document.
 type PointEntry = (u64, DocId);
 
 struct PointList {
@@ -69,8 +74,13 @@ impl PointList {
             return Some(list);
         }
         let create = || Ok::<_, Infallible>(AtomicU64::new(0));
-        let Ok(scans) = cache.get(CacheKey::Scans(path.to_owned()), |_| size_of::<AtomicU64>(), create);
-        // Attempts come in pairs, because a slow search restarts on another thread. The pause after a failed pair doubles.
+        let Ok(scans) = cache.get(
+            CacheKey::Scans(path.to_owned()),
+            |_| size_of::<AtomicU64>(),
+            create,
+        );
+        // Attempts come in pairs, because a slow search restarts on another thread. The pause after
+        // a failed pair doubles.
         let count = scans.fetch_add(1, Ordering::Relaxed);
         if count < SCANS_PER_BUILD || !(count / 2).is_power_of_two() {
             return None;
@@ -79,7 +89,11 @@ impl PointList {
         budget::abandon_slice();
         budget::require(u64::from(column.rows()) * size_of::<PointEntry>() as u64).ok()?;
         let list = Arc::new(Self::build(column, leaf.segment.max_doc()));
-        cache.keep(key(), &list, size_of_val(list.points.as_slice()) + size_of_val(list.strips.as_slice()));
+        cache.keep(
+            key(),
+            &list,
+            size_of_val(list.points.as_slice()) + size_of_val(list.strips.as_slice()),
+        );
         if cache.find::<CacheKey, Self>(&key()).is_some() {
             scans.store(0, Ordering::Relaxed);
         }
@@ -88,8 +102,12 @@ impl PointList {
 
     /// Returns parts of the list that together have all points that the predicate accepts.
     fn candidates(&self, predicate: &ColumnPredicate) -> Vec<&[PointEntry]> {
-        let first = self.strips.partition_point(|(_, high)| *high < predicate.bounds.0);
-        let end = self.strips.partition_point(|(low, _)| *low <= predicate.bounds.1);
+        let first = self
+            .strips
+            .partition_point(|(_, high)| *high < predicate.bounds.0);
+        let end = self
+            .strips
+            .partition_point(|(low, _)| *low <= predicate.bounds.1);
         let mut parts = Vec::new();
         for strip in self.points.chunks(STRIP).take(end).skip(first) {
             budget::tick();
@@ -102,7 +120,11 @@ impl PointList {
     }
 }
 
-fn documents_of(parts: &[&[PointEntry]], documents: DocId, accepts: impl Fn(u64) -> bool) -> Box<dyn Matcher> {
+fn documents_of(
+    parts: &[&[PointEntry]],
+    documents: DocId,
+    accepts: impl Fn(u64) -> bool,
+) -> Box<dyn Matcher> {
     let mut blocks: Vec<BlockBits> = vec![[0; BLOCK / 64]; (documents as usize).div_ceil(BLOCK)];
     let words = blocks.as_flattened_mut();
     for &part in parts {
@@ -114,24 +136,40 @@ fn documents_of(parts: &[&[PointEntry]], documents: DocId, accepts: impl Fn(u64)
     Box::new(Found::new(blocks))
 }
 
-/// Returns the matcher of a predicate. It scans the column, unless that has points and their list is faster.
-pub(super) fn predicate_matcher(predicate: &ColumnPredicate, column: &Arc<NumberColumn>, leaf: SegmentContext<'_>) -> Box<dyn Matcher> {
+/// Returns the matcher of a predicate. It scans the column, unless that has points and their list
+/// is faster.
+pub(super) fn predicate_matcher(
+    predicate: &ColumnPredicate,
+    column: &Arc<NumberColumn>,
+    leaf: SegmentContext<'_>,
+) -> Box<dyn Matcher> {
     let documents = leaf.segment.max_doc();
     let scan = || -> Box<dyn Matcher> {
-        Box::new(Accepted::new(InColumn::new(Arc::clone(column), predicate.bounds, documents), &predicate.accepts))
+        Box::new(Accepted::new(
+            InColumn::new(Arc::clone(column), predicate.bounds, documents),
+            &predicate.accepts,
+        ))
     };
-    if predicate.longitudes.is_empty() || !(STRIP..=POINTS_MAX).contains(&(column.rows() as usize)) {
+    if predicate.longitudes.is_empty() || !(STRIP..=POINTS_MAX).contains(&(column.rows() as usize))
+    {
         return scan();
     }
-    let Some(list) = PointList::cached(leaf, &predicate.path, column) else { return scan() };
+    let Some(list) = PointList::cached(leaf, &predicate.path, column) else {
+        return scan();
+    };
     let parts = list.candidates(predicate);
     let candidates: usize = parts.iter().map(|part| part.len()).sum();
     if candidates > STRIP.max(list.points.len() / SELECTIVE) {
         return scan();
     }
     if candidates > CHECKED_MAX {
-        return Box::new(Every::new(vec![documents_of(&parts, documents, |_| true), scan()]));
+        return Box::new(Every::new(vec![
+            documents_of(&parts, documents, |_| true),
+            scan(),
+        ]));
     }
     let (low, high) = predicate.bounds;
-    documents_of(&parts, documents, |point| (low..=high).contains(&point) && (predicate.accepts)(point))
+    documents_of(&parts, documents, |point| {
+        (low..=high).contains(&point) && (predicate.accepts)(point)
+    })
 }

@@ -21,8 +21,9 @@ const POSTINGS_PER_SEEK: u64 = 8;
 /// A term is rare if it is in at most one of this many documents.
 const RARE: u32 = 64;
 
-/// The rare terms of a disjunction are merged into one bitset if there are three, and one more for each this many documents. In a large
-/// segment the bitset costs more than a search that ends early.
+/// The rare terms of a disjunction are merged into one bitset if there are three, and one more for
+/// each this many documents. In a large segment the bitset costs more than a search that ends
+/// early.
 const DOCUMENTS_PER_MERGED_TERM: usize = 1 << 16;
 
 pub(super) struct Postings {
@@ -41,17 +42,31 @@ impl Postings {
     pub(super) fn open(leaf: SegmentContext<'_>, field: Field, term: TermInfo) -> Result<Postings> {
         let index = leaf.inverted_index(field)?;
         let cursor = index.read_block_postings_from_terminfo(&term, IndexRecordOption::Basic)?;
-        let seeks_max = (u64::from(term.doc_freq) * BLOCK as u64 / u64::from(leaf.segment.max_doc()) / POSTINGS_PER_SEEK) as u32;
-        Ok(Postings { index, term, cursor, start: 0, gap: 0..0, seeks_max })
+        let seeks_max = (u64::from(term.doc_freq) * BLOCK as u64
+            / u64::from(leaf.segment.max_doc())
+            / POSTINGS_PER_SEEK) as u32;
+        Ok(Postings {
+            index,
+            term,
+            cursor,
+            start: 0,
+            gap: 0..0,
+            seeks_max,
+        })
     }
 
     /// Seeks to the first document at or after `doc`, and returns its index in the loaded postings.
     fn seek(&mut self, doc: DocId) -> Result<usize> {
         if doc < self.start {
-            self.index.reset_block_postings_from_terminfo(&self.term, &mut self.cursor)?;
+            self.index
+                .reset_block_postings_from_terminfo(&self.term, &mut self.cursor)?;
         }
         let at = self.cursor.seek(doc);
-        self.start = self.cursor.docs().first().map_or(doc, |first| doc.min(*first));
+        self.start = self
+            .cursor
+            .docs()
+            .first()
+            .map_or(doc, |first| doc.min(*first));
         Ok(at)
     }
 
@@ -70,8 +85,10 @@ impl Postings {
                     self.gap = block + 1..block_of(*doc);
                     return Ok(bits);
                 }
-                // The word is built in a register, so that no posting waits for the store of the one before.
-                word = (word & u64::from(position / 64 == word_index).wrapping_neg()) | 1 << (position % 64);
+                // The word is built in a register, so that no posting waits for the store of the
+                // one before.
+                word = (word & u64::from(position / 64 == word_index).wrapping_neg())
+                    | 1 << (position % 64);
                 word_index = position / 64;
                 bits[word_index] = word;
             }
@@ -105,10 +122,17 @@ pub(super) fn of_any(terms: &[Term], leaf: SegmentContext<'_>) -> Result<Found> 
 }
 
 /// Returns the documents that have any of the terms with these entries.
-pub(super) fn of_entries(index: &InvertedIndex, entries: &[TermInfo], documents: u32) -> Result<Found> {
+pub(super) fn of_entries(
+    index: &InvertedIndex,
+    entries: &[TermInfo],
+    documents: u32,
+) -> Result<Found> {
     let mut blocks = vec![[0; BLOCK / 64]; (documents as usize).div_ceil(BLOCK)];
     for entry in entries {
-        set_all(&mut index.read_block_postings_from_terminfo(entry, IndexRecordOption::Basic)?, blocks.as_flattened_mut());
+        set_all(
+            &mut index.read_block_postings_from_terminfo(entry, IndexRecordOption::Basic)?,
+            blocks.as_flattened_mut(),
+        );
     }
     Ok(Found::new(blocks))
 }
@@ -116,14 +140,20 @@ pub(super) fn of_entries(index: &InvertedIndex, entries: &[TermInfo], documents:
 fn set_all(postings: &mut BlockSegmentPostings, words: &mut [u64]) {
     while !postings.docs().is_empty() {
         budget::tick();
-        postings.docs().iter().for_each(|doc| words[*doc as usize / 64] |= 1 << (doc % 64));
+        postings
+            .docs()
+            .iter()
+            .for_each(|doc| words[*doc as usize / 64] |= 1 << (doc % 64));
         postings.advance();
     }
 }
 
-/// Returns the matches of the rare terms of a disjunction, and its other parts. A fuzzy word has dozens of rare terms, and asking each
-/// about each block costs more than reading them all.
-pub(super) fn merge_rare_terms<'f>(parts: &'f [Filter], leaf: SegmentContext<'_>) -> Result<(Option<Found>, Vec<&'f Filter>)> {
+/// Returns the matches of the rare terms of a disjunction, and its other parts. A fuzzy word has
+/// dozens of rare terms, and asking each about each block costs more than reading them all.
+pub(super) fn merge_rare_terms<'f>(
+    parts: &'f [Filter],
+    leaf: SegmentContext<'_>,
+) -> Result<(Option<Found>, Vec<&'f Filter>)> {
     let documents = leaf.segment.max_doc();
     let terms_min = 3 + documents as usize / DOCUMENTS_PER_MERGED_TERM;
     if parts.len() < terms_min {
@@ -135,7 +165,9 @@ pub(super) fn merge_rare_terms<'f>(parts: &'f [Filter], leaf: SegmentContext<'_>
         budget::spend(16);
         match part {
             Filter::Term(term) => match term_info(leaf, term)? {
-                Some(info) if info.doc_freq <= documents / RARE => rare.push((part, term.field(), info)),
+                Some(info) if info.doc_freq <= documents / RARE => {
+                    rare.push((part, term.field(), info))
+                }
                 Some(_) => others.push(part),
                 None => {}
             },
@@ -149,7 +181,10 @@ pub(super) fn merge_rare_terms<'f>(parts: &'f [Filter], leaf: SegmentContext<'_>
     let mut blocks = vec![[0; BLOCK / 64]; (documents as usize).div_ceil(BLOCK)];
     for (_, field, info) in rare {
         let index = leaf.inverted_index(field)?;
-        set_all(&mut index.read_block_postings_from_terminfo(&info, IndexRecordOption::Basic)?, blocks.as_flattened_mut());
+        set_all(
+            &mut index.read_block_postings_from_terminfo(&info, IndexRecordOption::Basic)?,
+            blocks.as_flattened_mut(),
+        );
     }
     Ok((Some(Found::new(blocks)), others))
 }
@@ -167,7 +202,9 @@ impl Matcher for Postings {
             }
         } else {
             let found = self.find(block)?;
-            bits.iter_mut().zip(found).for_each(|(bits, found)| *bits &= found);
+            bits.iter_mut()
+                .zip(found)
+                .for_each(|(bits, found)| *bits &= found);
         }
         Ok(())
     }
@@ -176,7 +213,9 @@ impl Matcher for Postings {
         if self.gap.contains(&block) || (block > 0 && block == self.gap.end) {
             return self.gap.end;
         }
-        let Ok(first) = u32::try_from(block * BLOCK) else { return NO_BLOCK };
+        let Ok(first) = u32::try_from(block * BLOCK) else {
+            return NO_BLOCK;
+        };
         match self.seek(first) {
             Ok(at) => {
                 self.gap = block..block_of(self.cursor.doc(at));

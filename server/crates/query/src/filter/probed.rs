@@ -25,7 +25,14 @@ impl<'s> Probed<'s> {
         let scorer = weight.scorer(segment, 1.0).map_err(index_error)?;
         // The size hint is an estimate, and may be 0 even if there are matches.
         let most = scorer.size_hint().max(1);
-        Ok(Probed { weight: Arc::clone(weight), segment, scorer, most, next_block: 0, scanned: None })
+        Ok(Probed {
+            weight: Arc::clone(weight),
+            segment,
+            scorer,
+            most,
+            next_block: 0,
+            scanned: None,
+        })
     }
 }
 
@@ -47,7 +54,11 @@ impl Matcher for Probed<'_> {
             let doc = (block * BLOCK + at) as DocId;
             if reached < doc {
                 budget::tick();
-                reached = if reached + 1 == doc { self.scorer.advance() } else { self.scorer.seek(doc) };
+                reached = if reached + 1 == doc {
+                    self.scorer.advance()
+                } else {
+                    self.scorer.seek(doc)
+                };
             }
             bits[at / 64] |= u64::from(reached == doc) << (at % 64);
         }

@@ -1,7 +1,9 @@
-//! A scorer for a range of doc values, for the queries that are run by tantivy: joins, phrases and scoring functions with such a filter.
+//! A scorer for a range of doc values, for the queries that are run by tantivy: joins, phrases and
+//! scoring functions with such a filter.
 //!
-//! It skips blocks by their bounds. In a block that may match it looks at single documents first, and decodes the block only once it has
-//! been asked for many, or the block before it was. So a rare clause beside it decodes none.
+//! It skips blocks by their bounds. In a block that may match it looks at single documents first,
+//! and decodes the block only once it has been asked for many, or the block before it was. So a
+//! rare clause beside it decodes none.
 
 use super::Filter;
 use super::column::{InColumn, SINGLE_MAX};
@@ -25,8 +27,14 @@ pub(crate) struct ColumnRange {
 impl ColumnRange {
     /// Returns `None` unless the range is one of numbers that have doc values.
     pub(crate) fn of(shard: &ShardSearcher, between: &Between) -> Option<Self> {
-        let Filter::Numbers(path, bounds) = Filter::between(shard, between)? else { return None };
-        Some(Self { shard: Arc::new(shard.clone()), path, bounds })
+        let Filter::Numbers(path, bounds) = Filter::between(shard, between)? else {
+            return None;
+        };
+        Some(Self {
+            shard: Arc::new(shard.clone()),
+            path,
+            bounds,
+        })
     }
 }
 
@@ -38,15 +46,28 @@ impl std::fmt::Debug for ColumnRange {
 
 impl Weight for ColumnRange {
     fn scorer(&self, segment: &SegmentReader, boost: Score) -> tantivy::Result<Box<dyn Scorer>> {
-        let column =
-            self.shard.view(segment).numbers(segment, &self.path).map_err(|error| TantivyError::InternalError(error.to_string()))?;
+        let column = self
+            .shard
+            .view(segment)
+            .numbers(segment, &self.path)
+            .map_err(|error| TantivyError::InternalError(error.to_string()))?;
         if self.bounds.0 > self.bounds.1 {
             return Ok(Box::new(EmptyScorer));
         }
-        let Some(column) = column else { return Ok(Box::new(EmptyScorer)) };
+        let Some(column) = column else {
+            return Ok(Box::new(EmptyScorer));
+        };
         let documents = segment.max_doc();
         let matcher = InColumn::new(column, self.bounds, documents);
-        let mut scorer = ColumnScorer { matcher, documents, block: NO_BLOCK, bits: None, looks: 0, doc: 0, score: boost };
+        let mut scorer = ColumnScorer {
+            matcher,
+            documents,
+            block: NO_BLOCK,
+            bits: None,
+            looks: 0,
+            doc: 0,
+            score: boost,
+        };
         scorer.doc = scorer.find(0, TERMINATED);
         Ok(Box::new(scorer))
     }
@@ -70,17 +91,27 @@ struct ColumnScorer {
 }
 
 impl ColumnScorer {
-    /// Returns the first match in `from..=last`. Without one, it returns a document above `last` before which there is no match either.
+    /// Returns the first match in `from..=last`. Without one, it returns a document above `last`
+    /// before which there is no match either.
     fn find(&mut self, mut from: DocId, last: DocId) -> DocId {
         while from < self.documents && from <= last {
             let block = from as usize / BLOCK;
             if block != self.block {
                 let was_dense = self.looks >= 2 * SINGLE_MAX;
-                (self.block, self.bits, self.looks) = (self.matcher.next(block), None, if was_dense { SINGLE_MAX } else { 0 });
-                from = DocId::try_from(self.block.saturating_mul(BLOCK)).map_or(TERMINATED, |first| first.max(from));
+                (self.block, self.bits, self.looks) = (
+                    self.matcher.next(block),
+                    None,
+                    if was_dense { SINGLE_MAX } else { 0 },
+                );
+                from = DocId::try_from(self.block.saturating_mul(BLOCK))
+                    .map_or(TERMINATED, |first| first.max(from));
             } else if let Some(bits) = &self.bits {
                 let word = bits[from as usize % BLOCK / 64] >> (from % 64);
-                let next = if word == 0 { (from | 63) + 1 } else { from + word.trailing_zeros() };
+                let next = if word == 0 {
+                    (from | 63) + 1
+                } else {
+                    from + word.trailing_zeros()
+                };
                 self.looks += next.min(last) - from + 1;
                 if word != 0 {
                     return next;
@@ -99,7 +130,11 @@ impl ColumnScorer {
                 self.bits = Some(bits);
             }
         }
-        if from < self.documents { from } else { TERMINATED }
+        if from < self.documents {
+            from
+        } else {
+            TERMINATED
+        }
     }
 }
 
@@ -116,7 +151,11 @@ impl DocSet for ColumnScorer {
     }
 
     fn seek_danger(&mut self, target: DocId) -> SeekDangerResult {
-        let found = if self.doc < target { self.find(target, target) } else { self.doc };
+        let found = if self.doc < target {
+            self.find(target, target)
+        } else {
+            self.doc
+        };
         if found != target || found == TERMINATED {
             return SeekDangerResult::SeekLowerBound(found);
         }
@@ -154,12 +193,23 @@ mod tests {
             let field = shard.schema.tantivy().get_field(name).unwrap();
             let low = random.below(if name == "id" { 4_000 } else { 40 }) as i64;
             let high = low + *random.of(&[0, 10, 900]);
-            let [lower, upper] = [low, high].map(|end| Bound::Included(Term::from_field_i64(field, end)));
+            let [lower, upper] =
+                [low, high].map(|end| Bound::Included(Term::from_field_i64(field, end)));
             let range = ColumnRange::of(&shard, &Between::new(lower, upper)).unwrap();
             for segment in shard.searcher.segment_readers() {
-                let Some((column, _)) = segment.fast_fields().u64_lenient(name).unwrap() else { continue };
-                let matches = |doc: &DocId| column.values_for_doc(*doc).any(|value| (i64_to_u64(low)..=i64_to_u64(high)).contains(&value));
-                let first_from = |from: DocId| (from..segment.max_doc()).find(matches).unwrap_or(TERMINATED);
+                let Some((column, _)) = segment.fast_fields().u64_lenient(name).unwrap() else {
+                    continue;
+                };
+                let matches = |doc: &DocId| {
+                    column
+                        .values_for_doc(*doc)
+                        .any(|value| (i64_to_u64(low)..=i64_to_u64(high)).contains(&value))
+                };
+                let first_from = |from: DocId| {
+                    (from..segment.max_doc())
+                        .find(matches)
+                        .unwrap_or(TERMINATED)
+                };
                 let mut scorer = range.scorer(segment, 1.0).unwrap();
                 let stride = *random.of(&[2, 40, 700]);
                 assert_eq!(scorer.doc(), first_from(0));
@@ -172,7 +222,8 @@ mod tests {
                         _ => {
                             let expected = first_from(target);
                             while target != TERMINATED
-                                && let SeekDangerResult::SeekLowerBound(bound) = scorer.seek_danger(target)
+                                && let SeekDangerResult::SeekLowerBound(bound) =
+                                    scorer.seek_danger(target)
                             {
                                 assert!(target < bound && bound <= expected);
                                 target = bound;

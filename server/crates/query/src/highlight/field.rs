@@ -1,4 +1,5 @@
-//! Prepares one field for its highlighter: checks the options, selects the query leaves and loads the values.
+//! Prepares one field for its highlighter: checks the options, selects the query leaves and loads
+//! the values.
 
 use super::matcher::Matcher;
 use super::request::{BoundaryScanner, Options};
@@ -50,14 +51,28 @@ impl<'h> FieldHighlighter<'h> {
         let mapping = shard.schema.mapping();
         let kind = checked_kind(name, leaf, options)?;
         if options.force_source && !mapping.source_enabled() {
-            return Err(Error::illegal_argument(format!("source is forced for fields [{name}] but _source is disabled")));
+            return Err(Error::illegal_argument(format!(
+                "source is forced for fields [{name}] but _source is disabled"
+            )));
         }
-        // Where OpenSearch reads offsets from the index, it has no limit and does not see the values of nested documents.
+        // Where OpenSearch reads offsets from the index, it has no limit and does not see the
+        // values of nested documents.
         let reads_index = kind != Kind::Plain && has_offsets(leaf);
-        let is_deeper = |path: &str| path.len() > scope.map_or(0, str::len) && mapping.is_nested(path);
-        let is_hidden = reads_index && leaf.path.match_indices('.').any(|(dot, _)| is_deeper(leaf.path.split_at(dot).0));
+        let is_deeper =
+            |path: &str| path.len() > scope.map_or(0, str::len) && mapping.is_nested(path);
+        let is_hidden = reads_index
+            && leaf
+                .path
+                .match_indices('.')
+                .any(|(dot, _)| is_deeper(leaf.path.split_at(dot).0));
         let limit = MAX_ANALYZED_OFFSET.get(context.settings);
-        let analyzed_length = if kind != Kind::Fvh { options.max_analyzer_offset.map(|asked| checked_offset(asked, limit)) } else { None };
+        let analyzed_length = if kind != Kind::Fvh {
+            options
+                .max_analyzer_offset
+                .map(|asked| checked_offset(asked, limit))
+        } else {
+            None
+        };
         let analyzed_length = analyzed_length.transpose()?;
         let analyzed_length = if reads_index { None } else { analyzed_length };
         let length_max = (!reads_index && analyzed_length.is_none()).then_some(limit);
@@ -73,15 +88,29 @@ impl<'h> FieldHighlighter<'h> {
             matched.clear();
         }
         let matched = matched.into_iter().filter_map(|name| mapping.field(name));
-        let matchers = matched.filter(|(_, leaf)| kind != Kind::Fvh || fvh::can_highlight(leaf)).map(|(number, leaf)| {
-            budget::tick();
-            let field = shard.schema.leaf_field(number);
-            let leaves = sought.iter().filter(|sought| !options.require_field_match || Some(sought.field) == field);
-            Matcher::new(context, leaf, leaves.cloned().collect())
-        });
+        let matchers = matched
+            .filter(|(_, leaf)| kind != Kind::Fvh || fvh::can_highlight(leaf))
+            .map(|(number, leaf)| {
+                budget::tick();
+                let field = shard.schema.leaf_field(number);
+                let leaves = sought
+                    .iter()
+                    .filter(|sought| !options.require_field_match || Some(sought.field) == field);
+                Matcher::new(context, leaf, leaves.cloned().collect())
+            });
         let matchers = matchers.collect();
         let options = Arc::clone(options);
-        Ok(FieldHighlighter { name, leaf, options, matchers, analyzed_length, length_max, kind, shard, scope })
+        Ok(FieldHighlighter {
+            name,
+            leaf,
+            options,
+            matchers,
+            analyzed_length,
+            length_max,
+            kind,
+            shard,
+            scope,
+        })
     }
 
     pub(super) fn fragments(&self, document: &Document<'_>) -> Result<Vec<String>> {
@@ -114,58 +143,95 @@ impl<'h> FieldHighlighter<'h> {
         } else {
             Vec::new()
         };
-        let kept = values.into_iter().map(Text::new).filter(|text| options.ignore_above.is_none_or(|limit| text.len() <= limit));
+        let kept = values
+            .into_iter()
+            .map(Text::new)
+            .filter(|text| options.ignore_above.is_none_or(|limit| text.len() <= limit));
         match &options.normalizer {
-            Some(name) => kept.map(|text| Text::new(self.shard.analysis.normalize(name, text.as_str()).into())).collect(),
+            Some(name) => kept
+                .map(|text| Text::new(self.shard.analysis.normalize(name, text.as_str()).into()))
+                .collect(),
             None => kept.collect(),
         }
     }
 
     fn check_length(&self, document: &Document<'_>, values: &[Text<'_>]) -> Result<()> {
         let is_plain = self.kind == Kind::Plain;
-        let length = if is_plain { values.iter().map(Text::len).max().unwrap_or(0) } else { unified::joined_length(values) };
-        let Some(limit) = self.length_max.filter(|limit| length > *limit) else { return Ok(()) };
+        let length = if is_plain {
+            values.iter().map(Text::len).max().unwrap_or(0)
+        } else {
+            unified::joined_length(values)
+        };
+        let Some(limit) = self.length_max.filter(|limit| length > *limit) else {
+            return Ok(());
+        };
         let (doc, advice) = match is_plain {
-            true => (document.id.to_owned(), ", and highlighting with unified or fvh highlighter"),
+            true => (
+                document.id.to_owned(),
+                ", and highlighting with unified or fvh highlighter",
+            ),
             false => (document.doc.to_string(), ""),
         };
         let field = self.name;
         let index = &self.shard.shard.index;
-        Err(too_long_error(&format!("The length of [{field}] field of [{doc}] doc of [{index}] index"), limit, advice))
+        Err(too_long_error(
+            &format!("The length of [{field}] field of [{doc}] doc of [{index}] index"),
+            limit,
+            advice,
+        ))
     }
 }
 
 fn has_offsets(leaf: &LeafField) -> bool {
-    leaf.text("index_options") == Some("offsets") || leaf.text("term_vector").is_some_and(|stored| stored.contains("offsets"))
+    leaf.text("index_options") == Some("offsets")
+        || leaf
+            .text("term_vector")
+            .is_some_and(|stored| stored.contains("offsets"))
 }
 
 fn checked_kind(name: &str, leaf: &LeafField, options: &Options) -> Result<Kind> {
-    let Options { fragmenter, fragment_size, .. } = options;
+    let Options {
+        fragmenter,
+        fragment_size,
+        ..
+    } = options;
     let is_cut = options.number_of_fragments > 0;
     let size_min = (3 * options.fragment_offset).max(1);
-    Err(Error::illegal_argument(match options.highlighter.as_str() {
-        "unified" if is_cut && leaf.field_type.is_text() && options.boundary_scanner == Some(BoundaryScanner::Chars) => {
-            "Invalid boundary scanner type: chars".to_owned()
-        }
-        "unified" => return Ok(Kind::Unified),
-        "plain" if is_cut && fragmenter != "simple" && fragmenter != "span" => {
-            format!("unknown fragmenter option [{fragmenter}] for the field [{name}]")
-        }
-        "plain" => return Ok(Kind::Plain),
-        "fvh" if !fvh::can_highlight(leaf) => {
-            format!("the field [{name}] should be indexed with term vector with position offsets to be used with fast vector highlighter")
-        }
-        "fvh" if is_cut && *fragment_size < size_min => {
-            format!("fragCharSize({fragment_size}) is too small. It must be {size_min} or higher.")
-        }
-        "fvh" => return Ok(Kind::Fvh),
-        other => format!("unknown highlighter type [{other}] for the field [{name}]"),
-    }))
+    Err(Error::illegal_argument(
+        match options.highlighter.as_str() {
+            "unified"
+                if is_cut
+                    && leaf.field_type.is_text()
+                    && options.boundary_scanner == Some(BoundaryScanner::Chars) =>
+            {
+                "Invalid boundary scanner type: chars".to_owned()
+            }
+            "unified" => return Ok(Kind::Unified),
+            "plain" if is_cut && fragmenter != "simple" && fragmenter != "span" => {
+                format!("unknown fragmenter option [{fragmenter}] for the field [{name}]")
+            }
+            "plain" => return Ok(Kind::Plain),
+            "fvh" if !fvh::can_highlight(leaf) => {
+                format!(
+                    "the field [{name}] should be indexed with term vector with position offsets to be used with fast vector highlighter"
+                )
+            }
+            "fvh" if is_cut && *fragment_size < size_min => {
+                format!(
+                    "fragCharSize({fragment_size}) is too small. It must be {size_min} or higher."
+                )
+            }
+            "fvh" => return Ok(Kind::Fvh),
+            other => format!("unknown highlighter type [{other}] for the field [{name}]"),
+        },
+    ))
 }
 
 fn checked_offset(asked: i32, limit: usize) -> Result<usize> {
     match usize::try_from(asked) {
-        Ok(0) | Err(_) => Err(Error::illegal_argument(format!("the value [{asked}] of max_analyzer_offset is invalid"))),
+        Ok(0) | Err(_) => Err(Error::illegal_argument(format!(
+            "the value [{asked}] of max_analyzer_offset is invalid"
+        ))),
         Ok(offset) if offset > limit => Err(too_long_error("max_analyzer_offset", limit, "")),
         Ok(offset) => Ok(offset),
     }

@@ -53,23 +53,43 @@ pub(super) struct TokenPlace {
 }
 
 impl Matcher {
-    pub(super) fn new(context: &QueryContext<'_>, field: &LeafField, leaves: Vec<Rc<HighlightLeaf>>) -> Self {
+    pub(super) fn new(
+        context: &QueryContext<'_>,
+        field: &LeafField,
+        leaves: Vec<Rc<HighlightLeaf>>,
+    ) -> Self {
         let analysis = &context.shard.analysis;
         let options = field.options();
-        let analyzer = analysis.analyzer(&options.analyzer).or_else(|| analysis.typed(&options.analyzer).map(Arc::new));
+        let analyzer = analysis
+            .analyzer(&options.analyzer)
+            .or_else(|| analysis.typed(&options.analyzer).map(Arc::new));
         let mut by_term: HashMap<String, Vec<(usize, usize)>> = HashMap::default();
         for (number, leaf) in leaves.iter().enumerate() {
             budget::spend(1 + leaf.slots.iter().flatten().count());
             for (slot, terms) in leaf.slots.iter().enumerate() {
-                terms.iter().for_each(|term| by_term.entry(term.clone()).or_default().push((number, slot)));
+                terms.iter().for_each(|term| {
+                    by_term
+                        .entry(term.clone())
+                        .or_default()
+                        .push((number, slot))
+                });
             }
         }
         by_term.values_mut().for_each(Vec::dedup);
-        let knows_terms = !leaves.iter().any(|leaf| matches!(leaf.kind, SoughtKind::Pattern(_) | SoughtKind::Spans(_)));
+        let knows_terms = !leaves
+            .iter()
+            .any(|leaf| matches!(leaf.kind, SoughtKind::Pattern(_) | SoughtKind::Spans(_)));
         Matcher {
-            initials: knows_terms.then(|| Box::new(Initials::new(by_term.keys().map(String::as_str)))),
-            analyzer: if field.field_type.is_text() { analyzer } else { None },
-            position_gap: options.position_increment_gap.unwrap_or_else(|| analysis.position_increment_gap(&options.analyzer)),
+            initials: knows_terms
+                .then(|| Box::new(Initials::new(by_term.keys().map(String::as_str)))),
+            analyzer: if field.field_type.is_text() {
+                analyzer
+            } else {
+                None
+            },
+            position_gap: options
+                .position_increment_gap
+                .unwrap_or_else(|| analysis.position_increment_gap(&options.analyzer)),
             has_positions: field.field_type != FieldType::MatchOnlyText,
             leaves,
             by_term,
@@ -84,11 +104,18 @@ impl Matcher {
     pub(super) fn tokens(&self, values: &[Text<'_>]) -> Vec<Token> {
         let mut tokens = Vec::new();
         let mut next = 0;
-        let has_phrase = self.leaves.iter().any(|leaf| matches!(leaf.kind, SoughtKind::Phrase { .. }));
+        let has_phrase = self
+            .leaves
+            .iter()
+            .any(|leaf| matches!(leaf.kind, SoughtKind::Phrase { .. }));
         for (value, text) in values.iter().enumerate() {
             let first = next;
             // A phrase needs the true start of the next value, and so the last token of this one.
-            let initials = if !has_phrase || value + 1 == values.len() { self.initials.as_deref() } else { None };
+            let initials = if !has_phrase || value + 1 == values.len() {
+                self.initials.as_deref()
+            } else {
+                None
+            };
             self.visit(text, initials, &mut |term, position, range| {
                 let position = first + position;
                 next = position + 1 + self.position_gap;
@@ -113,14 +140,28 @@ impl Matcher {
             let range = text.aligned(range.start)..text.aligned(range.end);
             let sought = self.seeks(term).then_some(tokens.len());
             if sought.is_some() {
-                tokens.push(Token { term: term.to_owned(), position, value: 0, range: range.clone() });
+                tokens.push(Token {
+                    term: term.to_owned(),
+                    position,
+                    value: 0,
+                    range: range.clone(),
+                });
             }
-            places.push(TokenPlace { position, range, sought });
+            places.push(TokenPlace {
+                position,
+                range,
+                sought,
+            });
         });
         (tokens, places)
     }
 
-    fn visit(&self, text: &Text<'_>, initials: Option<&Initials>, visit: &mut dyn FnMut(&str, usize, Range<usize>)) {
+    fn visit(
+        &self,
+        text: &Text<'_>,
+        initials: Option<&Initials>,
+        visit: &mut dyn FnMut(&str, usize, Range<usize>),
+    ) {
         budget::tick();
         match &self.analyzer {
             Some(analyzer) => analyzer.visit_tokens(text.as_str(), initials, visit),
@@ -143,7 +184,10 @@ impl Matcher {
     }
 
     /// Returns the leaves that have a term among `tokens`, in the order of the query.
-    pub(super) fn occurrences<'o>(&'o self, tokens: &'o [Token]) -> impl Iterator<Item = Occurrences<'o>> {
+    pub(super) fn occurrences<'o>(
+        &'o self,
+        tokens: &'o [Token],
+    ) -> impl Iterator<Item = Occurrences<'o>> {
         let mut by_slot: BTreeMap<(usize, usize), Vec<&Token>> = BTreeMap::new();
         for token in tokens {
             for slot in self.by_term.get(&token.term).into_iter().flatten() {
@@ -151,17 +195,32 @@ impl Matcher {
                 by_slot.entry(*slot).or_default().push(token);
             }
         }
-        self.leaves.iter().enumerate().filter_map(move |(number, leaf)| {
-            budget::spend(1 + tokens.len());
-            let slots: Vec<Vec<&Token>> = match &leaf.kind {
-                SoughtKind::Pattern(matches) => vec![tokens.iter().filter(|token| matches(&token.term)).collect()],
-                _ => (0..leaf.slots.len()).map(|slot| by_slot.remove(&(number, slot)).unwrap_or_default()).collect(),
-            };
-            slots.iter().any(|slot| !slot.is_empty()).then_some(Occurrences { number, leaf, slots })
-        })
+        self.leaves
+            .iter()
+            .enumerate()
+            .filter_map(move |(number, leaf)| {
+                budget::spend(1 + tokens.len());
+                let slots: Vec<Vec<&Token>> = match &leaf.kind {
+                    SoughtKind::Pattern(matches) => {
+                        vec![tokens.iter().filter(|token| matches(&token.term)).collect()]
+                    }
+                    _ => (0..leaf.slots.len())
+                        .map(|slot| by_slot.remove(&(number, slot)).unwrap_or_default())
+                        .collect(),
+                };
+                slots
+                    .iter()
+                    .any(|slot| !slot.is_empty())
+                    .then_some(Occurrences {
+                        number,
+                        leaf,
+                        slots,
+                    })
+            })
     }
 
-    /// Returns the matches of a phrase or span query, or `None` for a leaf that matches its terms anywhere.
+    /// Returns the matches of a phrase or span query, or `None` for a leaf that matches its terms
+    /// anywhere.
     pub(super) fn spans<'o>(&self, found: &Occurrences<'o>, tokens: &[Token]) -> Option<Spans<'o>> {
         match &found.leaf.kind {
             SoughtKind::Phrase { .. } if !self.has_positions => None,
@@ -170,11 +229,26 @@ impl Matcher {
             SoughtKind::Spans(query) => {
                 let mut positions: HashMap<&str, Vec<u32>> = HashMap::default();
                 for token in tokens {
-                    positions.entry(&token.term).or_default().extend(u32::try_from(token.position));
+                    positions
+                        .entry(&token.term)
+                        .or_default()
+                        .extend(u32::try_from(token.position));
                 }
-                let of_term = |term: &Term| term.value().as_str().and_then(|text| positions.get(text).cloned()).unwrap_or_default();
-                let ranges: Vec<_> = query.spans(&of_term).iter().map(|span| span.start as usize..span.end as usize).collect();
-                Some(Spans { tokens: found.within(&ranges), ranges })
+                let of_term = |term: &Term| {
+                    term.value()
+                        .as_str()
+                        .and_then(|text| positions.get(text).cloned())
+                        .unwrap_or_default()
+                };
+                let ranges: Vec<_> = query
+                    .spans(&of_term)
+                    .iter()
+                    .map(|span| span.start as usize..span.end as usize)
+                    .collect();
+                Some(Spans {
+                    tokens: found.within(&ranges),
+                    ranges,
+                })
             }
             _ => None,
         }
@@ -189,8 +263,16 @@ impl<'o> Occurrences<'o> {
             budget::spend(slot.len() + ranges.len());
             let mut ranges = ranges.iter().peekable();
             for token in slot {
-                while ranges.next_if(|range| range.end <= token.position).is_some() {}
-                within.extend(ranges.peek().filter(|range| range.start <= token.position).map(|_| *token));
+                while ranges
+                    .next_if(|range| range.end <= token.position)
+                    .is_some()
+                {}
+                within.extend(
+                    ranges
+                        .peek()
+                        .filter(|range| range.start <= token.position)
+                        .map(|_| *token),
+                );
             }
         }
         within
@@ -206,7 +288,8 @@ pub(super) struct Spans<'o> {
     pub(super) tokens: Vec<&'o Token>,
 }
 
-/// Finds the runs of one token per slot, in the order of the slots, with at most `slop` other positions between them.
+/// Finds the runs of one token per slot, in the order of the slots, with at most `slop` other
+/// positions between them.
 fn ordered_spans<'o>(slots: &[Vec<&'o Token>], slop: usize) -> Spans<'o> {
     let mut spans = Spans::default();
     for first in slots.first().into_iter().flatten() {
@@ -232,7 +315,8 @@ fn ordered_spans<'o>(slots: &[Vec<&'o Token>], slop: usize) -> Spans<'o> {
 fn unordered_spans<'o>(slots: &[Vec<&'o Token>], slop: usize) -> Spans<'o> {
     let mut spans = Spans::default();
     // For each slot its remaining tokens, and whether the first of them is in `spans`.
-    let mut cursors: Vec<(&[&Token], bool)> = slots.iter().map(|slot| (slot.as_slice(), false)).collect();
+    let mut cursors: Vec<(&[&Token], bool)> =
+        slots.iter().map(|slot| (slot.as_slice(), false)).collect();
     let position = |cursor: &(&[&Token], bool)| cursor.0.first().map(|token| token.position);
     while let Some(start) = cursors.iter().map(position).min().flatten() {
         budget::spend(cursors.len());
@@ -244,7 +328,10 @@ fn unordered_spans<'o>(slots: &[Vec<&'o Token>], slop: usize) -> Spans<'o> {
                 *is_taken = true;
             }
         }
-        if let Some(cursor) = cursors.iter_mut().find(|cursor| position(cursor) == Some(start)) {
+        if let Some(cursor) = cursors
+            .iter_mut()
+            .find(|cursor| position(cursor) == Some(start))
+        {
             *cursor = (cursor.0.split_at(1).1, false);
         }
     }

@@ -109,8 +109,13 @@ impl Highlight {
             }
         }
         check_tags(node)?;
-        let fields = fields.map(|field| read_fields(field.node, &global).map_err(|cause| field.failed(cause))).transpose()?;
-        Ok(Highlight { fields: fields.unwrap_or_default(), json: Arc::new(node.to_value()?) })
+        let fields = fields
+            .map(|field| read_fields(field.node, &global).map_err(|cause| field.failed(cause)))
+            .transpose()?;
+        Ok(Highlight {
+            fields: fields.unwrap_or_default(),
+            json: Arc::new(node.to_value()?),
+        })
     }
 
     /// Returns the JSON that it was parsed from.
@@ -120,21 +125,34 @@ impl Highlight {
 
     /// Returns the `highlight_query` of each field that has one.
     pub fn queries(&self) -> impl Iterator<Item = &Query> {
-        self.fields.iter().filter_map(|(_, options)| options.query.as_deref())
+        self.fields
+            .iter()
+            .filter_map(|(_, options)| options.query.as_deref())
     }
 }
 
 fn read_fields(node: &Node<'_>, global: &Options) -> Result<Vec<(String, Arc<Options>)>> {
-    let mut named = if node.is_object() { ObjectField::all("fields", node)? } else { Vec::new() };
+    let mut named = if node.is_object() {
+        ObjectField::all("fields", node)?
+    } else {
+        Vec::new()
+    };
     for item in node.items() {
         let item = item?;
         if item.fields().count() != 1 {
-            let (line, column) = item.fields().flatten().nth(1).map_or(item.location, |(_, second)| second.key_location);
+            let (line, column) = item
+                .fields()
+                .flatten()
+                .nth(1)
+                .map_or(item.location, |(_, second)| second.key_location);
             let reason = format!(
                 "[{line}:{column}] [fields] can be a single object with any number of fields \
                  or an array where each entry is an object with a single field"
             );
-            return Err(Error::XContentParse { reason, cause: None });
+            return Err(Error::XContentParse {
+                reason,
+                cause: None,
+            });
         }
         named.extend(ObjectField::all("fields", item)?);
     }
@@ -142,13 +160,19 @@ fn read_fields(node: &Node<'_>, global: &Options) -> Result<Vec<(String, Arc<Opt
         Ok(options) => Ok((field.key.to_owned(), Arc::new(options))),
         Err(cause) => Err(field.failed(cause)),
     };
-    named.into_iter().inspect(|_| budget::tick()).map(read).collect()
+    named
+        .into_iter()
+        .inspect(|_| budget::tick())
+        .map(read)
+        .collect()
 }
 
 fn read_field(node: &Node<'_>, mut options: Options) -> Result<Options> {
     for field in ObjectField::all("highlight_field", node)? {
         match field.key {
-            "fragment_offset" => options.fragment_offset = field.size()?.unwrap_or(options.fragment_offset),
+            "fragment_offset" => {
+                options.fragment_offset = field.size()?.unwrap_or(options.fragment_offset)
+            }
             "matched_fields" => options.matched_fields = field.texts()?,
             _ => options.take(field)?,
         }
@@ -158,14 +182,21 @@ fn read_field(node: &Node<'_>, mut options: Options) -> Result<Options> {
 }
 
 fn check_tags(node: &Node<'_>) -> Result<()> {
-    if node.get("pre_tags").is_some() && node.get("post_tags").is_none() && node.get("tags_schema").is_none() {
-        return Err(parsing_at(node.close, "pre_tags are set but post_tags are not set"));
+    if node.get("pre_tags").is_some()
+        && node.get("post_tags").is_none()
+        && node.get("tags_schema").is_none()
+    {
+        return Err(parsing_at(
+            node.close,
+            "pre_tags are set but post_tags are not set",
+        ));
     }
     Ok(())
 }
 
 impl Options {
-    /// Reads an option that is allowed both globally and for a field. A negative size counts as not set.
+    /// Reads an option that is allowed both globally and for a field. A negative size counts as not
+    /// set.
     fn take(&mut self, field: ObjectField<'_>) -> Result<()> {
         match field.key {
             "type" => self.highlighter = field.text()?.to_owned(),
@@ -175,15 +206,21 @@ impl Options {
             "require_field_match" => self.require_field_match = field.flag()?,
             "force_source" => self.force_source = field.flag()?,
             "fragment_size" => self.fragment_size = field.size()?.unwrap_or(self.fragment_size),
-            "number_of_fragments" => self.number_of_fragments = field.size()?.unwrap_or(self.number_of_fragments),
+            "number_of_fragments" => {
+                self.number_of_fragments = field.size()?.unwrap_or(self.number_of_fragments)
+            }
             "fragmenter" => self.fragmenter = field.text()?.to_owned(),
             "no_match_size" => self.no_match_size = field.size()?.unwrap_or(self.no_match_size),
             "phrase_limit" => self.phrase_limit = field.size()?.unwrap_or(self.phrase_limit),
             "boundary_scanner" => self.boundary_scanner = Some(read_scanner(field)?),
             "boundary_chars" => self.boundary_chars = field.text()?.into(),
-            "boundary_max_scan" => self.boundary_max_scan = field.size()?.unwrap_or(self.boundary_max_scan),
+            "boundary_max_scan" => {
+                self.boundary_max_scan = field.size()?.unwrap_or(self.boundary_max_scan)
+            }
             // The second is Elasticsearch's name, which Nextcloud sends.
-            "max_analyzer_offset" | "max_analyzed_offset" => self.max_analyzer_offset = Some(field.integer()?),
+            "max_analyzer_offset" | "max_analyzed_offset" => {
+                self.max_analyzer_offset = Some(field.integer()?)
+            }
             "highlight_query" => self.query = Some(Arc::new(field.object(Query::read)?)),
             // Java has one set of boundary rules for all locales but Thai.
             "boundary_scanner_locale" => _ = field.text()?,
@@ -199,7 +236,9 @@ impl Options {
         let defaults = Options::default();
         self.pre_tags = match field.text()? {
             "default" => defaults.pre_tags,
-            "styled" => (1..=10).map(|number| format!("<em class=\"hlt{number}\">")).collect(),
+            "styled" => (1..=10)
+                .map(|number| format!("<em class=\"hlt{number}\">"))
+                .collect(),
             other => return Err(field.invalid(format!("Unknown tag schema [{other}]"))),
         };
         self.post_tags = defaults.post_tags;
@@ -208,7 +247,11 @@ impl Options {
 
     /// How many fragments a field may have.
     pub(super) fn fragments_max(&self) -> usize {
-        if self.number_of_fragments == 0 { usize::MAX } else { self.number_of_fragments }
+        if self.number_of_fragments == 0 {
+            usize::MAX
+        } else {
+            self.number_of_fragments
+        }
     }
 }
 
@@ -218,7 +261,10 @@ const TAG_BYTES_MAX: usize = 1_024;
 fn read_tags(field: ObjectField<'_>) -> Result<Arc<[String]>> {
     let tags = field.texts()?;
     if tags.is_empty() || tags.iter().any(|tag| tag.len() > TAG_BYTES_MAX) {
-        return Err(field.invalid(format!("[{}] needs at least one tag, of at most [{TAG_BYTES_MAX}] bytes", field.key)));
+        return Err(field.invalid(format!(
+            "[{}] needs at least one tag, of at most [{TAG_BYTES_MAX}] bytes",
+            field.key
+        )));
     }
     Ok(tags.into())
 }

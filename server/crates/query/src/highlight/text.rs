@@ -26,7 +26,12 @@ pub(super) struct Mark {
 impl<'t> Text<'t> {
     pub(super) fn new(text: Cow<'t, str>) -> Self {
         if text.is_ascii() {
-            return Text { length: text.len(), text, block_offsets: Vec::new(), has_surrogates: false };
+            return Text {
+                length: text.len(),
+                text,
+                block_offsets: Vec::new(),
+                has_surrogates: false,
+            };
         }
         budget::spend(text.len() / BLOCK_BYTES);
         let (blocks, rest) = text.as_bytes().as_chunks::<BLOCK_BYTES>();
@@ -38,7 +43,12 @@ impl<'t> Text<'t> {
         }
         block_offsets.push(length);
         length += units_in(rest);
-        Text { has_surrogates: text.chars().count() != length, text, block_offsets, length }
+        Text {
+            has_surrogates: text.chars().count() != length,
+            text,
+            block_offsets,
+            length,
+        }
     }
 
     pub(super) fn as_str(&self) -> &str {
@@ -66,7 +76,13 @@ impl<'t> Text<'t> {
         }
         let block = self.block_offsets.partition_point(|start| *start <= offset) - 1;
         let mut end = self.block_offsets[block];
-        for (byte, value) in self.text.as_bytes().iter().enumerate().skip(block * BLOCK_BYTES) {
+        for (byte, value) in self
+            .text
+            .as_bytes()
+            .iter()
+            .enumerate()
+            .skip(block * BLOCK_BYTES)
+        {
             end += units_in(&[*value]);
             if end > offset {
                 return byte;
@@ -83,12 +99,16 @@ impl<'t> Text<'t> {
 
     /// Returns the part of `range` that lies within the text.
     pub(super) fn slice(&self, range: Range<usize>) -> &str {
-        self.text.get(self.byte_of(range.start)..self.byte_of(range.end)).unwrap_or_default()
+        self.text
+            .get(self.byte_of(range.start)..self.byte_of(range.end))
+            .unwrap_or_default()
     }
 
-    /// Renders `range` with tags around `marks`, which are ordered by their start. Overlapping marks share their tags.
+    /// Renders `range` with tags around `marks`, which are ordered by their start. Overlapping
+    /// marks share their tags.
     pub(super) fn render(&self, range: Range<usize>, marks: &[Mark], options: &Options) -> String {
-        let mut fragment = String::with_capacity(self.slice(range.clone()).len() + 16 * marks.len());
+        let mut fragment =
+            String::with_capacity(self.slice(range.clone()).len() + 16 * marks.len());
         let append = |fragment: &mut String, range| match options.encodes_html {
             true => encode_html(self.slice(range), fragment),
             false => fragment.push_str(self.slice(range)),
@@ -116,11 +136,14 @@ impl<'t> Text<'t> {
 /// Counts the code units of the characters that start in at most one block of bytes.
 #[inline]
 fn units_in(bytes: &[u8]) -> usize {
-    usize::from(bytes.iter().fold(0_u8, |units, byte| units.wrapping_add(u8::from(*byte & 0xC0 != 0x80) + u8::from(*byte >= 0xF0))))
+    usize::from(bytes.iter().fold(0_u8, |units, byte| {
+        units.wrapping_add(u8::from(*byte & 0xC0 != 0x80) + u8::from(*byte >= 0xF0))
+    }))
 }
 
 fn nth_tag(tags: &[String], number: usize) -> &str {
-    tags.get(number % tags.len().max(1)).map_or("", String::as_str)
+    tags.get(number % tags.len().max(1))
+        .map_or("", String::as_str)
 }
 
 fn encode_html(text: &str, into: &mut String) {

@@ -19,7 +19,14 @@ pub(super) struct Document<'d> {
 
 impl<'d> Document<'d> {
     pub(super) fn new(id: &'d str, doc: u32, source: &'d [u8], kept: &'d [u8]) -> Self {
-        Document { id, doc, source, kept, tree: OnceCell::new(), indexed: OnceCell::new() }
+        Document {
+            id,
+            doc,
+            source,
+            kept,
+            tree: OnceCell::new(),
+            indexed: OnceCell::new(),
+        }
     }
 
     /// Returns the scalars at `path`.
@@ -31,11 +38,27 @@ impl<'d> Document<'d> {
         values
     }
 
-    /// Returns the strings that a field stores in the root document, or in the nested one at `scope`. They include those of `copy_to`.
-    pub(super) fn stored_values(&self, mapping: &Mapping, path: &str, scope: Option<&str>) -> Vec<Cow<'_, str>> {
-        let Some((leaf, _)) = mapping.field(path) else { return Vec::new() };
-        let parsed = self.indexed.get_or_init(|| mapping.parse_document(self.id, self.source, ParseMode::Stored).unwrap_or_default());
-        let values = parsed.nested.iter().find(|nested| Some(&*nested.path) == scope).map_or(&parsed.values, |nested| &nested.values);
+    /// Returns the strings that a field stores in the root document, or in the nested one at
+    /// `scope`. They include those of `copy_to`.
+    pub(super) fn stored_values(
+        &self,
+        mapping: &Mapping,
+        path: &str,
+        scope: Option<&str>,
+    ) -> Vec<Cow<'_, str>> {
+        let Some((leaf, _)) = mapping.field(path) else {
+            return Vec::new();
+        };
+        let parsed = self.indexed.get_or_init(|| {
+            mapping
+                .parse_document(self.id, self.source, ParseMode::Stored)
+                .unwrap_or_default()
+        });
+        let values = parsed
+            .nested
+            .iter()
+            .find(|nested| Some(&*nested.path) == scope)
+            .map_or(&parsed.values, |nested| &nested.values);
         let texts = values.iter().filter_map(|(number, value)| match value {
             FieldValue::Text(text) if *number == leaf => Some(Cow::Borrowed(text.as_str())),
             _ => None,
@@ -52,7 +75,10 @@ fn collect<'n>(node: &'n Node<'n>, path: &str, into: &mut Vec<Cow<'n, str>>) {
             budget::spend(fields.len() / 4);
             // A key may contain dots.
             for (key, value) in fields {
-                if let Some(rest) = path.strip_prefix(&**key).filter(|rest| rest.is_empty() || rest.starts_with('.')) {
+                if let Some(rest) = path
+                    .strip_prefix(&**key)
+                    .filter(|rest| rest.is_empty() || rest.starts_with('.'))
+                {
                     collect(value, rest.trim_start_matches('.'), into);
                 }
             }

@@ -24,18 +24,20 @@ pub(crate) trait QueryBuilder: Any + Debug + Send + Sync {
         Vec::new()
     }
 
-    /// Whether this is a joining query, whose inner queries match different documents than the query itself.
+    /// Whether this is a joining query, whose inner queries match different documents than the
+    /// query itself.
     fn is_join(&self) -> bool {
         false
     }
 
-    /// Returns how many leaf clauses it counts as. Compound queries are counted through their children, and full-text queries count their
-    /// own terms.
+    /// Returns how many leaf clauses it counts as. Compound queries are counted through their
+    /// children, and full-text queries count their own terms.
     fn leaves(&self, _: &QueryContext<'_>) -> usize {
         0
     }
 
-    /// Whether it has the same terms on every index. A query that expands fuzzy terms or patterns does not.
+    /// Whether it has the same terms on every index. A query that expands fuzzy terms or patterns
+    /// does not.
     fn has_fixed_terms(&self) -> bool {
         false
     }
@@ -67,21 +69,33 @@ pub(super) const PARSERS: &[(&str, Parser)] = &[
     ("distance_feature", super::scoring::distance_feature::parse),
     ("exists", |body, _| super::exists::parse(body)),
     ("function_score", super::scoring::function_score::parse),
-    ("geo_bounding_box", |body, _| super::geo::parse("geo_bounding_box", body)),
-    ("geo_distance", |body, _| super::geo::parse("geo_distance", body)),
-    ("geo_polygon", |body, _| super::geo::parse("geo_polygon", body)),
+    ("geo_bounding_box", |body, _| {
+        super::geo::parse("geo_bounding_box", body)
+    }),
+    ("geo_distance", |body, _| {
+        super::geo::parse("geo_distance", body)
+    }),
+    ("geo_polygon", |body, _| {
+        super::geo::parse("geo_polygon", body)
+    }),
     ("hybrid", super::hybrid::parse),
     ("has_child", super::join::parse_has_child),
     ("has_parent", super::join::parse_has_parent),
-    ("geo_shape", |body, _| super::shapes::parse("geo_shape", body)),
+    ("geo_shape", |body, _| {
+        super::shapes::parse("geo_shape", body)
+    }),
     ("ids", |body, _| super::ids::parse(body)),
     ("knn", super::knn::parse),
     ("match", |body, _| super::match_::parse(body)),
     ("match_all", |body, _| super::match_all::parse(body)),
-    ("match_bool_prefix", |body, _| super::match_bool_prefix::parse(body)),
+    ("match_bool_prefix", |body, _| {
+        super::match_bool_prefix::parse(body)
+    }),
     ("match_none", |body, _| super::match_all::parse_none(body)),
     ("match_phrase", |body, _| super::match_phrase::parse(body)),
-    ("more_like_this", |body, _| super::more_like_this::parse(body)),
+    ("more_like_this", |body, _| {
+        super::more_like_this::parse(body)
+    }),
     ("multi_match", |body, _| super::multi_match::parse(body)),
     ("nested", super::nested::parse),
     ("neural_sparse", super::scoring::neural_sparse::parse),
@@ -93,29 +107,59 @@ pub(super) const PARSERS: &[(&str, Parser)] = &[
     ("rank_feature", super::scoring::rank_feature::parse),
     ("script", super::scoring::script::parse),
     ("script_score", super::scoring::script_score::parse),
-    ("simple_query_string", |body, _| super::simple_query_string::parse(body)),
+    ("simple_query_string", |body, _| {
+        super::simple_query_string::parse(body)
+    }),
     ("term", |body, _| super::term::parse(body)),
     ("terms", super::terms::parse),
     ("terms_set", |body, _| super::terms_set::parse(body)),
-    ("combined_fields", |body, _| super::combined_fields::parse(body)),
+    ("combined_fields", |body, _| {
+        super::combined_fields::parse(body)
+    }),
     ("common", |body, _| super::common_terms::parse(body)),
-    ("field_masking_span", |body, depth| super::positional::parse_span("span_field_masking", body, depth)),
+    ("field_masking_span", |body, depth| {
+        super::positional::parse_span("span_field_masking", body, depth)
+    }),
     ("fuzzy", |body, _| super::fuzzy_query::parse(body)),
     ("intervals", super::positional::parse_intervals),
-    ("match_phrase_prefix", |body, _| super::match_phrase_prefix::parse(body)),
+    ("match_phrase_prefix", |body, _| {
+        super::match_phrase_prefix::parse(body)
+    }),
     ("regexp", |body, _| super::regexp::parse(body)),
-    ("span_containing", |body, depth| super::positional::parse_span("span_containing", body, depth)),
-    ("span_field_masking", |body, depth| super::positional::parse_span("span_field_masking", body, depth)),
-    ("span_first", |body, depth| super::positional::parse_span("span_first", body, depth)),
-    ("span_gap", |body, depth| super::positional::parse_span("span_gap", body, depth)),
-    ("span_multi", |body, depth| super::positional::parse_span("span_multi", body, depth)),
-    ("span_near", |body, depth| super::positional::parse_span("span_near", body, depth)),
-    ("span_not", |body, depth| super::positional::parse_span("span_not", body, depth)),
-    ("span_or", |body, depth| super::positional::parse_span("span_or", body, depth)),
-    ("span_term", |body, depth| super::positional::parse_span("span_term", body, depth)),
-    ("span_within", |body, depth| super::positional::parse_span("span_within", body, depth)),
+    ("span_containing", |body, depth| {
+        super::positional::parse_span("span_containing", body, depth)
+    }),
+    ("span_field_masking", |body, depth| {
+        super::positional::parse_span("span_field_masking", body, depth)
+    }),
+    ("span_first", |body, depth| {
+        super::positional::parse_span("span_first", body, depth)
+    }),
+    ("span_gap", |body, depth| {
+        super::positional::parse_span("span_gap", body, depth)
+    }),
+    ("span_multi", |body, depth| {
+        super::positional::parse_span("span_multi", body, depth)
+    }),
+    ("span_near", |body, depth| {
+        super::positional::parse_span("span_near", body, depth)
+    }),
+    ("span_not", |body, depth| {
+        super::positional::parse_span("span_not", body, depth)
+    }),
+    ("span_or", |body, depth| {
+        super::positional::parse_span("span_or", body, depth)
+    }),
+    ("span_term", |body, depth| {
+        super::positional::parse_span("span_term", body, depth)
+    }),
+    ("span_within", |body, depth| {
+        super::positional::parse_span("span_within", body, depth)
+    }),
     ("template", super::wrapper::parse_template),
     ("wrapper", super::wrapper::parse),
-    ("wildcard", |body, _| super::pattern::parse("wildcard", body)),
+    ("wildcard", |body, _| {
+        super::pattern::parse("wildcard", body)
+    }),
     ("xy_shape", |body, _| super::shapes::parse("xy_shape", body)),
 ];

@@ -1,4 +1,5 @@
-//! `common`, and `cutoff_frequency` of `match`: rare terms decide which documents match, and frequent ones only add to the score.
+//! `common`, and `cutoff_frequency` of `match`: rare terms decide which documents match, and
+//! frequent ones only add to the score.
 
 use super::field::FieldTarget;
 use super::match_::{MatchOptions, is_and_operator};
@@ -6,7 +7,10 @@ use super::minimum_should_match::MinimumShouldMatch;
 use super::pattern::read_value;
 use super::rewrite::Rewrite;
 use super::text::words;
-use super::{Built, Common, Query, QueryBuilder, QueryContext, flag, nothing, number, parsing_at, single_field, text};
+use super::{
+    Built, Common, Query, QueryBuilder, QueryContext, flag, nothing, number, parsing_at,
+    single_field, text,
+};
 use crate::index_error;
 use tandem_common::json::Node;
 use tandem_common::{Error, Result};
@@ -22,7 +26,8 @@ struct CommonTermsQuery {
     cutoff: Cutoff,
 }
 
-/// Splits terms by their document frequency. Each side has its own operator and `minimum_should_match`.
+/// Splits terms by their document frequency. Each side has its own operator and
+/// `minimum_should_match`.
 #[derive(Debug)]
 pub(super) struct Cutoff {
     /// A fraction of the documents if below 1, otherwise an absolute document count.
@@ -34,8 +39,13 @@ pub(super) struct Cutoff {
 pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
     let mut common = Common::new();
     let mut analyzer = None;
-    let (field, body) = single_field("common", body, &mut common)?.ok_or_else(|| Error::illegal_argument("field name is null or empty"))?;
-    let mut cutoff = Cutoff { frequency: 0.01, rare: MatchOptions::default(), frequent: MatchOptions::default() };
+    let (field, body) = single_field("common", body, &mut common)?
+        .ok_or_else(|| Error::illegal_argument("field name is null or empty"))?;
+    let mut cutoff = Cutoff {
+        frequency: 0.01,
+        rare: MatchOptions::default(),
+        frequent: MatchOptions::default(),
+    };
     let found = read_value("common", body, &["query"], &mut |key, value| {
         match key {
             "analyzer" => analyzer = Some(text(value)?),
@@ -50,22 +60,45 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
         Ok(true)
     })?;
     let text = found.ok_or_else(|| Error::illegal_argument("text cannot be null"))?;
-    common.query("common", CommonTermsQuery { field: field.to_owned(), text, analyzer, cutoff })
+    common.query(
+        "common",
+        CommonTermsQuery {
+            field: field.to_owned(),
+            text,
+            analyzer,
+            cutoff,
+        },
+    )
 }
 
 impl QueryBuilder for CommonTermsQuery {
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
-        let FieldTarget::Leaf(number, leaf) = FieldTarget::find(context, &self.field) else { return Ok(nothing()) };
-        let has_terms = leaf.options().index && (leaf.field_type.is_text() || leaf.field_type == FieldType::Keyword);
+        let FieldTarget::Leaf(number, leaf) = FieldTarget::find(context, &self.field) else {
+            return Ok(nothing());
+        };
+        let has_terms = leaf.options().index
+            && (leaf.field_type.is_text() || leaf.field_type == FieldType::Keyword);
         if !has_terms {
             return Ok(nothing());
         }
-        let Some(field) = context.shard.schema.leaf_field(number) else { return Ok(nothing()) };
-        let words = match self.analyzer.as_deref().or(leaf.field_type.is_text().then(|| context.shard.analysis.search_analyzer(leaf))) {
-            Some(analyzer) => words(context, "common", analyzer, &self.text)?.into_iter().map(|word| word.text).collect(),
+        let Some(field) = context.shard.schema.leaf_field(number) else {
+            return Ok(nothing());
+        };
+        let words = match self.analyzer.as_deref().or(leaf
+            .field_type
+            .is_text()
+            .then(|| context.shard.analysis.search_analyzer(leaf)))
+        {
+            Some(analyzer) => words(context, "common", analyzer, &self.text)?
+                .into_iter()
+                .map(|word| word.text)
+                .collect(),
             None => vec![super::field::normalized(context, leaf, &self.text)],
         };
-        let terms: Vec<Term> = words.iter().map(|word| Term::from_field_text(field, word)).collect();
+        let terms: Vec<Term> = words
+            .iter()
+            .map(|word| Term::from_field_text(field, word))
+            .collect();
         context.count_words(terms.iter())?;
         self.cutoff.build(context, leaf, &terms)
     }
@@ -81,24 +114,49 @@ impl Cutoff {
             let side = match key {
                 "low_freq" => &mut self.rare,
                 "high_freq" => &mut self.frequent,
-                _ => return Err(parsing_at(value.location, format!("[common] query does not support [{key}] for [minimum_should_match]"))),
+                _ => {
+                    return Err(parsing_at(
+                        value.location,
+                        format!(
+                            "[common] query does not support [{key}] for [minimum_should_match]"
+                        ),
+                    ));
+                }
             };
             side.minimum_should_match = Some(MinimumShouldMatch::read("common", value)?);
         }
         Ok(())
     }
 
-    pub(super) fn build(&self, context: &QueryContext<'_>, leaf: &LeafField, terms: &[Term]) -> Result<Built> {
+    pub(super) fn build(
+        &self,
+        context: &QueryContext<'_>,
+        leaf: &LeafField,
+        terms: &[Term],
+    ) -> Result<Built> {
         let documents = context.shard.counted_documents();
-        let limit = if self.frequency >= 1.0 { self.frequency } else { (self.frequency * documents as f32).ceil() };
+        let limit = if self.frequency >= 1.0 {
+            self.frequency
+        } else {
+            (self.frequency * documents as f32).ceil()
+        };
         let mut rare = Vec::new();
         let mut frequent = Vec::new();
         for term in terms {
-            let query = Rewrite::ScoringBoolean.build(context, leaf, term.field(), vec![(1.0, term.clone())])?;
+            let query = Rewrite::ScoringBoolean.build(
+                context,
+                leaf,
+                term.field(),
+                vec![(1.0, term.clone())],
+            )?;
             if terms.len() == 1 {
                 return Ok(query);
             }
-            if context.shard.doc_freq(term).map_err(index_error)? as f32 > limit { frequent.push(query) } else { rare.push(query) }
+            if context.shard.doc_freq(term).map_err(index_error)? as f32 > limit {
+                frequent.push(query)
+            } else {
+                rare.push(query)
+            }
         }
         let wanted = |side: &MatchOptions, count: usize| match &side.minimum_should_match {
             _ if side.all_words => Ok(count),
@@ -107,9 +165,19 @@ impl Cutoff {
         let of_rare = wanted(&self.rare, rare.len())?;
         let of_frequent = wanted(&self.frequent, frequent.len())?;
         if rare.is_empty() {
-            return Ok(at_least(if of_frequent == 0 { frequent.len() } else { of_frequent }, frequent));
+            return Ok(at_least(
+                if of_frequent == 0 {
+                    frequent.len()
+                } else {
+                    of_frequent
+                },
+                frequent,
+            ));
         }
-        Ok(Box::new(BooleanQuery::new(vec![(Occur::Must, at_least(of_rare, rare)), (Occur::Should, at_least(of_frequent, frequent))])))
+        Ok(Box::new(BooleanQuery::new(vec![
+            (Occur::Must, at_least(of_rare, rare)),
+            (Occur::Should, at_least(of_frequent, frequent)),
+        ])))
     }
 }
 
@@ -117,6 +185,9 @@ fn at_least(wanted: usize, clauses: Vec<Built>) -> Built {
     if wanted.max(1) > clauses.len() {
         nothing()
     } else {
-        Box::new(BooleanQuery::union_with_minimum_required_clauses(clauses, wanted.max(1)))
+        Box::new(BooleanQuery::union_with_minimum_required_clauses(
+            clauses,
+            wanted.max(1),
+        ))
     }
 }

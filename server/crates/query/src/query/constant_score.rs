@@ -17,16 +17,23 @@ pub(super) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
     for field in body.fields() {
         let (key, value) = field?;
         match (key, &value.value) {
-            ("filter", NodeValue::Object(_)) => filter = Some(Box::new(Query::parse_at(value, depth + 1)?)),
+            ("filter", NodeValue::Object(_)) => {
+                filter = Some(Box::new(Query::parse_at(value, depth + 1)?))
+            }
             (_, NodeValue::Object(_)) => return Err(unsupported("constant_score", key, value)),
-            (_, NodeValue::Array(_)) => return Err(parsing_at(value.location, "unexpected token [START_ARRAY]")),
+            (_, NodeValue::Array(_)) => {
+                return Err(parsing_at(value.location, "unexpected token [START_ARRAY]"));
+            }
             _ if common.take(key, value)? => {}
             _ => return Err(unsupported("constant_score", key, value)),
         }
     }
     match filter {
         Some(filter) => common.query("constant_score", ConstantScoreQuery { filter }),
-        None => Err(parsing_at(body.close, "[constant_score] requires a 'filter' element")),
+        None => Err(parsing_at(
+            body.close,
+            "[constant_score] requires a 'filter' element",
+        )),
     }
 }
 

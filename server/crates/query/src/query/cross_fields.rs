@@ -1,4 +1,5 @@
-//! The type `cross_fields` of `multi_match` and `query_string`: each word may be in any of the fields that share an analyzer.
+//! The type `cross_fields` of `multi_match` and `query_string`: each word may be in any of the
+//! fields that share an analyzer.
 
 use super::derived::matching;
 use super::field::{term_query, word_query};
@@ -36,8 +37,14 @@ pub(super) fn build_cross_fields(
     tie_breaker: f32,
 ) -> Result<Option<Built>> {
     let mut groups: BTreeMap<Analysis<'_>, Vec<(&str, f32)>> = BTreeMap::new();
-    let derived = fields.iter().map(|(name, _)| Derived::find(context, name)).collect::<Result<Vec<_>>>()?;
-    let templates: Vec<Option<QueryContext<'_>>> = derived.iter().map(|derived| Some(derived.as_ref()?.template.context())).collect();
+    let derived = fields
+        .iter()
+        .map(|(name, _)| Derived::find(context, name))
+        .collect::<Result<Vec<_>>>()?;
+    let templates: Vec<Option<QueryContext<'_>>> = derived
+        .iter()
+        .map(|derived| Some(derived.as_ref()?.template.context()))
+        .collect();
     for ((name, boost), template) in fields.iter().zip(&templates) {
         let leaf = match template {
             Some(template) => leaf_of(template, name),
@@ -46,8 +53,12 @@ pub(super) fn build_cross_fields(
         };
         let analysis = match (&options.analyzer, leaf) {
             (Some(analyzer), _) => Analysis::Analyzer(analyzer),
-            (_, Some(leaf)) if leaf.field_type.is_text() => Analysis::Analyzer(context.shard.analysis.search_analyzer(leaf)),
-            (_, leaf) => Analysis::Whole(leaf.and_then(|leaf| leaf.options().normalizer.as_deref())),
+            (_, Some(leaf)) if leaf.field_type.is_text() => {
+                Analysis::Analyzer(context.shard.analysis.search_analyzer(leaf))
+            }
+            (_, leaf) => {
+                Analysis::Whole(leaf.and_then(|leaf| leaf.options().normalizer.as_deref()))
+            }
         };
         groups.entry(analysis).or_default().push((name, *boost));
     }
@@ -58,7 +69,12 @@ pub(super) fn build_cross_fields(
     for (analysis, fields) in groups {
         let mut clauses = Vec::new();
         let query = if let (Analysis::Analyzer(analyzer), 2..) = (analysis, fields.len()) {
-            let group = Group { context, fields: &fields, options, tie_breaker };
+            let group = Group {
+                context,
+                fields: &fields,
+                options,
+                tie_breaker,
+            };
             let text = text_of(text);
             let found = words(context, "multi_match", analyzer, &text)?;
             if let Some(graph) = TokenGraph::of(context, analyzer, &text, &found) {
@@ -76,7 +92,9 @@ pub(super) fn build_cross_fields(
                         let field = field.to_owned();
                         let text = text.clone();
                         let options = options.clone();
-                        matching(context, derived, move |context| build_match(context, &field, &text, &options))?
+                        matching(context, derived, move |context| {
+                            build_match(context, &field, &text, &options)
+                        })?
                     }
                     None => build_match(context, field, text, options)?,
                 };
@@ -103,31 +121,55 @@ struct Group<'g> {
 
 impl Clauses for Group<'_> {
     fn word(&self, stacked: &[&str]) -> Result<Built> {
-        let pairs = self.fields.iter().flat_map(|(field, boost)| stacked.iter().map(move |word| (*field, *boost, *word)));
+        let pairs = self
+            .fields
+            .iter()
+            .flat_map(|(field, boost)| stacked.iter().map(move |word| (*field, *boost, *word)));
         blended(self.context, pairs, self.options, self.tie_breaker)
     }
 
     fn wants_phrases(&self) -> bool {
-        let mut leaves = self.fields.iter().filter_map(|(name, _)| leaf_of(self.context, name));
+        let mut leaves = self
+            .fields
+            .iter()
+            .filter_map(|(name, _)| leaf_of(self.context, name));
         !self.options.splits_synonym_phrases && leaves.all(has_positions)
     }
 
     /// A phrase must be in one field, and is not blended.
     fn phrase(&self, path: &[(usize, &str)]) -> Result<Built> {
-        let Group { context, fields, options, tie_breaker } = *self;
+        let Group {
+            context,
+            fields,
+            options,
+            tie_breaker,
+        } = *self;
         let schema = &context.shard.schema;
         let mut phrases = Vec::new();
         for (name, boost) in fields {
-            let Some((number, leaf)) = schema.mapping().field(name) else { continue };
-            let Some(field) = schema.leaf_field(number) else { continue };
-            phrases.push(boosted(FieldClauses { context, leaf, field, options }.phrase(path)?, *boost));
+            let Some((number, leaf)) = schema.mapping().field(name) else {
+                continue;
+            };
+            let Some(field) = schema.leaf_field(number) else {
+                continue;
+            };
+            phrases.push(boosted(
+                FieldClauses {
+                    context,
+                    leaf,
+                    field,
+                    options,
+                }
+                .phrase(path)?,
+                *boost,
+            ));
         }
         Ok(best_of(phrases, tie_breaker).unwrap_or_else(nothing))
     }
 }
 
-/// Builds the `dis_max` of words in boosted fields. All are scored with about the highest document frequency, so that a word does not
-/// count more in a field where it is unusual.
+/// Builds the `dis_max` of words in boosted fields. All are scored with about the highest document
+/// frequency, so that a word does not count more in a field where it is unusual.
 fn blended<'w>(
     context: &QueryContext<'_>,
     words: impl Iterator<Item = (&'w str, f32, &'w str)>,
@@ -142,16 +184,29 @@ fn blended<'w>(
         if let Some(derived) = Derived::find(context, name)? {
             let name = name.to_owned();
             let word = Value::from(word);
-            let query = matching(context, derived, move |context| term_query(context, &name, &word).map(Some))?;
+            let query = matching(context, derived, move |context| {
+                term_query(context, &name, &word).map(Some)
+            })?;
             unblended.extend(query.map(|query| boosted(query, boost)));
             continue;
         }
         context.count_leaves(1)?;
-        let scored = schema.mapping().field(name).filter(|(_, leaf)| leaf.field_type.is_text() && !is_constant(context, leaf));
-        if let Some((leaf, field)) = scored.and_then(|(number, leaf)| Some((leaf, schema.leaf_field(number)?))) {
+        let scored = schema
+            .mapping()
+            .field(name)
+            .filter(|(_, leaf)| leaf.field_type.is_text() && !is_constant(context, leaf));
+        if let Some((leaf, field)) =
+            scored.and_then(|(number, leaf)| Some((leaf, schema.leaf_field(number)?)))
+        {
             let term = Term::from_field_text(field, word);
             let boost = boost * leaf.term_boost();
-            terms.push((doc_freq(context.shard, &term).map_err(index_error)?, field_counts(context, leaf, field), leaf, term, boost));
+            terms.push((
+                doc_freq(context.shard, &term).map_err(index_error)?,
+                field_counts(context, leaf, field),
+                leaf,
+                term,
+                boost,
+            ));
             continue;
         }
         match term_query(context, name, &word.into()) {
@@ -161,15 +216,37 @@ fn blended<'w>(
     }
     terms.sort_by_key(|(frequency, ..)| Reverse(*frequency));
     let highest = terms.first().map_or(0, |(frequency, ..)| *frequency);
-    let fewest_tokens = terms.iter().filter(|(frequency, ..)| *frequency > 0).map(|(_, counts, ..)| counts.occurrences).min().unwrap_or(0);
-    // Add one to the blended frequency for each step down in true frequency, so that the field where the word is most frequent wins.
+    let fewest_tokens = terms
+        .iter()
+        .filter(|(frequency, ..)| *frequency > 0)
+        .map(|(_, counts, ..)| counts.occurrences)
+        .min()
+        .unwrap_or(0);
+    // Add one to the blended frequency for each step down in true frequency, so that the field
+    // where the word is most frequent wins.
     for (rank, equals) in (0..).zip(terms.chunk_by(|one, next| one.0 == next.0)) {
         for (frequency, counts, leaf, term, boost) in equals {
-            let blended = if *frequency == 0 { 0 } else { (highest.min(fewest_tokens) + rank).min(counts.documents) };
-            clauses
-                .push(boosted(with_frequency(context, (term.field(), *counts), [term], blended, word_query(context, leaf, term)), *boost));
+            let blended = if *frequency == 0 {
+                0
+            } else {
+                (highest.min(fewest_tokens) + rank).min(counts.documents)
+            };
+            clauses.push(boosted(
+                with_frequency(
+                    context,
+                    (term.field(), *counts),
+                    [term],
+                    blended,
+                    word_query(context, leaf, term),
+                ),
+                *boost,
+            ));
         }
     }
-    unblended.extend(if clauses.len() > 1 { Some(super::DisMax::blended(clauses, tie_breaker)) } else { clauses.pop() });
+    unblended.extend(if clauses.len() > 1 {
+        Some(super::DisMax::blended(clauses, tie_breaker))
+    } else {
+        clauses.pop()
+    });
     Ok(best_of(unblended, tie_breaker).unwrap_or_else(nothing))
 }

@@ -1,4 +1,5 @@
-//! Queries on derived fields. The values of a window of documents are indexed in memory, and the query runs on that index.
+//! Queries on derived fields. The values of a window of documents are indexed in memory, and the
+//! query runs on that index.
 
 use super::dis_max::DisMaxQuery;
 use super::match_all::MatchNoneQuery;
@@ -25,33 +26,56 @@ type Build = Arc<dyn Fn(&QueryContext<'_>) -> Result<Built> + Send + Sync>;
 impl Query {
     /// Builds this query, without its boost, if it names a derived field.
     pub(super) fn build_derived(&self, context: &QueryContext<'_>) -> Result<Option<Built>> {
-        let Some(derived) = self.field().map(|field| Derived::find(context, field)).transpose()?.flatten() else { return Ok(None) };
-        let query = Query { boost: 1.0, ..self.clone() };
-        matching(context, derived, move |context| query.build(context).map(Some))
+        let Some(derived) = self
+            .field()
+            .map(|field| Derived::find(context, field))
+            .transpose()?
+            .flatten()
+        else {
+            return Ok(None);
+        };
+        let query = Query {
+            boost: 1.0,
+            ..self.clone()
+        };
+        matching(context, derived, move |context| {
+            query.build(context).map(Some)
+        })
     }
 
     /// Returns the parts of this query that can match in a derived field, to highlight them.
     pub(crate) fn parts_on(&self, field: &str) -> Query {
         let mut queries = Vec::new();
         self.visit(&mut |query| {
-            let has_several = matches!(query.type_name, "multi_match" | "query_string" | "simple_query_string");
+            let has_several = matches!(
+                query.type_name,
+                "multi_match" | "query_string" | "simple_query_string"
+            );
             if has_several || query.field() == Some(field) {
                 queries.push(query.clone());
             }
         });
         match queries.is_empty() {
             true => Query::new("match_none", MatchNoneQuery),
-            false => Query::new("dis_max", DisMaxQuery { queries, tie_breaker: 0.0 }),
+            false => Query::new(
+                "dis_max",
+                DisMaxQuery {
+                    queries,
+                    tie_breaker: 0.0,
+                },
+            ),
         }
     }
 }
 
 pub(super) fn names_derived(context: &QueryContext<'_>, fields: &[(String, f32)]) -> bool {
-    fields.iter().any(|(name, _)| context.derived_field(name).is_some())
+    fields
+        .iter()
+        .any(|(name, _)| context.derived_field(name).is_some())
 }
 
-/// Builds the `dis_max` of a clause over `fields`: `build` is called once for each derived field, and once for all others. Returns `None`
-/// if the clause has no terms in any field.
+/// Builds the `dis_max` of a clause over `fields`: `build` is called once for each derived field,
+/// and once for all others. Returns `None` if the clause has no terms in any field.
 pub(super) fn over_fields(
     context: &QueryContext<'_>,
     fields: &[(String, f32)],
@@ -78,7 +102,8 @@ pub(super) fn over_fields(
     Ok(best_of(clauses, tie_breaker))
 }
 
-/// Matches the documents whose derived values match the query of `build`. Returns `None` if that does.
+/// Matches the documents whose derived values match the query of `build`. Returns `None` if that
+/// does.
 pub(super) fn matching(
     context: &QueryContext<'_>,
     derived: Derived,
@@ -90,8 +115,18 @@ pub(super) fn matching(
         return Ok(None);
     }
     let build: Build = Arc::new(move |context| Ok(build(context)?.unwrap_or_else(nothing)));
-    let test = Test { derived: Arc::new(derived), build, failure: context.failure.clone() };
-    Ok(Some(constant(FormulaQuery::of(context, everything(), Vec::new(), Arc::new(test), Some(1.0)))))
+    let test = Test {
+        derived: Arc::new(derived),
+        build,
+        failure: context.failure.clone(),
+    };
+    Ok(Some(constant(FormulaQuery::of(
+        context,
+        everything(),
+        Vec::new(),
+        Arc::new(test),
+        Some(1.0),
+    ))))
 }
 
 /// A formula that yields 1 if the derived values match, and 0 otherwise.
@@ -109,8 +144,14 @@ impl std::fmt::Debug for Test {
 }
 
 impl Test {
-    /// Tests the documents from `first` on. The error of one is kept for it, since another clause may exclude that document.
-    fn window(&self, script: &mut SegmentScript, segment: &SegmentReader, first: DocId) -> Result<Vec<Result<bool>>> {
+    /// Tests the documents from `first` on. The error of one is kept for it, since another clause
+    /// may exclude that document.
+    fn window(
+        &self,
+        script: &mut SegmentScript,
+        segment: &SegmentReader,
+        first: DocId,
+    ) -> Result<Vec<Result<bool>>> {
         let mut outcomes = Vec::new();
         let mut sources = Vec::new();
         let mut bytes = 0;
@@ -133,7 +174,13 @@ impl Test {
             }
         }
         let template = &self.derived.template;
-        for (slot, _) in MemoryIndex::new(&template.context(), Arc::clone(&template.index.schema), sources)?.search(&*self.build)? {
+        for (slot, _) in MemoryIndex::new(
+            &template.context(),
+            Arc::clone(&template.index.schema),
+            sources,
+        )?
+        .search(&*self.build)?
+        {
             if let Some(Ok(matches)) = outcomes.get_mut(slot) {
                 *matches = true;
             }
@@ -148,14 +195,19 @@ impl Formula for Test {
     }
 
     fn open(&self, segment: &SegmentReader, _: Vec<Box<dyn Scorer>>) -> Result<Evaluate> {
-        let (test, segment, mut script) = (self.clone(), segment.clone(), self.derived.open(segment));
+        let (test, segment, mut script) =
+            (self.clone(), segment.clone(), self.derived.open(segment));
         let mut first: DocId = 0;
         let mut outcomes: Vec<Result<bool>> = Vec::new();
         Ok(Box::new(move |doc, _| {
             if doc < first || (doc - first) as usize >= outcomes.len() {
                 (first, outcomes) = (doc, test.window(&mut script, &segment, doc)?);
             }
-            outcomes.get((doc - first) as usize).cloned().unwrap_or(Ok(false)).map(f64::from)
+            outcomes
+                .get((doc - first) as usize)
+                .cloned()
+                .unwrap_or(Ok(false))
+                .map(f64::from)
         }))
     }
 
@@ -163,8 +215,16 @@ impl Formula for Test {
         format!("DerivedFieldQuery({})", self.derived.name)
     }
 
-    fn explain(&self, query: &FormulaQuery, at: Explainer<'_>, _: Explanation) -> Result<Explanation> {
+    fn explain(
+        &self,
+        query: &FormulaQuery,
+        at: Explainer<'_>,
+        _: Explanation,
+    ) -> Result<Explanation> {
         let matches = self.open(at.segment, Vec::new())?(at.doc, 0.0)?;
-        Ok(Explanation::new(matches as Score, self.describe(query, at.shard)))
+        Ok(Explanation::new(
+            matches as Score,
+            self.describe(query, at.shard),
+        ))
     }
 }

@@ -1,5 +1,5 @@
-//! A wrapper for `must_not` clauses. tantivy seeks an excluded scorer to documents before its current one, which its phrase scorer does not
-//! allow. The wrapper prevents that.
+//! A wrapper for `must_not` clauses. tantivy seeks an excluded scorer to documents before its
+//! current one, which its phrase scorer does not allow. The wrapper prevents that.
 
 use super::Built;
 use std::sync::Arc;

@@ -5,13 +5,16 @@ use super::range::RangeQuery as BetweenQuery;
 use super::similarity::{by_similarity, is_constant};
 use super::text::scored;
 use super::transparent::Between;
-use super::{Built, QueryBuilder, QueryContext, boosted, constant, everything, flag_of, nothing, text_of};
+use super::{
+    Built, QueryBuilder, QueryContext, boosted, constant, everything, flag_of, nothing, text_of,
+};
 use crate::term_queries::TermQuery;
 use serde_json::Value;
 use std::ops::Bound;
 use tandem_common::{Error, Result, budget, pattern};
 use tandem_mapping::field_types::{
-    Moment, Rounding, number_of_query, parse_cidr, parse_date_math, parse_ip, query_number, query_unsigned, scaled,
+    Moment, Rounding, number_of_query, parse_cidr, parse_date_math, parse_ip, query_number,
+    query_unsigned, scaled,
 };
 use tandem_mapping::{FieldType, FieldValue, LeafField};
 use tantivy::Term;
@@ -41,7 +44,8 @@ impl<'m> FieldTarget<'m> {
         match name {
             "_id" => FieldTarget::Raw(id_field(context)),
             "_routing" => FieldTarget::Raw(schema.routing()),
-            // The terms of these two would reveal the names of fields that are hidden from the user.
+            // The terms of these two would reveal the names of fields that are hidden from the
+            // user.
             "_ignored" | "_field_names" if context.shard.has_field_rules() => FieldTarget::Unmapped,
             "_ignored" => FieldTarget::Raw(schema.ignored()),
             "_field_names" => FieldTarget::Raw(schema.field_names()),
@@ -51,7 +55,8 @@ impl<'m> FieldTarget<'m> {
             _ => match schema.mapping().field(name) {
                 Some((_, leaf)) if context.shard.masks(leaf) => FieldTarget::Unmapped,
                 Some((number, leaf)) => FieldTarget::Leaf(number, leaf),
-                None => FlatPath::find(context, name).map_or_else(|| unmapped(context, name), FieldTarget::Flat),
+                None => FlatPath::find(context, name)
+                    .map_or_else(|| unmapped(context, name), FieldTarget::Flat),
             },
         }
     }
@@ -60,9 +65,15 @@ impl<'m> FieldTarget<'m> {
 /// A query that is being stored must name only mapped fields.
 pub(super) fn unmapped<'m>(context: &QueryContext<'_>, name: &str) -> FieldTarget<'m> {
     if context.derived_field(name).is_some() {
-        context.failure.record(context.query_shard(format!("Field [{name}] of type [derived] does not support this query"), None));
+        context.failure.record(context.query_shard(
+            format!("Field [{name}] of type [derived] does not support this query"),
+            None,
+        ));
     } else if context.refuses_unmapped {
-        context.failure.record(context.query_shard(format!("No field mapping can be found for the field with name [{name}]"), None));
+        context.failure.record(context.query_shard(
+            format!("No field mapping can be found for the field with name [{name}]"),
+            None,
+        ));
     }
     FieldTarget::Unmapped
 }
@@ -88,11 +99,19 @@ pub(super) fn normalized(context: &QueryContext<'_>, leaf: &LeafField, text: &st
 
 /// As [`normalized`], using the tokenizers of an index.
 pub(crate) fn normalized_by(tokenizers: &TokenizerManager, leaf: &LeafField, text: &str) -> String {
-    let Some(normalizer) = &leaf.options().normalizer else { return text.to_owned() };
+    let Some(normalizer) = &leaf.options().normalizer else {
+        return text.to_owned();
+    };
     let name = tandem_analysis::AnalyzerRegistry::normalizer_tokenizer_name(normalizer);
-    let Some(mut tokenizer) = tokenizers.get(&name) else { return text.to_owned() };
+    let Some(mut tokenizer) = tokenizers.get(&name) else {
+        return text.to_owned();
+    };
     let mut stream = tokenizer.token_stream(text);
-    if stream.advance() { stream.token().text.clone() } else { text.to_owned() }
+    if stream.advance() {
+        stream.token().text.clone()
+    } else {
+        text.to_owned()
+    }
 }
 
 /// `Can't parse boolean value [x], expected [true] or [false]`
@@ -100,27 +119,47 @@ pub(super) fn bool_of(value: &Value) -> Result<bool> {
     if value.as_str() == Some("") {
         return Ok(false);
     }
-    flag_of(value)
-        .map_err(|_| Error::illegal_argument(format!("Can't parse boolean value [{}], expected [true] or [false]", text_of(value))))
+    flag_of(value).map_err(|_| {
+        Error::illegal_argument(format!(
+            "Can't parse boolean value [{}], expected [true] or [false]",
+            text_of(value)
+        ))
+    })
 }
 
-/// Returns the indexed term for a value, or `None` if the field is not indexed or the value is not a single term.
-pub(super) fn exact_term(context: &QueryContext<'_>, number: u32, leaf: &LeafField, value: &Value) -> Result<Option<Term>> {
+/// Returns the indexed term for a value, or `None` if the field is not indexed or the value is not
+/// a single term.
+pub(super) fn exact_term(
+    context: &QueryContext<'_>,
+    number: u32,
+    leaf: &LeafField,
+    value: &Value,
+) -> Result<Option<Term>> {
     budget::tick();
-    let Some(field) = context.shard.schema.leaf_field(number) else { return Ok(None) };
-    if !context.shard.schema.tantivy().get_field_entry(field).is_indexed() {
+    let Some(field) = context.shard.schema.leaf_field(number) else {
+        return Ok(None);
+    };
+    if !context
+        .shard
+        .schema
+        .tantivy()
+        .get_field_entry(field)
+        .is_indexed()
+    {
         return Ok(None);
     }
     Ok(match leaf.field_type {
-        FieldType::Keyword | FieldType::Wildcard | FieldType::Join | FieldType::Version => {
-            Some(Term::from_field_text(field, &normalized(context, leaf, &text_of(value))))
-        }
-        FieldType::Long | FieldType::Integer | FieldType::Short | FieldType::Byte | FieldType::TokenCount => {
-            match query_number(&text_of(value), leaf.field_type)? {
-                Some(FieldValue::Long(value)) => Some(Term::from_field_i64(field, value)),
-                _ => None,
-            }
-        }
+        FieldType::Keyword | FieldType::Wildcard | FieldType::Join | FieldType::Version => Some(
+            Term::from_field_text(field, &normalized(context, leaf, &text_of(value))),
+        ),
+        FieldType::Long
+        | FieldType::Integer
+        | FieldType::Short
+        | FieldType::Byte
+        | FieldType::TokenCount => match query_number(&text_of(value), leaf.field_type)? {
+            Some(FieldValue::Long(value)) => Some(Term::from_field_i64(field, value)),
+            _ => None,
+        },
         FieldType::UnsignedLong => match query_unsigned(&text_of(value))? {
             Some(FieldValue::Unsigned(value)) => Some(Term::from_field_u64(field, value)),
             _ => None,
@@ -149,43 +188,78 @@ pub(super) fn term_query(context: &QueryContext<'_>, name: &str, value: &Value) 
         FieldTarget::Unmapped => nothing(),
         FieldTarget::IndexName => {
             let wanted = text_of(value);
-            if wanted == "_all" || context.shard.index_names().any(|name| pattern::matches(&wanted, &name)) {
+            if wanted == "_all"
+                || context
+                    .shard
+                    .index_names()
+                    .any(|name| pattern::matches(&wanted, &name))
+            {
                 everything()
             } else {
                 nothing()
             }
         }
-        FieldTarget::Raw(field) => constant(Box::new(TermQuery::new(raw_text_term(field, value), IndexRecordOption::Basic))),
+        FieldTarget::Raw(field) => constant(Box::new(TermQuery::new(
+            raw_text_term(field, value),
+            IndexRecordOption::Basic,
+        ))),
         FieldTarget::Column(field) => match query_number(&text_of(value), FieldType::Long)? {
             Some(FieldValue::Long(value)) => one_of_column(Term::from_field_i64(field, value)),
             _ => nothing(),
         },
-        FieldTarget::Leaf(number, leaf) => boosted(leaf_query(context, number, leaf, value)?, leaf.term_boost()),
+        FieldTarget::Leaf(number, leaf) => {
+            boosted(leaf_query(context, number, leaf, value)?, leaf.term_boost())
+        }
     })
 }
 
 fn one_of_column(term: Term) -> Built {
-    constant(Box::new(Between::new(Bound::Included(term.clone()), Bound::Included(term))))
+    constant(Box::new(Between::new(
+        Bound::Included(term.clone()),
+        Bound::Included(term),
+    )))
 }
 
-fn leaf_query(context: &QueryContext<'_>, number: u32, leaf: &LeafField, value: &Value) -> Result<Built> {
+fn leaf_query(
+    context: &QueryContext<'_>,
+    number: u32,
+    leaf: &LeafField,
+    value: &Value,
+) -> Result<Built> {
     let refuse = |reason: String| Err(context.query_shard(reason, None));
     match leaf.field_type {
         FieldType::ConstantKeyword => {
-            let fits = leaf.options().constant.as_deref().is_some_and(|own| pattern::matches(&text_of(value), own));
+            let fits = leaf
+                .options()
+                .constant
+                .as_deref()
+                .is_some_and(|own| pattern::matches(&text_of(value), own));
             return Ok(if fits { everything() } else { nothing() });
         }
         FieldType::Binary => return refuse("Binary fields do not support searching".to_owned()),
-        FieldType::Percolator => return refuse("Percolator fields are not searchable directly, use a percolate query instead".to_owned()),
+        FieldType::Percolator => {
+            return refuse(
+                "Percolator fields are not searchable directly, use a percolate query instead"
+                    .to_owned(),
+            );
+        }
         FieldType::KnnVector => {
-            return refuse(format!("KNN vector do not support exact searching, use KNN queries instead: [{}]", leaf.path));
+            return refuse(format!(
+                "KNN vector do not support exact searching, use KNN queries instead: [{}]",
+                leaf.path
+            ));
         }
         FieldType::RankFeature | FieldType::RankFeatures => {
-            return Err(Error::illegal_argument(format!("Queries on [{}] fields are not supported", leaf.field_type.name())));
+            return Err(Error::illegal_argument(format!(
+                "Queries on [{}] fields are not supported",
+                leaf.field_type.name()
+            )));
         }
         field_type if field_type.is_spatial() => {
             let path = &leaf.path;
-            return refuse(format!("Geometry fields do not support exact searching, use dedicated geometry queries instead: [{path}]"));
+            return refuse(format!(
+                "Geometry fields do not support exact searching, use dedicated geometry queries instead: [{path}]"
+            ));
         }
         field_type if field_type.is_range() => {
             let both = (Some(value.clone()), true);
@@ -208,27 +282,41 @@ fn leaf_query(context: &QueryContext<'_>, number: u32, leaf: &LeafField, value: 
             | FieldType::Boolean
                 if leaf.options().index && !is_constant(context, leaf) =>
             {
-                scored(context, leaf, std::slice::from_ref(&term), word_query(context, leaf, &term))
+                scored(
+                    context,
+                    leaf,
+                    std::slice::from_ref(&term),
+                    word_query(context, leaf, &term),
+                )
             }
             _ => constant(Box::new(TermQuery::new(term, IndexRecordOption::Basic))),
         });
     }
     Ok(match leaf.field_type {
         FieldType::Date | FieldType::DateNanos => return date_query(context, field, leaf, value),
-        FieldType::Keyword | FieldType::Wildcard => {
-            one_of_column(Term::from_field_text(field, &normalized(context, leaf, &text_of(value))))
-        }
+        FieldType::Keyword | FieldType::Wildcard => one_of_column(Term::from_field_text(
+            field,
+            &normalized(context, leaf, &text_of(value)),
+        )),
         FieldType::Boolean => one_of_column(Term::from_field_bool(field, bool_of(value)?)),
-        FieldType::ScaledFloat => {
-            one_of_column(Term::from_field_i64(field, scaled(number_of_query(&text_of(value))?, leaf.options().scaling_factor)))
-        }
+        FieldType::ScaledFloat => one_of_column(Term::from_field_i64(
+            field,
+            scaled(
+                number_of_query(&text_of(value))?,
+                leaf.options().scaling_factor,
+            ),
+        )),
         FieldType::UnsignedLong => match query_unsigned(&text_of(value))? {
             Some(FieldValue::Unsigned(value)) => one_of_column(Term::from_field_u64(field, value)),
             _ => nothing(),
         },
         FieldType::Ip => {
             let text = text_of(value);
-            let (low, high) = if text.contains('/') { parse_cidr(&text)? } else { parse_ip(&text).map(|address| (address, address))? };
+            let (low, high) = if text.contains('/') {
+                parse_cidr(&text)?
+            } else {
+                parse_ip(&text).map(|address| (address, address))?
+            };
             let bound = |address| Bound::Included(Term::from_field_ip_addr(field, address));
             constant(Box::new(Between::new(bound(low), bound(high))))
         }
@@ -255,25 +343,40 @@ pub(super) fn text_term(term: &Term) -> Built {
 pub(super) fn not_searchable(leaf: &LeafField) -> Error {
     let path = &leaf.path;
     if leaf.field_type.is_text() || leaf.field_type.is_range() {
-        return Error::illegal_argument(format!("Cannot search on field [{path}] since it is not indexed."));
+        return Error::illegal_argument(format!(
+            "Cannot search on field [{path}] since it is not indexed."
+        ));
     }
-    Error::illegal_argument(format!("Cannot search on field [{path}] since it is both not indexed, and does not have doc_values enabled."))
+    Error::illegal_argument(format!(
+        "Cannot search on field [{path}] since it is both not indexed, and does not have doc_values enabled."
+    ))
 }
 
 /// A partial date matches the whole range of instants that it covers.
-fn date_query(context: &QueryContext<'_>, field: Field, leaf: &LeafField, value: &Value) -> Result<Built> {
+fn date_query(
+    context: &QueryContext<'_>,
+    field: Field,
+    leaf: &LeafField,
+    value: &Value,
+) -> Result<Built> {
     let format = &leaf.options().date_format;
     let text = text_of(value);
     let read = |rounding| match leaf.field_type {
-        FieldType::DateNanos => Moment::parse_math(&text, format, context.now_millis, rounding, None)?.to_nanos(),
+        FieldType::DateNanos => {
+            Moment::parse_math(&text, format, context.now_millis, rounding, None)?.to_nanos()
+        }
         _ => parse_date_math(&text, format, context.now_millis, rounding, None),
     };
     let bound = |rounding| -> Result<Bound<Term>> {
-        // Unlike in a `range` query, an unparsable date is reported as a failure to create the query.
+        // Unlike in a `range` query, an unparsable date is reported as a failure to create the
+        // query.
         let moment = read(rounding).map_err(|cause| context.failed_to_create(cause))?;
         Ok(Bound::Included(Term::from_field_i64(field, moment)))
     };
-    Ok(constant(Box::new(Between::new(bound(Rounding::Down)?, bound(Rounding::Up)?))))
+    Ok(constant(Box::new(Between::new(
+        bound(Rounding::Down)?,
+        bound(Rounding::Up)?,
+    ))))
 }
 
 /// How sorting reads a leaf's column.

@@ -1,4 +1,5 @@
-//! Queries on paths in a flat object. Every leaf value is indexed in one field, as an entry with its path.
+//! Queries on paths in a flat object. Every leaf value is indexed in one field, as an entry with
+//! its path.
 
 use super::field::FieldTarget;
 use super::transparent::Between;
@@ -22,7 +23,10 @@ impl<'m> FlatPath<'m> {
     pub(super) fn find(context: &QueryContext<'m>, name: &'m str) -> Option<FlatPath<'m>> {
         let schema = &context.shard.schema;
         let (number, _, path) = schema.mapping().flat_field(name)?;
-        Some(FlatPath { entries: schema.second_field(number)?, path })
+        Some(FlatPath {
+            entries: schema.second_field(number)?,
+            path,
+        })
     }
 
     /// The term of a value.
@@ -32,7 +36,10 @@ impl<'m> FlatPath<'m> {
 
     /// Builds the query for one value.
     pub(super) fn value(&self, value: &str) -> Built {
-        constant(Box::new(TermQuery::new(self.term(value), IndexRecordOption::Basic)))
+        constant(Box::new(TermQuery::new(
+            self.term(value),
+            IndexRecordOption::Basic,
+        )))
     }
 
     /// Builds the query for a range of values, which may be unbounded.
@@ -43,8 +50,14 @@ impl<'m> FlatPath<'m> {
             Bound::Excluded(value) => Bound::Excluded(self.term(value)),
             Bound::Unbounded => open,
         };
-        let lower = bound(lower, Bound::Included(Term::from_field_text(self.entries, &first)));
-        let upper = bound(upper, Bound::Excluded(Term::from_field_text(self.entries, &last)));
+        let lower = bound(
+            lower,
+            Bound::Included(Term::from_field_text(self.entries, &first)),
+        );
+        let upper = bound(
+            upper,
+            Bound::Excluded(Term::from_field_text(self.entries, &last)),
+        );
         constant(Box::new(Between::new(lower, upper)))
     }
 }
@@ -66,6 +79,9 @@ pub(super) fn takes_patterns(target: &FieldTarget<'_>) -> bool {
                 )
         }
         FieldTarget::Flat(_) => true,
-        FieldTarget::Raw(_) | FieldTarget::Column(_) | FieldTarget::IndexName | FieldTarget::Unmapped => false,
+        FieldTarget::Raw(_)
+        | FieldTarget::Column(_)
+        | FieldTarget::IndexName
+        | FieldTarget::Unmapped => false,
     }
 }

@@ -39,7 +39,13 @@ pub(super) struct FuzzyOptions {
 
 impl Default for FuzzyOptions {
     fn default() -> Self {
-        FuzzyOptions { fuzziness: None, prefix_length: 0, expansions_max: EXPANSIONS_DEFAULT, transpositions: true, rewrite: None }
+        FuzzyOptions {
+            fuzziness: None,
+            prefix_length: 0,
+            expansions_max: EXPANSIONS_DEFAULT,
+            transpositions: true,
+            rewrite: None,
+        }
     }
 }
 
@@ -95,21 +101,33 @@ impl Fuzziness {
 
 impl FuzzyOptions {
     pub(super) fn rewrite_method(&self) -> Rewrite {
-        self.rewrite.unwrap_or(Rewrite::TopTermsBlended(self.expansions_max))
+        self.rewrite
+            .unwrap_or(Rewrite::TopTermsBlended(self.expansions_max))
     }
 
     /// Applies the options to a word, unless it is too long.
     pub(super) fn fuzzy_term(&self, word: &str) -> Result<FuzzyTerm> {
         if word.chars().count().saturating_sub(self.prefix_length) > WORD_LENGTH_MAX {
-            return Err(Error::illegal_argument(format!("a fuzzy term cannot be longer than [{WORD_LENGTH_MAX}] characters")));
+            return Err(Error::illegal_argument(format!(
+                "a fuzzy term cannot be longer than [{WORD_LENGTH_MAX}] characters"
+            )));
         }
-        let edits = self.fuzziness.map_or(0, |fuzziness| fuzziness.edits(word)).min(2);
-        Ok(FuzzyTerm { word: word.to_owned(), edits, prefix_length: self.prefix_length, transpositions: self.transpositions })
+        let edits = self
+            .fuzziness
+            .map_or(0, |fuzziness| fuzziness.edits(word))
+            .min(2);
+        Ok(FuzzyTerm {
+            word: word.to_owned(),
+            edits,
+            prefix_length: self.prefix_length,
+            transpositions: self.transpositions,
+        })
     }
 
     /// Parses a fuzzy option. Returns false if `key` is not one.
     pub(super) fn take(&mut self, key: &str, value: &Node<'_>) -> Result<bool> {
-        let size = |value: &Node<'_>| whole(value).map(|number| usize::try_from(number).unwrap_or(0));
+        let size =
+            |value: &Node<'_>| whole(value).map(|number| usize::try_from(number).unwrap_or(0));
         match key {
             "fuzziness" => self.fuzziness = Some(Fuzziness::parse(value)?),
             "prefix_length" => self.prefix_length = size(value)?,
@@ -122,8 +140,8 @@ impl FuzzyOptions {
     }
 }
 
-/// Builds a query for the indexed terms within the edit distance of `word`. Closer terms score higher. Returns `None` if the caller should
-/// use a plain term query.
+/// Builds a query for the indexed terms within the edit distance of `word`. Closer terms score
+/// higher. Returns `None` if the caller should use a plain term query.
 ///
 /// # Errors
 /// The index cannot be read.
@@ -134,20 +152,38 @@ pub(super) fn fuzzy_query(
     word: &str,
     options: &FuzzyOptions,
 ) -> Result<Option<Built>> {
-    let Some(fuzziness) = options.fuzziness else { return Ok(None) };
+    let Some(fuzziness) = options.fuzziness else {
+        return Ok(None);
+    };
     check_expensive(context)?;
     if fuzziness.edits(word) == 0 && options.rewrite.is_none() && !is_constant(context, leaf) {
         return Ok(None);
     }
-    options.rewrite_method().build_expanded(context, leaf, term.field(), &near_terms(context, term.field(), word, options)?).map(Some)
+    options
+        .rewrite_method()
+        .build_expanded(
+            context,
+            leaf,
+            term.field(),
+            &near_terms(context, term.field(), word, options)?,
+        )
+        .map(Some)
 }
 
 pub(super) fn check_expensive(context: &QueryContext<'_>) -> Result<()> {
-    context.check_expensive("[fuzzy] queries cannot be executed when 'search.allow_expensive_queries' is set to false.")
+    context.check_expensive(
+        "[fuzzy] queries cannot be executed when 'search.allow_expensive_queries' is set to false.",
+    )
 }
 
-/// Returns the indexed terms within the edit distance of `word`, the most similar first. The boost is the similarity, from 0 to 1.
-pub(super) fn near_terms(context: &QueryContext<'_>, field: Field, word: &str, options: &FuzzyOptions) -> Result<Arc<Vec<ExpandedTerm>>> {
+/// Returns the indexed terms within the edit distance of `word`, the most similar first. The boost
+/// is the similarity, from 0 to 1.
+pub(super) fn near_terms(
+    context: &QueryContext<'_>,
+    field: Field,
+    word: &str,
+    options: &FuzzyOptions,
+) -> Result<Arc<Vec<ExpandedTerm>>> {
     let fuzzy = options.fuzzy_term(word)?;
     let length = word.chars().count();
     let expand = || -> Result<Vec<ExpandedTerm>> {
@@ -155,10 +191,16 @@ pub(super) fn near_terms(context: &QueryContext<'_>, field: Field, word: &str, o
         for (text, found) in fuzzy.search(context.shard, field)? {
             let shorter = text.chars().count().min(length).max(1);
             let boost = 1.0 - f32::from(found.edits) / shorter as f32;
-            terms.push(ExpandedTerm { term: Term::from_field_text(field, &text), boost, doc_freq: Some(found.doc_freq) });
+            terms.push(ExpandedTerm {
+                term: Term::from_field_text(field, &text),
+                boost,
+                doc_freq: Some(found.doc_freq),
+            });
         }
         terms.sort_by(|a, b| b.boost.total_cmp(&a.boost));
-        terms.iter_mut().for_each(|expanded| expanded.boost = expanded.boost.max(0.0));
+        terms
+            .iter_mut()
+            .for_each(|expanded| expanded.boost = expanded.boost.max(0.0));
         Ok(terms)
     };
     let key = ExpansionKey::Fuzzy(field, fuzzy.clone());

@@ -27,18 +27,28 @@ impl Glob {
             }
         }
         parts.push(part);
-        Glob { parts, automaton: None }
+        Glob {
+            parts,
+            automaton: None,
+        }
     }
 
-    /// Wraps the automaton of any other pattern. Returns `None` if it is so selective that walking the term dictionary is faster.
+    /// Wraps the automaton of any other pattern. Returns `None` if it is so selective that walking
+    /// the term dictionary is faster.
     pub(super) fn of_automaton(automaton: &Arc<TermAutomaton>) -> Option<Glob> {
         let (prefix, is_selective) = automaton.common_prefix();
-        (!is_selective).then(|| Glob { parts: vec![prefix], automaton: Some(Arc::clone(automaton)) })
+        (!is_selective).then(|| Glob {
+            parts: vec![prefix],
+            automaton: Some(Arc::clone(automaton)),
+        })
     }
 
     /// Matches every term with this prefix.
     pub(super) fn prefix(text: &str) -> Glob {
-        Glob { parts: vec![text.to_owned(), String::new()], automaton: None }
+        Glob {
+            parts: vec![text.to_owned(), String::new()],
+            automaton: None,
+        }
     }
 
     /// The common prefix of all matching terms.
@@ -75,10 +85,25 @@ mod tests {
             (r"a\*b", vec!["a*b"], vec!["ab", "axb"]),
         ] {
             let glob = Glob::wildcard(pattern);
-            assert!(fitting.iter().all(|term| glob.fits(term.as_bytes())), "{pattern}");
-            assert!(others.iter().all(|term| !glob.fits(term.as_bytes())), "{pattern}");
-            assert!(fitting.iter().all(|term| term.starts_with(glob.literal_prefix())), "{pattern}");
+            assert!(
+                fitting.iter().all(|term| glob.fits(term.as_bytes())),
+                "{pattern}"
+            );
+            assert!(
+                others.iter().all(|term| !glob.fits(term.as_bytes())),
+                "{pattern}"
+            );
+            assert!(
+                fitting
+                    .iter()
+                    .all(|term| term.starts_with(glob.literal_prefix())),
+                "{pattern}"
+            );
         }
-        assert!(Glob::prefix("li").is_prefix() && Glob::prefix("li").fits(b"lib") && !Glob::prefix("li").fits(b"l"));
+        assert!(
+            Glob::prefix("li").is_prefix()
+                && Glob::prefix("li").fits(b"lib")
+                && !Glob::prefix("li").fits(b"l")
+        );
     }
 }

@@ -1,7 +1,10 @@
 //! `ids`: documents by their ids.
 
 use super::to_json::object;
-use super::{Built, Common, Query, QueryBuilder, QueryContext, any_of, constant, nothing, parsing_of, text, unknown_field, wrong_kind};
+use super::{
+    Built, Common, Query, QueryBuilder, QueryContext, any_of, constant, nothing, parsing_of, text,
+    unknown_field, wrong_kind,
+};
 use serde_json::Value;
 use tandem_common::Result;
 use tandem_common::json::{Node, NodeValue};
@@ -25,8 +28,15 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
             }
             ("values", NodeValue::Text(id)) => values.push(id.to_string()),
             ("values", _) => return Err(parsing_of(value, wrong_kind("ids", key, value))),
-            _ if common.take_strictly("ids", key, value).map_err(|cause| parsing_of(value, cause))? => {}
-            _ => return Err(parsing_of(value, unknown_field("ids", key, value, &["values", "boost", "_name"]))),
+            _ if common
+                .take_strictly("ids", key, value)
+                .map_err(|cause| parsing_of(value, cause))? => {}
+            _ => {
+                return Err(parsing_of(
+                    value,
+                    unknown_field("ids", key, value, &["values", "boost", "_name"]),
+                ));
+            }
         }
     }
     common.query("ids", IdsQuery { values })
@@ -38,7 +48,11 @@ impl QueryBuilder for IdsQuery {
             return Ok(nothing());
         }
         let field = super::field::id_field(context);
-        Ok(constant(any_of(self.values.iter().map(|id| Term::from_field_text(field, id)))))
+        Ok(constant(any_of(
+            self.values
+                .iter()
+                .map(|id| Term::from_field_text(field, id)),
+        )))
     }
 
     fn leaves(&self, _: &QueryContext<'_>) -> usize {

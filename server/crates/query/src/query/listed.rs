@@ -15,7 +15,11 @@ pub(super) struct ListedScorer {
 
 impl ListedScorer {
     pub(super) fn boxed(matches: Listed, boost: Score) -> Box<dyn Scorer> {
-        Box::new(ListedScorer { matches, at: 0, boost })
+        Box::new(ListedScorer {
+            matches,
+            at: 0,
+            boost,
+        })
     }
 }
 
@@ -26,7 +30,9 @@ impl DocSet for ListedScorer {
     }
 
     fn doc(&self) -> DocId {
-        self.matches.get(self.at).map_or(TERMINATED, |(doc, _)| *doc)
+        self.matches
+            .get(self.at)
+            .map_or(TERMINATED, |(doc, _)| *doc)
     }
 
     fn size_hint(&self) -> u32 {
@@ -36,6 +42,8 @@ impl DocSet for ListedScorer {
 
 impl Scorer for ListedScorer {
     fn score(&mut self) -> Score {
-        self.matches.get(self.at).map_or(0.0, |(_, score)| score * self.boost)
+        self.matches
+            .get(self.at)
+            .map_or(0.0, |(_, score)| score * self.boost)
     }
 }

@@ -1,6 +1,9 @@
 //! `match_all` and `match_none`.
 
-use super::{Built, Common, Query, QueryBuilder, QueryContext, everything, nothing, parsing_of, unknown_field, unsupported};
+use super::{
+    Built, Common, Query, QueryBuilder, QueryContext, everything, nothing, parsing_of,
+    unknown_field, unsupported,
+};
 use tandem_common::Result;
 use tandem_common::json::Node;
 
@@ -14,8 +17,14 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
     let mut common = Common::new();
     for field in body.fields() {
         let (key, value) = field?;
-        if !common.take_strictly("match_all", key, value).map_err(|cause| parsing_of(value, cause))? {
-            return Err(parsing_of(value, unknown_field("match_all", key, value, &["boost", "_name"])));
+        if !common
+            .take_strictly("match_all", key, value)
+            .map_err(|cause| parsing_of(value, cause))?
+        {
+            return Err(parsing_of(
+                value,
+                unknown_field("match_all", key, value, &["boost", "_name"]),
+            ));
         }
     }
     common.query("match_all", MatchAllQuery)

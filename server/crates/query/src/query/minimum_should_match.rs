@@ -27,8 +27,13 @@ impl MinimumShouldMatch {
     /// # Errors
     /// The specification contains an invalid number.
     pub(super) fn apply(&self, query: Built) -> Result<Built> {
-        let Some(clauses) = boolean_clauses(&*query) else { return Ok(query) };
-        let optional = clauses.iter().filter(|(occur, _)| *occur == Occur::Should).count();
+        let Some(clauses) = boolean_clauses(&*query) else {
+            return Ok(query);
+        };
+        let optional = clauses
+            .iter()
+            .filter(|(occur, _)| *occur == Occur::Should)
+            .count();
         Ok(match self.of(optional)? {
             0 => query,
             wanted if wanted > optional => nothing(),
@@ -36,7 +41,8 @@ impl MinimumShouldMatch {
         })
     }
 
-    /// Returns how many of `clauses` must match. If that is more than there are, no document matches.
+    /// Returns how many of `clauses` must match. If that is more than there are, no document
+    /// matches.
     ///
     /// # Errors
     /// The specification contains an invalid number.
@@ -48,14 +54,18 @@ impl MinimumShouldMatch {
 }
 
 fn parse(text: &str) -> Result<i64> {
-    text.trim().parse().map_err(|_| Error::NumberFormat { input: text.trim().to_owned() })
+    text.trim().parse().map_err(|_| Error::NumberFormat {
+        input: text.trim().to_owned(),
+    })
 }
 
 fn calculate(spec: &str, count: i64) -> Result<i64> {
     if spec.contains('<') {
         let mut result = count;
         for part in spec.split_whitespace() {
-            let (above, then) = part.split_once('<').ok_or_else(|| Error::NumberFormat { input: part.to_owned() })?;
+            let (above, then) = part.split_once('<').ok_or_else(|| Error::NumberFormat {
+                input: part.to_owned(),
+            })?;
             if count <= parse(above)? {
                 return Ok(result);
             }
@@ -72,7 +82,11 @@ fn unconditional(spec: &str, count: i64) -> Result<i64> {
         Some(percent) => (count as f64 * (parse(percent)? as f64) / 100.0) as i64,
         None => parse(spec)?,
     };
-    Ok(if spec.starts_with('-') { (count + number).max(0) } else { number.max(0) })
+    Ok(if spec.starts_with('-') {
+        (count + number).max(0)
+    } else {
+        number.max(0)
+    })
 }
 
 #[cfg(test)]
@@ -95,8 +109,18 @@ mod tests {
             ("-5", 3, 0),
             ("0%", 3, 0),
         ] {
-            assert_eq!(MinimumShouldMatch(spec.to_owned()).of(clauses).unwrap(), expected, "{spec} of {clauses}");
+            assert_eq!(
+                MinimumShouldMatch(spec.to_owned()).of(clauses).unwrap(),
+                expected,
+                "{spec} of {clauses}"
+            );
         }
-        assert_eq!(MinimumShouldMatch("x".to_owned()).of(1).unwrap_err().to_string(), "For input string: \"x\"");
+        assert_eq!(
+            MinimumShouldMatch("x".to_owned())
+                .of(1)
+                .unwrap_err()
+                .to_string(),
+            "For input string: \"x\""
+        );
     }
 }

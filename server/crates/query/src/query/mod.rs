@@ -2,9 +2,10 @@
 //!
 //! - *What it is*: one file per query.
 //! - *Types to know*: [`Query`], [`QueryContext`].
-//! - **Invariants**: parsing a query needs no index, and building one needs no JSON. Scores are BM25 without the factor k1 + 1. Filters do
-//!   not contribute to the score.
-//! - *How it fails*: [`Error::Parsing`] for a malformed query, [`Error::QueryShard`] for a query that does not fit the mapping.
+//! - **Invariants**: parsing a query needs no index, and building one needs no JSON. Scores are
+//!   BM25 without the factor k1 + 1. Filters do not contribute to the score.
+//! - *How it fails*: [`Error::Parsing`] for a malformed query, [`Error::QueryShard`] for a query
+//!   that does not fit the mapping.
 //! - *How it is tested*: against tables of OpenSearch 3.1's scores and hits in `search_tests.rs`.
 
 pub(crate) mod automaton;
@@ -90,7 +91,9 @@ pub(crate) use similarity::{Rescored, TermScoring, WITHOUT_K1_PLUS_1, norms};
 pub(crate) use synonym::SynonymQuery;
 pub(crate) use tandem_common::json::{failed_at, unknown_field, wrong_kind};
 pub(crate) use text::FieldScored;
-pub(crate) use transparent::{Accepts, Between, Boosted, ColumnPredicate, ColumnRanges, Constant, DisMax, Fitting, matching};
+pub(crate) use transparent::{
+    Accepts, Between, Boosted, ColumnPredicate, ColumnRanges, Constant, DisMax, Fitting, matching,
+};
 
 use super::expansions::Expansions;
 use super::failure::Failure;
@@ -159,7 +162,8 @@ pub(crate) struct QueryContext<'c> {
     pub(crate) failure: Failure,
     /// The enclosing aggregation's node in the profile, if the search asks for one.
     pub(crate) profile: Option<Arc<super::query_phase::ProfileNode>>,
-    /// Whether naming an unmapped field is recorded as a failure, as for a query that is being stored.
+    /// Whether naming an unmapped field is recorded as a failure, as for a query that is being
+    /// stored.
     pub(crate) refuses_unmapped: bool,
     /// The search, during its query phase.
     pub(crate) search: Option<&'c SearchSource>,
@@ -197,11 +201,22 @@ impl<'c> QueryContext<'c> {
     }
 
     /// Creates a context with the clause limit of `source`.
-    pub(crate) fn of(shard: &'c ShardSearcher, settings: &'c Settings, now_millis: i64, source: &SearchSource) -> Self {
+    pub(crate) fn of(
+        shard: &'c ShardSearcher,
+        settings: &'c Settings,
+        now_millis: i64,
+        source: &SearchSource,
+    ) -> Self {
         QueryContext {
-            clauses_max: source.clauses_max.unwrap_or_else(|| MAX_CLAUSE_COUNT.default_value()),
+            clauses_max: source
+                .clauses_max
+                .unwrap_or_else(|| MAX_CLAUSE_COUNT.default_value()),
             // The source of a scroll outlives its request, so it must not hold expansions.
-            expansions: if source.scroll.is_some() { Expansions::default() } else { source.expansions.clone() },
+            expansions: if source.scroll.is_some() {
+                Expansions::default()
+            } else {
+                source.expansions.clone()
+            },
             resolved: Arc::clone(&source.resolved),
             derived: Arc::clone(&source.derived),
             ..Self::new(shard, settings, now_millis)
@@ -212,7 +227,13 @@ impl<'c> QueryContext<'c> {
     fn count_leaves(&self, count: usize) -> Result<()> {
         budget::tick();
         self.leaves.count.set(self.leaves.count.get() + count);
-        if self.has_too_many_leaves() { Err(Error::TooManyNestedClauses { limit: self.clauses_max }) } else { Ok(()) }
+        if self.has_too_many_leaves() {
+            Err(Error::TooManyNestedClauses {
+                limit: self.clauses_max,
+            })
+        } else {
+            Ok(())
+        }
     }
 
     fn has_too_many_leaves(&self) -> bool {
@@ -226,17 +247,30 @@ impl<'c> QueryContext<'c> {
         self.count_leaves(words.filter(|word| known.insert(Term::clone(word))).count())
     }
 
-    /// Returns how many leaf clauses a query on `field` counts as: two if it can use either the index or doc values.
+    /// Returns how many leaf clauses a query on `field` counts as: two if it can use either the
+    /// index or doc values.
     fn leaves_of(&self, field: &str) -> usize {
-        let Some((_, leaf)) = self.shard.schema.mapping().field(field) else { return 1 };
+        let Some((_, leaf)) = self.shard.schema.mapping().field(field) else {
+            return 1;
+        };
         let options = leaf.options();
-        let is_term = leaf.field_type.is_text() || matches!(leaf.field_type, FieldType::Keyword | FieldType::Boolean);
-        if options.index && options.doc_values && !is_term { 2 } else { 1 }
+        let is_term = leaf.field_type.is_text()
+            || matches!(leaf.field_type, FieldType::Keyword | FieldType::Boolean);
+        if options.index && options.doc_values && !is_term {
+            2
+        } else {
+            1
+        }
     }
 
-    /// Returns the context for another query of the same search, whose clauses are counted on their own.
+    /// Returns the context for another query of the same search, whose clauses are counted on their
+    /// own.
     pub(crate) fn separate(&self, scope: Option<&'c str>) -> Self {
-        QueryContext { scope, leaves: Rc::default(), ..self.clone() }
+        QueryContext {
+            scope,
+            leaves: Rc::default(),
+            ..self.clone()
+        }
     }
 
     /// Returns the number of clauses that have been built in this context.
@@ -246,12 +280,22 @@ impl<'c> QueryContext<'c> {
 
     /// Fails with `reason` if `search.allow_expensive_queries` is false.
     pub(crate) fn check_expensive(&self, reason: &str) -> Result<()> {
-        if self.resolved.refuses_expensive { Err(Error::named("exception", 400, reason)) } else { Ok(()) }
+        if self.resolved.refuses_expensive {
+            Err(Error::named("exception", 400, reason))
+        } else {
+            Ok(())
+        }
     }
 
     /// Fails if `count` exceeds the clause limit.
     fn check_clauses(&self, count: usize) -> Result<()> {
-        if count > self.clauses_max { Err(Error::TooManyClauses { limit: self.clauses_max }) } else { Ok(()) }
+        if count > self.clauses_max {
+            Err(Error::TooManyClauses {
+                limit: self.clauses_max,
+            })
+        } else {
+            Ok(())
+        }
     }
 }
 
@@ -273,7 +317,8 @@ impl TryFrom<Value> for Query {
 }
 
 impl Query {
-    /// The queries that run further queries which the request does not show, and so may use any stored script.
+    /// The queries that run further queries which the request does not show, and so may use any
+    /// stored script.
     pub const HIDING_OTHERS: [&str; 2] = ["wrapper", "percolate"];
 
     /// Matches every document with a score of 1.
@@ -282,7 +327,13 @@ impl Query {
     }
 
     fn new(type_name: &'static str, builder: impl QueryBuilder) -> Query {
-        Query { type_name, builder: Arc::new(builder), boost: 1.0, name: None, json: None }
+        Query {
+            type_name,
+            builder: Arc::new(builder),
+            boost: 1.0,
+            name: None,
+            json: None,
+        }
     }
 
     /// Parses a query from a JSON value.
@@ -311,22 +362,35 @@ impl Query {
             )));
         }
         if !node.is_object() {
-            // OpenSearch's parser has already advanced one token, looking for the start of the object.
-            return Err(parsing_at(node.after(), "[_na] query malformed, must start with start_object"));
+            // OpenSearch's parser has already advanced one token, looking for the start of the
+            // object.
+            return Err(parsing_at(
+                node.after(),
+                "[_na] query malformed, must start with start_object",
+            ));
         }
         let mut entries = node.fields();
         let Some(first) = entries.next() else {
             let (line, column) = node.close;
-            return Err(Error::illegal_argument(format!("query malformed, empty clause found at [{line}:{column}]")));
+            return Err(Error::illegal_argument(format!(
+                "query malformed, empty clause found at [{line}:{column}]"
+            )));
         };
         let (name, body) = first?;
         if !body.is_object() {
-            return Err(parsing_at(body.location, format!("[{name}] query malformed, no start_object after query name")));
+            return Err(parsing_at(
+                body.location,
+                format!("[{name}] query malformed, no start_object after query name"),
+            ));
         }
-        let (_, parse) = PARSERS.iter().find(|(known, _)| *known == name).ok_or_else(|| unknown_query(name, body.location))?;
+        let (_, parse) = PARSERS
+            .iter()
+            .find(|(known, _)| *known == name)
+            .ok_or_else(|| unknown_query(name, body.location))?;
         let query = parse(&nulls::without_unset(name, body), depth)?;
         if let Some(next) = entries.next() {
-            let reason = format!("[{name}] malformed query, expected [END_OBJECT] but found [FIELD_NAME]");
+            let reason =
+                format!("[{name}] malformed query, expected [END_OBJECT] but found [FIELD_NAME]");
             return Err(parsing_at(next?.1.key_location, reason));
         }
         Ok(query)
@@ -346,7 +410,8 @@ impl Query {
         self.builder.children()
     }
 
-    /// Whether this is a joining query, whose inner queries match different documents than the query itself.
+    /// Whether this is a joining query, whose inner queries match different documents than the
+    /// query itself.
     pub(crate) fn is_join(&self) -> bool {
         self.builder.is_join()
     }
@@ -364,7 +429,9 @@ impl Query {
     /// Calls `visitor` with this query and all queries inside it.
     pub fn visit<'q>(&'q self, visitor: &mut dyn FnMut(&'q Query)) {
         visitor(self);
-        self.children().into_iter().for_each(|child| child.visit(visitor));
+        self.children()
+            .into_iter()
+            .for_each(|child| child.visit(visitor));
     }
 
     /// Returns the documents that this tree refers to.
@@ -383,21 +450,35 @@ impl Query {
 
     /// Whether this tree, with the clauses of its span queries, has a query of one of these types.
     pub fn contains_any(&self, type_names: &[&str]) -> bool {
-        let spans = self.downcast::<positional::SpanQuery>().into_iter().flat_map(|span| &span.clauses);
-        type_names.contains(&self.type_name) || self.children().into_iter().chain(spans).any(|inner| inner.contains_any(type_names))
+        let spans = self
+            .downcast::<positional::SpanQuery>()
+            .into_iter()
+            .flat_map(|span| &span.clauses);
+        type_names.contains(&self.type_name)
+            || self
+                .children()
+                .into_iter()
+                .chain(spans)
+                .any(|inner| inner.contains_any(type_names))
     }
 
     /// Builds the tantivy query for one shard.
     pub(crate) fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         budget::spend(16);
         if self.boost.is_infinite() {
-            return Err(Error::illegal_argument("boost must be a positive float, got Infinity"));
+            return Err(Error::illegal_argument(
+                "boost must be a positive float, got Infinity",
+            ));
         }
         if let Some(built) = self.build_derived(context)? {
             return Ok(boosted(built, self.boost));
         }
         let built = Between::on_doc_values(self.build_or_reuse(context)?, context.shard);
-        context.count_leaves(if built.is::<EmptyQuery>() { 0 } else { self.builder.leaves(context) })?;
+        context.count_leaves(if built.is::<EmptyQuery>() {
+            0
+        } else {
+            self.builder.leaves(context)
+        })?;
         Ok(boosted(built, self.boost))
     }
 
@@ -405,8 +486,12 @@ impl Query {
     pub(crate) fn build_on_shard(&self, context: &QueryContext<'_>) -> Result<Built> {
         // Weights and filters clone the query, and its terms.
         budget::with_room_for_copies(2, || self.build(context)).map_err(|cause| match cause {
-            // OpenSearch reports an unparsable date in a range before it creates the query, so that error is not wrapped.
-            Error::Parse { .. } | Error::Parsing { .. } | Error::QueryShard { .. } | Error::TooManyNestedClauses { .. } => cause,
+            // OpenSearch reports an unparsable date in a range before it creates the query, so that
+            // error is not wrapped.
+            Error::Parse { .. }
+            | Error::Parsing { .. }
+            | Error::QueryShard { .. }
+            | Error::TooManyNestedClauses { .. } => cause,
             cause => context.failed_to_create(cause),
         })
     }
@@ -414,17 +499,29 @@ impl Query {
 
 impl QueryContext<'_> {
     fn failed_to_create(&self, cause: Error) -> Error {
-        self.query_shard(format!("failed to create query: {cause}"), Some(Box::new(cause)))
+        self.query_shard(
+            format!("failed to create query: {cause}"),
+            Some(Box::new(cause)),
+        )
     }
 
     pub(crate) fn query_shard(&self, reason: String, cause: Option<Box<Error>>) -> Error {
         let shard = &self.shard.shard;
-        Error::QueryShard { reason, index: shard.index.clone(), uuid: shard.index_uuid.clone(), cause }
+        Error::QueryShard {
+            reason,
+            index: shard.index.clone(),
+            uuid: shard.index_uuid.clone(),
+            cause,
+        }
     }
 }
 
 fn boosted(query: Built, boost: f32) -> Built {
-    if boost == 1.0 { query } else { Boosted::of(query, boost) }
+    if boost == 1.0 {
+        query
+    } else {
+        Boosted::of(query, boost)
+    }
 }
 
 /// Every hit scores 1.
@@ -439,7 +536,8 @@ fn nothing() -> Built {
 /// The matches of a larger set of terms are collected for the whole segment.
 const SINGLE_TERMS_MAX: usize = 16;
 
-/// Matches documents that have any of the terms. Small sets avoid `TermSetQuery`, which first builds a bitset over the segment.
+/// Matches documents that have any of the terms. Small sets avoid `TermSetQuery`, which first
+/// builds a bitset over the segment.
 fn any_of(terms: impl IntoIterator<Item = Term>) -> Built {
     let mut terms: Vec<Term> = terms.into_iter().collect();
     if terms.len() > SINGLE_TERMS_MAX {
@@ -449,7 +547,9 @@ fn any_of(terms: impl IntoIterator<Item = Term>) -> Built {
     match terms.pop() {
         None => nothing(),
         Some(only) if terms.is_empty() => single(only),
-        Some(last) => Box::new(BooleanQuery::union(terms.into_iter().chain([last]).map(single).collect())),
+        Some(last) => Box::new(BooleanQuery::union(
+            terms.into_iter().chain([last]).map(single).collect(),
+        )),
     }
 }
 
@@ -467,7 +567,11 @@ struct Common {
 
 impl Common {
     fn new() -> Self {
-        Common { boost: 1.0, strict: None, name: None }
+        Common {
+            boost: 1.0,
+            strict: None,
+            name: None,
+        }
     }
 
     /// Parses `boost` or `_name`. Returns false for any other key.
@@ -488,7 +592,8 @@ impl Common {
         if key == "boost" {
             self.strict = Some((query.to_owned(), value.location));
         }
-        self.take(key, value).map_err(|cause| failed_field(query, key, value, cause))
+        self.take(key, value)
+            .map_err(|cause| failed_field(query, key, value, cause))
     }
 
     /// Creates the query after all its fields have been parsed.
@@ -498,17 +603,26 @@ impl Common {
     fn query(self, type_name: &'static str, builder: impl QueryBuilder) -> Result<Query> {
         let query = Query::new(type_name, builder);
         if self.boost >= 0.0 {
-            return Ok(Query { boost: self.boost, name: self.name, ..query });
+            return Ok(Query {
+                boost: self.boost,
+                name: self.name,
+                ..query
+            });
         }
         let shown = to_json::to_json(&query);
-        let cause =
-            Error::illegal_argument(format!("negative [boost] are not allowed in [{shown}], use a value between 0 and 1 to deboost"));
+        let cause = Error::illegal_argument(format!(
+            "negative [boost] are not allowed in [{shown}], use a value between 0 and 1 to deboost"
+        ));
         Err(match self.strict {
             None => cause,
             Some((query, location)) => {
                 let failed = failed_at(&query, "boost", location, cause);
                 // Except for `bool`, OpenSearch wraps the field error in a `parsing_exception`.
-                if query == "bool" { failed } else { parsing_at_of(location, failed) }
+                if query == "bool" {
+                    failed
+                } else {
+                    parsing_at_of(location, failed)
+                }
             }
         })
     }
@@ -516,7 +630,11 @@ impl Common {
 
 /// Returns a `parsing_exception` with a location.
 pub(crate) fn parsing_at(location: Location, reason: impl Into<String>) -> Error {
-    Error::Parsing { reason: reason.into(), position: Some(location), cause: None }
+    Error::Parsing {
+        reason: reason.into(),
+        position: Some(location),
+        cause: None,
+    }
 }
 
 /// Wraps the parse error of a field in a `parsing_exception`.
@@ -525,17 +643,30 @@ fn parsing_of(value: &Node<'_>, cause: Error) -> Error {
 }
 
 fn parsing_at_of(location: Location, cause: Error) -> Error {
-    Error::Parsing { reason: cause.to_string(), position: Some(location), cause: Some(Box::new(cause)) }
+    Error::Parsing {
+        reason: cause.to_string(),
+        position: Some(location),
+        cause: Some(Box::new(cause)),
+    }
 }
 
 fn unknown_query(name: &str, location: Location) -> Error {
-    let hint = nearest(PARSERS.iter().map(|(name, _)| *name), name).map(|near| format!(" did you mean [{near}]?")).unwrap_or_default();
+    let hint = nearest(PARSERS.iter().map(|(name, _)| *name), name)
+        .map(|near| format!(" did you mean [{near}]?"))
+        .unwrap_or_default();
     let (line, column) = location;
-    let cause = Error::NamedObjectNotFound { reason: format!("[{line}:{column}] unknown field [{name}]") };
-    Error::Parsing { reason: format!("unknown query [{name}]{hint}"), position: Some(location), cause: Some(Box::new(cause)) }
+    let cause = Error::NamedObjectNotFound {
+        reason: format!("[{line}:{column}] unknown field [{name}]"),
+    };
+    Error::Parsing {
+        reason: format!("unknown query [{name}]{hint}"),
+        position: Some(location),
+        cause: Some(Box::new(cause)),
+    }
 }
 
-/// Returns `[1:35] [bool] failed to parse field [must]`, with the location of the cause if it has one.
+/// Returns `[1:35] [bool] failed to parse field [must]`, with the location of the cause if it has
+/// one.
 fn failed_field(query: &str, key: &str, value: &Node<'_>, cause: Error) -> Error {
     failed_at(query, key, value.location, cause)
 }
@@ -550,7 +681,10 @@ fn failed_clause(query: &str, key: &str, clause: &Node<'_>, cause: Error) -> Err
 }
 
 fn unsupported(query: &str, key: &str, value: &Node<'_>) -> Error {
-    parsing_at(value.location, format!("[{query}] query does not support [{key}]"))
+    parsing_at(
+        value.location,
+        format!("[{query}] query does not support [{key}]"),
+    )
 }
 
 /// A scalar as text.
@@ -604,7 +738,9 @@ fn flag_of(value: &Value) -> Result<bool> {
         other => match text_of(other).as_str() {
             "true" => Ok(true),
             "false" => Ok(false),
-            text => Err(Error::illegal_argument(format!("Failed to parse value [{text}] as only [true] or [false] are allowed."))),
+            text => Err(Error::illegal_argument(format!(
+                "Failed to parse value [{text}] as only [true] or [false] are allowed."
+            ))),
         },
     }
 }
@@ -614,17 +750,25 @@ fn whole(value: &Node<'_>) -> Result<i64> {
     Ok(number as i64)
 }
 
-/// Returns the single field of a query such as `{"term": {field: …}}`. Parses `boost` and `_name` into `common`.
-fn single_field<'b>(query: &str, body: &'b Node<'_>, common: &mut Common) -> Result<Option<(&'b str, &'b Node<'b>)>> {
+/// Returns the single field of a query such as `{"term": {field: …}}`. Parses `boost` and `_name`
+/// into `common`.
+fn single_field<'b>(
+    query: &str,
+    body: &'b Node<'_>,
+    common: &mut Common,
+) -> Result<Option<(&'b str, &'b Node<'b>)>> {
     let mut found: Option<(&str, &Node<'_>)> = None;
     for field in body.fields() {
         let (key, value) = field?;
-        // These two keys are query options, unless the value is an object: then they are field names.
+        // These two keys are query options, unless the value is an object: then they are field
+        // names.
         if (key == "boost" || key == "_name") && !value.is_object() && common.take(key, value)? {
             continue;
         }
         if let Some((first, _)) = found {
-            let reason = format!("[{query}] query doesn't support multiple fields, found [{first}] and [{key}]");
+            let reason = format!(
+                "[{query}] query doesn't support multiple fields, found [{first}] and [{key}]"
+            );
             return Err(parsing_at(value.location, reason));
         }
         found = Some((key, value));

@@ -9,7 +9,10 @@ use super::match_phrase::build_phrase;
 use super::match_phrase_prefix::build_phrase_prefix;
 use super::to_json::{float, object, weighted, zero_terms};
 use super::transparent::DisMax;
-use super::{Built, Common, Query, QueryBuilder, QueryContext, boosted, derived, nothing, number, parsing_at, text, texts, unsupported};
+use super::{
+    Built, Common, Query, QueryBuilder, QueryContext, boosted, derived, nothing, number,
+    parsing_at, text, texts, unsupported,
+};
 use serde_json::Value;
 use std::collections::HashMap;
 use tandem_common::json::{Node, java_double};
@@ -41,19 +44,42 @@ pub(super) enum MultiMatchKind {
 impl MultiMatchKind {
     pub(super) fn read(value: &Node<'_>) -> Result<Self> {
         let name = text(value)?;
-        let all = [Self::BestFields, Self::MostFields, Self::CrossFields, Self::Phrase, Self::PhrasePrefix, Self::BoolPrefix];
+        let all = [
+            Self::BestFields,
+            Self::MostFields,
+            Self::CrossFields,
+            Self::Phrase,
+            Self::PhrasePrefix,
+            Self::BoolPrefix,
+        ];
         let found = all.into_iter().find(|kind| kind.name() == name);
-        found.ok_or_else(|| Error::parse(format!("failed to parse [multi_match] query type [{name}]. unknown type.")))
+        found.ok_or_else(|| {
+            Error::parse(format!(
+                "failed to parse [multi_match] query type [{name}]. unknown type."
+            ))
+        })
     }
 
     pub(super) fn default_tie_breaker(self) -> f32 {
-        if matches!(self, Self::MostFields | Self::BoolPrefix) { 1.0 } else { 0.0 }
+        if matches!(self, Self::MostFields | Self::BoolPrefix) {
+            1.0
+        } else {
+            0.0
+        }
     }
 
     /// Builds the query on one field. Returns `None` for a text without terms.
-    pub(super) fn build(self, context: &QueryContext<'_>, field: &str, text: &Value, options: &MatchOptions) -> Result<Option<Built>> {
+    pub(super) fn build(
+        self,
+        context: &QueryContext<'_>,
+        field: &str,
+        text: &Value,
+        options: &MatchOptions,
+    ) -> Result<Option<Built>> {
         match self {
-            Self::BestFields | Self::MostFields | Self::CrossFields => build_match(context, field, text, options),
+            Self::BestFields | Self::MostFields | Self::CrossFields => {
+                build_match(context, field, text, options)
+            }
             Self::Phrase => build_phrase(context, field, text, options),
             Self::PhrasePrefix => build_phrase_prefix(context, field, text, options),
             Self::BoolPrefix => build_bool_prefix(context, field, text, options),
@@ -87,7 +113,10 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
         match key {
             "query" => query.text = value.to_value()?,
             "fields" => {
-                query.fields = texts("multi_match", key, value)?.iter().map(|field| field_and_boost(field)).collect::<Result<_>>()?;
+                query.fields = texts("multi_match", key, value)?
+                    .iter()
+                    .map(|field| field_and_boost(field))
+                    .collect::<Result<_>>()?;
                 query.fields = once_each(std::mem::take(&mut query.fields), |_, later| later);
             }
             "type" => query.kind = MultiMatchKind::read(value)?,
@@ -95,27 +124,43 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
             _ if common.take(key, value)? => {}
             _ if query.options.take(key, value)? => {
                 // The Java client always sends the default slop.
-                let is_refused = key == "cutoff_frequency" || (key == "slop" && query.options.slop > 0);
+                let is_refused =
+                    key == "cutoff_frequency" || (key == "slop" && query.options.slop > 0);
                 refused = refused.or(is_refused.then_some(key));
             }
             _ => return Err(unsupported("multi_match", key, value)),
         }
     }
     if query.text.is_null() {
-        return Err(parsing_at(body.close, "No text specified for multi_match query"));
+        return Err(parsing_at(
+            body.close,
+            "No text specified for multi_match query",
+        ));
     }
     if query.kind == MultiMatchKind::BoolPrefix
         && let Some(key) = refused
     {
-        return Err(parsing_at(body.close, format!("[{key}] not allowed for type [bool_prefix]")));
+        return Err(parsing_at(
+            body.close,
+            format!("[{key}] not allowed for type [bool_prefix]"),
+        ));
     }
     if query.options.cutoff_frequency.is_some() && query.kind == MultiMatchKind::CrossFields {
-        return Err(parsing_at(body.close, "[cutoff_frequency] is not supported for type [cross_fields]".to_owned()));
+        return Err(parsing_at(
+            body.close,
+            "[cutoff_frequency] is not supported for type [cross_fields]".to_owned(),
+        ));
     }
     if query.options.fuzzy.fuzziness.is_some()
-        && matches!(query.kind, MultiMatchKind::CrossFields | MultiMatchKind::Phrase | MultiMatchKind::PhrasePrefix)
+        && matches!(
+            query.kind,
+            MultiMatchKind::CrossFields | MultiMatchKind::Phrase | MultiMatchKind::PhrasePrefix
+        )
     {
-        return Err(parsing_at(body.close, format!("Fuzziness not allowed for type [{}]", query.kind.name())));
+        return Err(parsing_at(
+            body.close,
+            format!("Fuzziness not allowed for type [{}]", query.kind.name()),
+        ));
     }
     common.query("multi_match", query)
 }
@@ -124,22 +169,31 @@ pub(super) fn field_and_boost(text: &str) -> Result<(String, f32)> {
     match text.split_once('^') {
         None => Ok((text.to_owned(), 1.0)),
         Some((field, boost)) => {
-            let parsed: f32 = boost.parse().map_err(|_| Error::NumberFormat { input: boost.to_owned() })?;
+            let parsed: f32 = boost.parse().map_err(|_| Error::NumberFormat {
+                input: boost.to_owned(),
+            })?;
             if parsed < 0.0 {
                 return Err(Error::illegal_argument(format!(
                     "negative [boost] are not allowed in [{text}], use a value between 0 and 1 to deboost"
                 )));
             }
             if !parsed.is_finite() {
-                return Err(Error::illegal_argument(format!("boost must be a positive float, got {}", java_double(f64::from(parsed)))));
+                return Err(Error::illegal_argument(format!(
+                    "boost must be a positive float, got {}",
+                    java_double(f64::from(parsed))
+                )));
             }
             Ok((field.to_owned(), parsed))
         }
     }
 }
 
-/// Returns `fields`, or `index.query.default_field` if none are given. An empty result means all fields.
-pub(super) fn or_default_fields(context: &QueryContext<'_>, fields: &[(String, f32)]) -> Result<Vec<(String, f32)>> {
+/// Returns `fields`, or `index.query.default_field` if none are given. An empty result means all
+/// fields.
+pub(super) fn or_default_fields(
+    context: &QueryContext<'_>,
+    fields: &[(String, f32)],
+) -> Result<Vec<(String, f32)>> {
     if !fields.is_empty() {
         return Ok(fields.to_vec());
     }
@@ -151,9 +205,13 @@ pub(super) fn or_default_fields(context: &QueryContext<'_>, fields: &[(String, f
     }
 }
 
-/// Expands names and patterns to fields with boosts, and returns whether there was a pattern. Empty `fields` means all fields. The
-/// boosts of all that match a field are multiplied. Of a name or pattern that is given twice, the later one counts.
-pub(super) fn expanded(context: &QueryContext<'_>, fields: &[(String, f32)]) -> Result<(Vec<(String, f32)>, bool)> {
+/// Expands names and patterns to fields with boosts, and returns whether there was a pattern. Empty
+/// `fields` means all fields. The boosts of all that match a field are multiplied. Of a name or
+/// pattern that is given twice, the later one counts.
+pub(super) fn expanded(
+    context: &QueryContext<'_>,
+    fields: &[(String, f32)],
+) -> Result<(Vec<(String, f32)>, bool)> {
     let mapping = context.shard.schema.mapping();
     let mut found: Vec<(String, f32)> = Vec::new();
     let mut has_patterns = fields.is_empty();
@@ -161,7 +219,8 @@ pub(super) fn expanded(context: &QueryContext<'_>, fields: &[(String, f32)]) -> 
         let searchable = mapping.leaves().iter().filter(|leaf| {
             !matches!(leaf.field_type, FieldType::Boolean | FieldType::Alias)
                 && !leaf.field_type.has_dedicated_query()
-                && (leaf.options().index || (leaf.field_type == FieldType::Keyword && leaf.options().doc_values))
+                && (leaf.options().index
+                    || (leaf.field_type == FieldType::Keyword && leaf.options().doc_values))
         });
         found.extend(searchable.map(|leaf| (leaf.path.to_string(), 1.0)));
     }
@@ -177,18 +236,29 @@ pub(super) fn expanded(context: &QueryContext<'_>, fields: &[(String, f32)]) -> 
     if found.len() > context.clauses_max {
         let count = found.len();
         let limit = context.clauses_max;
-        return Err(Error::illegal_argument(format!("field expansion matches too many fields, limit: {limit}, got: {count}")));
+        return Err(Error::illegal_argument(format!(
+            "field expansion matches too many fields, limit: {limit}, got: {count}"
+        )));
     }
     Ok((found, has_patterns))
 }
 
-/// Returns the names that a pattern matches. As in OpenSearch, an alias is a field of its own, unless the pattern matches its target too.
+/// Returns the names that a pattern matches. As in OpenSearch, an alias is a field of its own,
+/// unless the pattern matches its target too.
 fn names_matching<'m>(mapping: &'m Mapping, pattern: &'m str) -> impl Iterator<Item = &'m str> {
     let is_matched = move |leaf: &LeafField| tandem_common::pattern::matches(pattern, &leaf.path);
-    mapping.leaves().iter().filter(move |leaf| is_matched(leaf)).filter_map(move |leaf| {
-        let target = mapping.resolve_alias(leaf)?;
-        Some(if is_matched(target) { &*target.path } else { &*leaf.path })
-    })
+    mapping
+        .leaves()
+        .iter()
+        .filter(move |leaf| is_matched(leaf))
+        .filter_map(move |leaf| {
+            let target = mapping.resolve_alias(leaf)?;
+            Some(if is_matched(target) {
+                &*target.path
+            } else {
+                &*leaf.path
+            })
+        })
 }
 
 /// Keeps each name in its first place, with the boost that `combine` makes of all its boosts.
@@ -205,11 +275,21 @@ fn once_each(fields: Vec<(String, f32)>, combine: fn(f32, f32) -> f32) -> Vec<(S
     kept
 }
 
-/// Returns the fields in which a quoted phrase is searched: those with the suffix, where they exist. The boosts of two that become the same
-/// field are multiplied.
-pub(super) fn with_quote_suffix(context: &QueryContext<'_>, fields: &[(String, f32)], suffix: Option<&str>) -> Vec<(String, f32)> {
-    let quoted = |name: &String| suffix.map(|suffix| format!("{name}{suffix}")).filter(|quoted| is_mapped(context, quoted));
-    let fields = fields.iter().map(|(name, boost)| (quoted(name).unwrap_or_else(|| name.clone()), *boost));
+/// Returns the fields in which a quoted phrase is searched: those with the suffix, where they
+/// exist. The boosts of two that become the same field are multiplied.
+pub(super) fn with_quote_suffix(
+    context: &QueryContext<'_>,
+    fields: &[(String, f32)],
+    suffix: Option<&str>,
+) -> Vec<(String, f32)> {
+    let quoted = |name: &String| {
+        suffix
+            .map(|suffix| format!("{name}{suffix}"))
+            .filter(|quoted| is_mapped(context, quoted))
+    };
+    let fields = fields
+        .iter()
+        .map(|(name, boost)| (quoted(name).unwrap_or_else(|| name.clone()), *boost));
     once_each(fields.collect(), |one, other| one * other)
 }
 
@@ -226,23 +306,44 @@ impl QueryBuilder for MultiMatchQuery {
         // A pattern may match fields of unexpected types, which must not fail the query.
         options.lenient |= has_patterns;
         let tie_breaker = self.tie_breaker.unwrap_or(self.kind.default_tie_breaker());
-        if self.tie_breaker.is_some() && fields.iter().filter(|(field, _)| is_mapped(context, field)).count() > 1 {
+        if self.tie_breaker.is_some()
+            && fields
+                .iter()
+                .filter(|(field, _)| is_mapped(context, field))
+                .count()
+                > 1
+        {
             check_tie_breaker(tie_breaker)?;
         }
         if self.kind == MultiMatchKind::CrossFields {
-            return Ok(build_cross_fields(context, &fields, &self.text, &options, tie_breaker)?.unwrap_or_else(nothing));
+            return Ok(
+                build_cross_fields(context, &fields, &self.text, &options, tie_breaker)?
+                    .unwrap_or_else(nothing),
+            );
         }
         if derived::names_derived(context, &fields) {
-            let query = MultiMatchQuery { options, ..self.clone() };
-            let built = derived::over_fields(context, &fields, tie_breaker, move |context, fields| {
-                MultiMatchQuery { fields: fields.to_vec(), ..query.clone() }.build(context).map(Some)
-            });
+            let query = MultiMatchQuery {
+                options,
+                ..self.clone()
+            };
+            let built =
+                derived::over_fields(context, &fields, tie_breaker, move |context, fields| {
+                    MultiMatchQuery {
+                        fields: fields.to_vec(),
+                        ..query.clone()
+                    }
+                    .build(context)
+                    .map(Some)
+                });
             return Ok(built?.unwrap_or_else(nothing));
         }
         let mut built: Vec<Built> = Vec::new();
         for (field, boost) in &fields {
             let query = self.kind.build(context, field, &self.text, &options)?;
-            built.push(boosted(query.unwrap_or_else(|| options.zero_terms_query()), *boost));
+            built.push(boosted(
+                query.unwrap_or_else(|| options.zero_terms_query()),
+                *boost,
+            ));
         }
         Ok(best_of(built, tie_breaker).unwrap_or_else(nothing))
     }
@@ -257,37 +358,67 @@ impl QueryBuilder for MultiMatchQuery {
             ("query", Some(self.text.clone())),
             ("fields", Some(weighted(&self.fields))),
             ("type", Some(self.kind.name().into())),
-            ("operator", Some(if options.all_words { "AND" } else { "OR" }.into())),
+            (
+                "operator",
+                Some(if options.all_words { "AND" } else { "OR" }.into()),
+            ),
             ("analyzer", options.analyzer.clone().map(Value::from)),
             ("slop", Some(options.slop.into())),
-            ("fuzziness", options.fuzzy.fuzziness.map(|fuzziness| fuzziness.shown().into())),
+            (
+                "fuzziness",
+                options
+                    .fuzzy
+                    .fuzziness
+                    .map(|fuzziness| fuzziness.shown().into()),
+            ),
             ("prefix_length", Some(options.fuzzy.prefix_length.into())),
             ("max_expansions", Some(options.fuzzy.expansions_max.into())),
-            ("minimum_should_match", options.minimum_should_match.as_ref().map(|minimum| minimum.0.clone().into())),
+            (
+                "minimum_should_match",
+                options
+                    .minimum_should_match
+                    .as_ref()
+                    .map(|minimum| minimum.0.clone().into()),
+            ),
             ("tie_breaker", self.tie_breaker.map(float)),
             ("lenient", options.lenient.then(|| true.into())),
             ("zero_terms_query", zero_terms(options)),
-            ("auto_generate_synonyms_phrase_query", Some((!options.splits_synonym_phrases).into())),
-            ("fuzzy_transpositions", Some(options.fuzzy.transpositions.into())),
+            (
+                "auto_generate_synonyms_phrase_query",
+                Some((!options.splits_synonym_phrases).into()),
+            ),
+            (
+                "fuzzy_transpositions",
+                Some(options.fuzzy.transpositions.into()),
+            ),
         ];
         object(fields, boost)
     }
 }
 
 pub(super) fn best_of(mut queries: Vec<Built>, tie_breaker: f32) -> Option<Built> {
-    if queries.len() < 2 { queries.pop() } else { Some(DisMax::of(queries, tie_breaker)) }
+    if queries.len() < 2 {
+        queries.pop()
+    } else {
+        Some(DisMax::of(queries, tie_breaker))
+    }
 }
 
-/// Builds one query string clause for each mapped field, combined as a `dis_max` with `tie_breaker`. Returns `None` if the clause has no
-/// terms in any field, so that it is left out of the query.
+/// Builds one query string clause for each mapped field, combined as a `dis_max` with
+/// `tie_breaker`. Returns `None` if the clause has no terms in any field, so that it is left out of
+/// the query.
 pub(super) fn over_fields(
     context: &QueryContext<'_>,
     fields: &[(String, f32)],
     tie_breaker: f32,
     build: impl Fn(&str) -> Result<Option<Built>>,
 ) -> Result<Option<Built>> {
-    let mut mapped = fields.iter().filter(|(field, _)| is_mapped(context, field)).peekable();
-    // Beyond the clause limit the whole query fails in the end. A lenient one would first try each of its words on each field.
+    let mut mapped = fields
+        .iter()
+        .filter(|(field, _)| is_mapped(context, field))
+        .peekable();
+    // Beyond the clause limit the whole query fails in the end. A lenient one would first try each
+    // of its words on each field.
     if mapped.peek().is_none() || context.has_too_many_leaves() {
         return Ok(Some(nothing()));
     }

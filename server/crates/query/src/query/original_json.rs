@@ -1,4 +1,5 @@
-//! The JSON that a query was parsed from. It is kept as text, because most searches never need it and a vector makes a large value.
+//! The JSON that a query was parsed from. It is kept as text, because most searches never need it
+//! and a vector makes a large value.
 
 use super::Query;
 use bytes::Bytes;
@@ -15,7 +16,10 @@ pub(super) struct OriginalJson {
 
 impl OriginalJson {
     pub(super) fn shared(text: Bytes) -> Arc<Self> {
-        Arc::new(Self { text, value: OnceLock::new() })
+        Arc::new(Self {
+            text,
+            value: OnceLock::new(),
+        })
     }
 
     fn value(&self) -> &Value {
@@ -23,7 +27,8 @@ impl OriginalJson {
     }
 }
 
-/// A query that wrapping has nested too deeply becomes a string: no node accepts it, and it is the cache key of no other query.
+/// A query that wrapping has nested too deeply becomes a string: no node accepts it, and it is the
+/// cache key of no other query.
 fn parse(text: &[u8]) -> Value {
     json::parse(text).unwrap_or_else(|_| Value::String(String::from_utf8_lossy(text).into_owned()))
 }
@@ -39,7 +44,11 @@ impl Query {
 
     /// As [`Query::to_json`], as compact text.
     pub(crate) fn to_text(&self) -> &[u8] {
-        assert!(self.json.is_some() || self.is_match_all(), "an inner [{}] query keeps no JSON", self.type_name);
+        assert!(
+            self.json.is_some() || self.is_match_all(),
+            "an inner [{}] query keeps no JSON",
+            self.type_name
+        );
         match &self.json {
             Some(json) => &json.text[..],
             None => br#"{"match_all":{}}"#.as_slice(),

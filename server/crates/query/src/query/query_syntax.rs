@@ -20,9 +20,16 @@ pub(super) struct Clause {
 }
 
 impl Clause {
-    /// Appends the queries built from this clause. Its operator applies even if there are none, as for a stop word.
-    pub(super) fn add_to<Q>(&self, clauses: &mut Vec<(Occurs, Q)>, queries: impl IntoIterator<Item = Q>) {
-        if let (Some(occurs), Some((previous @ (Occurs::May | Occurs::Must), _))) = (self.previous_occurs, clauses.last_mut()) {
+    /// Appends the queries built from this clause. Its operator applies even if there are none, as
+    /// for a stop word.
+    pub(super) fn add_to<Q>(
+        &self,
+        clauses: &mut Vec<(Occurs, Q)>,
+        queries: impl IntoIterator<Item = Q>,
+    ) {
+        if let (Some(occurs), Some((previous @ (Occurs::May | Occurs::Must), _))) =
+            (self.previous_occurs, clauses.last_mut())
+        {
             *previous = occurs;
         }
         clauses.extend(queries.into_iter().map(|query| (self.occurs, query)));
@@ -52,7 +59,10 @@ pub(super) enum Node {
     /// `word~`, with the fuzziness that follows.
     Fuzzy(String, Option<String>),
     /// `[a TO b}`: each bound and whether it is inclusive; `None` for `*`.
-    Range { lower: Option<(String, bool)>, upper: Option<(String, bool)> },
+    Range {
+        lower: Option<(String, bool)>,
+        upper: Option<(String, bool)>,
+    },
     /// `_exists_:field`, `field:*`
     Exists(String),
     /// `(…)`
@@ -67,23 +77,48 @@ pub(super) enum Node {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Syntax(pub(super) String);
 
-/// Parses a query. With `all_words`, the default operator is `AND`. `default_field` is the field of clauses that name none, if there is one.
-pub(super) fn parse_syntax(text: &str, all_words: bool, default_field: Option<&str>) -> Result<Vec<Clause>, Syntax> {
-    let tokens = tokens(text).map_err(|at| Syntax(format!("Lexical error at line 1, column {}.", text[..at].chars().count() + 1)))?;
-    let mut parser = Parser { text, tokens, at: 0, all_words };
+/// Parses a query. With `all_words`, the default operator is `AND`. `default_field` is the field of
+/// clauses that name none, if there is one.
+pub(super) fn parse_syntax(
+    text: &str,
+    all_words: bool,
+    default_field: Option<&str>,
+) -> Result<Vec<Clause>, Syntax> {
+    let tokens = tokens(text).map_err(|at| {
+        Syntax(format!(
+            "Lexical error at line 1, column {}.",
+            text[..at].chars().count() + 1
+        ))
+    })?;
+    let mut parser = Parser {
+        text,
+        tokens,
+        at: 0,
+        all_words,
+    };
     let clauses = parser.clauses(default_field, 0)?;
-    if parser.peek(0).is_some() { Err(parser.error()) } else { Ok(clauses) }
+    if parser.peek(0).is_some() {
+        Err(parser.error())
+    } else {
+        Ok(clauses)
+    }
 }
 
-/// Escapes each special character with a backslash. As in Lucene, `AND`, `OR`, `NOT`, `<` and `>` keep their meaning.
+/// Escapes each special character with a backslash. As in Lucene, `AND`, `OR`, `NOT`, `<` and `>`
+/// keep their meaning.
 pub(super) fn escaped(text: &str) -> String {
-    text.chars().flat_map(|letter| r#"\+-!():^[]"{}~*?|&/"#.contains(letter).then_some('\\').into_iter().chain([letter])).collect()
+    text.chars()
+        .flat_map(|letter| {
+            r#"\+-!():^[]"{}~*?|&/"#.contains(letter).then_some('\\').into_iter().chain([letter])
+        })
+        .collect()
 }
 
 /// Returns the unescaped prefix of a pattern such as `wor*`, or `None` for other patterns.
 pub(super) fn prefix_of(pattern: &str) -> Option<String> {
-    let prefix =
-        pattern.strip_suffix('*').filter(|prefix| matches!(tokens(prefix).as_deref(), Ok([(token, _)]) if !has_wildcard(*token)))?;
+    let prefix = pattern.strip_suffix('*').filter(
+        |prefix| matches!(tokens(prefix).as_deref(), Ok([(token, _)]) if !has_wildcard(*token)),
+    )?;
     unescaped(prefix).ok()
 }
 
@@ -98,12 +133,19 @@ fn unescaped(text: &str) -> Result<String, Syntax> {
     while let Some(mut letter) = letters.next() {
         budget::tick();
         if letter == '\\' {
-            letter = letters.next().ok_or_else(|| Syntax("Term can not end with escape character.".to_owned()))?;
+            letter = letters
+                .next()
+                .ok_or_else(|| Syntax("Term can not end with escape character.".to_owned()))?;
             if letter == 'u' {
                 let digit = |unit: u16, _| {
-                    let letter = letters.next().ok_or_else(|| Syntax("Truncated Unicode escape sequence.".to_owned()))?;
-                    let digit =
-                        letter.to_digit(16).ok_or_else(|| Syntax(format!("Non-hex character in Unicode escape sequence: {letter}")))?;
+                    let letter = letters
+                        .next()
+                        .ok_or_else(|| Syntax("Truncated Unicode escape sequence.".to_owned()))?;
+                    let digit = letter.to_digit(16).ok_or_else(|| {
+                        Syntax(format!(
+                            "Non-hex character in Unicode escape sequence: {letter}"
+                        ))
+                    })?;
                     Ok(unit << 4 | digit as u16)
                 };
                 units.push((0..4).try_fold(0, digit)?);
@@ -124,9 +166,18 @@ struct Parser<'t> {
 
 impl<'t> Parser<'t> {
     fn error(&self) -> Syntax {
-        let start = |at: usize| self.tokens.get(at).map_or(self.text.len(), |(_, start)| *start);
-        let found = Some(self.text[start(self.at)..start(self.at + 1)].trim_end()).filter(|found| !found.is_empty());
-        Syntax(format!("Encountered \"{}\" at line 1, column {}.", found.unwrap_or("<EOF>"), self.text[..start(self.at)].chars().count()))
+        let start = |at: usize| {
+            self.tokens
+                .get(at)
+                .map_or(self.text.len(), |(_, start)| *start)
+        };
+        let found = Some(self.text[start(self.at)..start(self.at + 1)].trim_end())
+            .filter(|found| !found.is_empty());
+        Syntax(format!(
+            "Encountered \"{}\" at line 1, column {}.",
+            found.unwrap_or("<EOF>"),
+            self.text[..start(self.at)].chars().count()
+        ))
     }
 
     fn peek(&self, ahead: usize) -> Option<Token<'t>> {
@@ -151,14 +202,21 @@ impl<'t> Parser<'t> {
         let mut clauses = Vec::new();
         while clauses.is_empty() || self.peek(0).is_some_and(|token| token != Token::Close) {
             budget::tick();
-            let conjunction = self.take(|token| Some(token).filter(|token| matches!(token, Token::And | Token::Or) && !clauses.is_empty()));
+            let conjunction = self.take(|token| {
+                Some(token)
+                    .filter(|token| matches!(token, Token::And | Token::Or) && !clauses.is_empty())
+            });
             let modifier = self.take(|token| match token {
                 Token::Plus => Some(Occurs::Must),
                 Token::Not => Some(Occurs::Not),
                 _ => None,
             });
             let is_plain = conjunction.is_none() && modifier.is_none();
-            let adjacent = if is_plain { self.adjacent_terms() } else { None };
+            let adjacent = if is_plain {
+                self.adjacent_terms()
+            } else {
+                None
+            };
             let node = match adjacent {
                 Some(terms) => {
                     self.at += terms.len();
@@ -171,21 +229,43 @@ impl<'t> Parser<'t> {
                 Some(_) if self.all_words => Some(Occurs::May),
                 _ => None,
             };
-            let is_required = conjunction.map_or(self.all_words, |conjunction| conjunction == Token::And);
-            let occurs = modifier.unwrap_or(if is_required { Occurs::Must } else { Occurs::May });
-            clauses.push(Clause { occurs, has_modifier: modifier.is_some(), previous_occurs, node });
+            let is_required =
+                conjunction.map_or(self.all_words, |conjunction| conjunction == Token::And);
+            let occurs = modifier.unwrap_or(if is_required {
+                Occurs::Must
+            } else {
+                Occurs::May
+            });
+            clauses.push(Clause {
+                occurs,
+                has_modifier: modifier.is_some(),
+                previous_occurs,
+                node,
+            });
         }
         Ok(clauses)
     }
 
     /// Returns the next terms, if there are several that no operator binds to what follows them.
     fn adjacent_terms(&self) -> Option<Vec<&'t str>> {
-        let binds = |token| matches!(token, Token::Colon | Token::Star | Token::Slop(_) | Token::Boost(_) | Token::And | Token::Or);
+        let binds = |token| {
+            matches!(
+                token,
+                Token::Colon
+                    | Token::Star
+                    | Token::Slop(_)
+                    | Token::Boost(_)
+                    | Token::And
+                    | Token::Or
+            )
+        };
         let free = |ahead| match self.peek(ahead)? {
             Token::Term(term) if !self.peek(ahead + 1).is_some_and(binds) => Some(term),
             _ => None,
         };
-        free(1).map(|_| (0..).map_while(free).collect::<Vec<_>>()).filter(|terms| terms.len() > 1)
+        free(1)
+            .map(|_| (0..).map_while(free).collect::<Vec<_>>())
+            .filter(|terms| terms.len() > 1)
     }
 
     fn clause(&mut self, outer: Option<&str>, depth: usize) -> Result<Node, Syntax> {
@@ -197,33 +277,59 @@ impl<'t> Parser<'t> {
         self.at += if named.is_some() { 2 } else { 0 };
         let field = named.as_deref().or(outer);
         let first = self.require(|token| match token {
-            Token::And | Token::Or | Token::Not | Token::Plus | Token::Close | Token::Colon | Token::Boost(_) | Token::Slop(_) => None,
+            Token::And
+            | Token::Or
+            | Token::Not
+            | Token::Plus
+            | Token::Close
+            | Token::Colon
+            | Token::Boost(_)
+            | Token::Slop(_) => None,
             token => Some(token),
         })?;
         let compound = match first {
             Token::Open => {
                 let inner = self.clauses(field, depth + 1)?;
-                self.require(|token| (token == Token::Close).then_some(Node::Group(inner))).map(Some)?
+                self.require(|token| (token == Token::Close).then_some(Node::Group(inner)))
+                    .map(Some)?
             }
             Token::RangeStart(include_lower) => Some(self.range(include_lower)?),
             _ => None,
         };
         let boost = self.boost();
-        let slop = self.take(|token| if let (Token::Slop(slop), None) = (token, &compound) { Some(slop) } else { None });
+        let slop = self.take(|token| {
+            if let (Token::Slop(slop), None) = (token, &compound) {
+                Some(slop)
+            } else {
+                None
+            }
+        });
         let boost = boost.or_else(|| self.boost());
         let node = match compound {
             Some(node) => node,
             None => term(field, first, slop)?,
         };
         let node = match named {
-            Some(field) if !matches!(node, Node::All | Node::Exists(_)) => Node::In(field, Box::new(node)),
+            Some(field) if !matches!(node, Node::All | Node::Exists(_)) => {
+                Node::In(field, Box::new(node))
+            }
             _ => node,
         };
-        Ok(if let Some(boost) = boost { Node::Boosted(Box::new(node), boost) } else { node })
+        Ok(if let Some(boost) = boost {
+            Node::Boosted(Box::new(node), boost)
+        } else {
+            node
+        })
     }
 
     fn boost(&mut self) -> Option<f32> {
-        self.take(|token| if let Token::Boost(number) = token { number.parse().ok() } else { None })
+        self.take(|token| {
+            if let Token::Boost(number) = token {
+                number.parse().ok()
+            } else {
+                None
+            }
+        })
     }
 
     fn range(&mut self, include_lower: bool) -> Result<Node, Syntax> {
@@ -233,10 +339,25 @@ impl<'t> Parser<'t> {
             _ => None,
         };
         let lower = self.require(bound)?.map(unescaped).transpose()?;
-        self.require(|token| if token == Token::RangeText("TO") { Some(()) } else { None })?;
+        self.require(|token| {
+            if token == Token::RangeText("TO") {
+                Some(())
+            } else {
+                None
+            }
+        })?;
         let upper = self.require(bound)?.map(unescaped).transpose()?;
-        let include_upper = self.require(|token| if let Token::RangeEnd(included) = token { Some(included) } else { None })?;
-        Ok(Node::Range { lower: lower.map(|text| (text, include_lower)), upper: upper.map(|text| (text, include_upper)) })
+        let include_upper = self.require(|token| {
+            if let Token::RangeEnd(included) = token {
+                Some(included)
+            } else {
+                None
+            }
+        })?;
+        Ok(Node::Range {
+            lower: lower.map(|text| (text, include_lower)),
+            upper: upper.map(|text| (text, include_upper)),
+        })
     }
 }
 
@@ -245,15 +366,26 @@ fn term(field: Option<&str>, token: Token<'_>, slop: Option<&str>) -> Result<Nod
     Ok(match (token, field, slop) {
         (Token::Star, Some("*"), _) => Node::All,
         (Token::Star, Some(field), _) => Node::Exists(field.to_owned()),
-        (Token::Pattern(name) | Token::Quoted(name), Some(EXISTS), _) => Node::Exists(unescaped(name)?),
-        (Token::Pattern(pattern), ..) => unescaped(pattern).map(|_| Node::Pattern(pattern.to_owned()))?,
-        (Token::Comparison(operator, bound), ..) => words(field, format!("{operator}{}", unescaped(bound)?)),
-        (Token::Regexp(pattern), ..) => Node::Regexp(pattern.to_owned()),
-        (Token::Quoted(text), ..) => Node::Phrase(unescaped(text)?, slop.and_then(|slop| slop.parse::<f32>().ok()).map(|slop| slop as u32)),
-        (Token::Term(text) | Token::BareOperator(text), _, None) => words(field, unescaped(text)?),
-        (Token::Term(text) | Token::BareOperator(text), _, Some(slop)) => {
-            Node::Fuzzy(unescaped(text)?, Some(slop.to_owned()).filter(|slop| !slop.is_empty()))
+        (Token::Pattern(name) | Token::Quoted(name), Some(EXISTS), _) => {
+            Node::Exists(unescaped(name)?)
         }
+        (Token::Pattern(pattern), ..) => {
+            unescaped(pattern).map(|_| Node::Pattern(pattern.to_owned()))?
+        }
+        (Token::Comparison(operator, bound), ..) => {
+            words(field, format!("{operator}{}", unescaped(bound)?))
+        }
+        (Token::Regexp(pattern), ..) => Node::Regexp(pattern.to_owned()),
+        (Token::Quoted(text), ..) => Node::Phrase(
+            unescaped(text)?,
+            slop.and_then(|slop| slop.parse::<f32>().ok())
+                .map(|slop| slop as u32),
+        ),
+        (Token::Term(text) | Token::BareOperator(text), _, None) => words(field, unescaped(text)?),
+        (Token::Term(text) | Token::BareOperator(text), _, Some(slop)) => Node::Fuzzy(
+            unescaped(text)?,
+            Some(slop.to_owned()).filter(|slop| !slop.is_empty()),
+        ),
         _ => Node::Pattern("*".to_owned()),
     })
 }
@@ -263,10 +395,25 @@ fn words(field: Option<&str>, text: String) -> Node {
     if field == Some(EXISTS) {
         return Node::Exists(text);
     }
-    let Some(rest) = text.strip_prefix(['<', '>']).filter(|rest| field.is_some() && !rest.is_empty()) else { return Node::Words(text) };
+    let Some(rest) = text
+        .strip_prefix(['<', '>'])
+        .filter(|rest| field.is_some() && !rest.is_empty())
+    else {
+        return Node::Words(text);
+    };
     let inclusive = rest.strip_prefix('=').filter(|bound| !bound.is_empty());
     let bound = Some((inclusive.unwrap_or(rest).to_owned(), inclusive.is_some()));
-    if text.starts_with('>') { Node::Range { lower: bound, upper: None } } else { Node::Range { lower: None, upper: bound } }
+    if text.starts_with('>') {
+        Node::Range {
+            lower: bound,
+            upper: None,
+        }
+    } else {
+        Node::Range {
+            lower: None,
+            upper: bound,
+        }
+    }
 }
 
 #[cfg(test)]
@@ -289,8 +436,13 @@ mod tests {
                 Occurs::Not => "-",
             };
             let mut joined = Vec::new();
-            all.iter().for_each(|clause| clause.add_to(&mut joined, [node(&clause.node)]));
-            joined.iter().map(|(occurs, node)| format!("{}{node}", sign(*occurs))).collect::<Vec<_>>().join(" ")
+            all.iter()
+                .for_each(|clause| clause.add_to(&mut joined, [node(&clause.node)]));
+            joined
+                .iter()
+                .map(|(occurs, node)| format!("{}{node}", sign(*occurs)))
+                .collect::<Vec<_>>()
+                .join(" ")
         }
         match parse_syntax(text, all_words, None) {
             Ok(parsed) => clauses(&parsed),
@@ -299,7 +451,11 @@ mod tests {
     }
 
     fn strip(node: &Node) -> String {
-        if let Node::Group(_) = node { "Group".to_owned() } else { format!("{node:?}") }
+        if let Node::Group(_) = node {
+            "Group".to_owned()
+        } else {
+            format!("{node:?}")
+        }
     }
 
     #[test]
@@ -322,9 +478,18 @@ mod tests {
             ("word~", r#"Fuzzy("word", None)"#),
             ("word~1", r#"Fuzzy("word", Some("1"))"#),
             ("a^2.5", r#"Words("a")^2.5"#),
-            ("[1 TO 5}", r#"Range { lower: Some(("1", true)), upper: Some(("5", false)) }"#),
-            ("n:>=5", r#"n=Range { lower: Some(("5", true)), upper: None }"#),
-            ("[* TO b]", r#"Range { lower: None, upper: Some(("b", true)) }"#),
+            (
+                "[1 TO 5}",
+                r#"Range { lower: Some(("1", true)), upper: Some(("5", false)) }"#,
+            ),
+            (
+                "n:>=5",
+                r#"n=Range { lower: Some(("5", true)), upper: None }"#,
+            ),
+            (
+                "[* TO b]",
+                r#"Range { lower: None, upper: Some(("b", true)) }"#,
+            ),
             ("(a", "refused"),
             ("a)", "refused"),
             ("AND a", "refused"),
@@ -333,11 +498,26 @@ mod tests {
             ("a-b", r#"Words("a-b")"#),
             ("f: x", r#"f=Words("x")"#),
             ("f : (a OR b)", "f=Group"),
-            ("n: >5", r#"n=Range { lower: Some(("5", false)), upper: None }"#),
-            ("t:>2020-01-01T10:00:00", r#"t=Range { lower: Some(("2020-01-01T10:00:00", false)), upper: None }"#),
-            ("t:<=now-1d/d^2", r#"In("t", Range { lower: None, upper: Some(("now-1d/d", true)) })^2"#),
-            (r#"t:>"a b" c"#, r#"t=Range { lower: Some(("a b", false)), upper: None } Words("c")"#),
-            ("n:>= -5", r#"n=Range { lower: Some(("-5", true)), upper: None }"#),
+            (
+                "n: >5",
+                r#"n=Range { lower: Some(("5", false)), upper: None }"#,
+            ),
+            (
+                "t:>2020-01-01T10:00:00",
+                r#"t=Range { lower: Some(("2020-01-01T10:00:00", false)), upper: None }"#,
+            ),
+            (
+                "t:<=now-1d/d^2",
+                r#"In("t", Range { lower: None, upper: Some(("now-1d/d", true)) })^2"#,
+            ),
+            (
+                r#"t:>"a b" c"#,
+                r#"t=Range { lower: Some(("a b", false)), upper: None } Words("c")"#,
+            ),
+            (
+                "n:>= -5",
+                r#"n=Range { lower: Some(("-5", true)), upper: None }"#,
+            ),
             ("k:> a", r#"k=Words(">") Words("a")"#),
             ("<b>a</b>", "refused"),
             (">5", r#"Words(">5")"#),
@@ -349,7 +529,10 @@ mod tests {
             (r#""a b"^2~3"#, r#"Phrase("a b", Some(3))^2"#),
             (r"\u0066oo", r#"Words("foo")"#),
             ("_exists_:(a OR b)", "_exists_=Group"),
-            (r#"["*" TO 10:00]"#, r#"Range { lower: Some(("*", true)), upper: Some(("10:00", true)) }"#),
+            (
+                r#"["*" TO 10:00]"#,
+                r#"Range { lower: Some(("*", true)), upper: Some(("10:00", true)) }"#,
+            ),
             ("a^", "refused"),
             ("a OR", "refused"),
             ("+-a", "refused"),
@@ -357,7 +540,10 @@ mod tests {
         ] {
             assert_eq!(shown(text, false), expected, "{text}");
         }
-        assert_eq!(shown("a b OR c", true), r#"+Words("a") Words("b") Words("c")"#);
+        assert_eq!(
+            shown("a b OR c", true),
+            r#"+Words("a") Words("b") Words("c")"#
+        );
         assert_eq!(shown(&"(".repeat(10_000), false), "refused");
     }
 }

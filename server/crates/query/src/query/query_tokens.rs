@@ -1,4 +1,5 @@
-//! The tokens of Lucene's classic query syntax. As there, the longest token wins, and among equally long ones an operator.
+//! The tokens of Lucene's classic query syntax. As there, the longest token wins, and among equally
+//! long ones an operator.
 
 use tandem_common::budget;
 
@@ -53,9 +54,14 @@ pub(super) fn tokens(text: &str) -> Result<Vec<(Token<'_>, usize)>, usize> {
         }
         let rest = &text[at..];
         let is_value = matches!(found.last(), Some((Token::Colon, _)));
-        let next = if is_in_range { Some(range_token(rest)) } else { comparison(rest, is_value).or_else(|| token(rest, first)) };
+        let next = if is_in_range {
+            Some(range_token(rest))
+        } else {
+            comparison(rest, is_value).or_else(|| token(rest, first))
+        };
         let (token, length) = next.ok_or(at)?;
-        is_in_range = matches!(token, Token::RangeStart(_)) || (is_in_range && !matches!(token, Token::RangeEnd(_)));
+        is_in_range = matches!(token, Token::RangeStart(_))
+            || (is_in_range && !matches!(token, Token::RangeEnd(_)));
         found.push((token, at));
         at += length;
     }
@@ -71,14 +77,18 @@ fn token(text: &str, first: char) -> Option<(Token<'_>, usize)> {
     let rest = &text[first.len_utf8()..];
     let single = |token| Some((token, 1));
     match first {
-        '+' | '-' | '!' if rest.starts_with(is_whitespace) => single(Token::BareOperator(&text[..1])),
+        '+' | '-' | '!' if rest.starts_with(is_whitespace) => {
+            single(Token::BareOperator(&text[..1]))
+        }
         '+' => single(Token::Plus),
         '-' | '!' => single(Token::Not),
         '(' => single(Token::Open),
         ')' => single(Token::Close),
         ':' => single(Token::Colon),
         '[' | '{' => single(Token::RangeStart(first == '[')),
-        '^' => Some(number_length(rest)).filter(|length| *length > 0).map(|length| (Token::Boost(&rest[..length]), 1 + length)),
+        '^' => Some(number_length(rest))
+            .filter(|length| *length > 0)
+            .map(|length| (Token::Boost(&rest[..length]), 1 + length)),
         '~' => {
             let (length, _) = term_length(rest, |letter| !matches!(letter, '*' | '?'));
             Some((Token::Slop(&rest[..length]), 1 + length))
@@ -109,20 +119,30 @@ fn token(text: &str, first: char) -> Option<(Token<'_>, usize)> {
     }
 }
 
-/// Reads `>2020-01-01T10:00`, `<2020/01/01`, `>"a b"` and `>= 5`, which Lucene would split into clauses that nobody means. Unless it
-/// directly follows a field's colon (`is_value`), the bound must look like a number or a date.
+/// Reads `>2020-01-01T10:00`, `<2020/01/01`, `>"a b"` and `>= 5`, which Lucene would split into
+/// clauses that nobody means. Unless it directly follows a field's colon (`is_value`), the bound
+/// must look like a number or a date.
 fn comparison(text: &str, is_value: bool) -> Option<(Token<'_>, usize)> {
-    let operator = [">=", "<=", ">", "<"].into_iter().find(|operator| text.starts_with(operator))?;
+    let operator = [">=", "<=", ">", "<"]
+        .into_iter()
+        .find(|operator| text.starts_with(operator))?;
     let rest = text[operator.len()..].trim_start_matches(is_whitespace);
     let start = text.len() - rest.len();
     let is_apart = start > operator.len();
     let unquoted = rest.trim_start_matches(['"', '-']);
-    let is_number_or_date = unquoted.starts_with(|letter: char| letter.is_ascii_digit()) || unquoted.starts_with("now");
-    if !(if is_apart { is_value && is_number_or_date } else { is_value || is_number_or_date }) {
+    let is_number_or_date =
+        unquoted.starts_with(|letter: char| letter.is_ascii_digit()) || unquoted.starts_with("now");
+    if !(if is_apart {
+        is_value && is_number_or_date
+    } else {
+        is_value || is_number_or_date
+    }) {
         return None;
     }
     if rest.starts_with('"') {
-        let (Token::Quoted(bound), length) = token(rest, '"')? else { return None };
+        let (Token::Quoted(bound), length) = token(rest, '"')? else {
+            return None;
+        };
         return Some((Token::Comparison(operator, bound), start + length));
     }
     let term = term_length(rest, |_| true).0;
@@ -131,12 +151,16 @@ fn comparison(text: &str, is_value: bool) -> Option<(Token<'_>, usize)> {
         budget::tick();
         length += 1 + term_length(&rest[length + 1..], |_| true).0;
     }
-    (is_apart || length > term).then(|| (Token::Comparison(operator, &rest[..length]), start + length))
+    (is_apart || length > term)
+        .then(|| (Token::Comparison(operator, &rest[..length]), start + length))
 }
 
 fn range_token(text: &str) -> (Token<'_>, usize) {
     let length = text.find([' ', ']', '}']).unwrap_or(text.len());
-    let quoted = text.strip_prefix('"').and_then(|rest| closing(rest, '"')).filter(|inner| *inner > 0 && inner + 2 >= length);
+    let quoted = text
+        .strip_prefix('"')
+        .and_then(|rest| closing(rest, '"'))
+        .filter(|inner| *inner > 0 && inner + 2 >= length);
     match quoted {
         Some(inner) => (Token::Quoted(&text[1..=inner]), inner + 2),
         None if length == 0 => (Token::RangeEnd(text.starts_with(']')), 1),
@@ -146,17 +170,25 @@ fn range_token(text: &str) -> (Token<'_>, usize) {
 
 /// Finds the first `mark` that does not follow a backslash, or else the last one.
 fn closing(text: &str, mark: char) -> Option<usize> {
-    text.match_indices(mark).map(|(at, _)| at).find(|at| !text[..*at].ends_with('\\')).or_else(|| text.rfind(mark))
+    text.match_indices(mark)
+        .map(|(at, _)| at)
+        .find(|at| !text[..*at].ends_with('\\'))
+        .or_else(|| text.rfind(mark))
 }
 
-/// Returns the length of the term at the start of `text`, and whether it has a wildcard. It ends at a letter that is not `allowed`.
+/// Returns the length of the term at the start of `text`, and whether it has a wildcard. It ends at
+/// a letter that is not `allowed`.
 fn term_length(text: &str, allowed: fn(char) -> bool) -> (usize, bool) {
     let mut letters = text.char_indices();
     let mut is_pattern = false;
     while let Some((at, letter)) = letters.next() {
         budget::tick();
         let lacks_escaped = letter == '\\' && letters.next().is_none();
-        if lacks_escaped || is_whitespace(letter) || "!():^[]\"{}~/".contains(letter) || !allowed(letter) {
+        if lacks_escaped
+            || is_whitespace(letter)
+            || "!():^[]\"{}~/".contains(letter)
+            || !allowed(letter)
+        {
             return (at, is_pattern);
         }
         is_pattern |= matches!(letter, '*' | '?');

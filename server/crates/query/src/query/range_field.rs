@@ -1,4 +1,5 @@
-//! Queries on range fields: documents with a range that intersects, contains or lies within that of the query.
+//! Queries on range fields: documents with a range that intersects, contains or lies within that of
+//! the query.
 
 use super::{Built, ColumnRanges};
 use std::net::Ipv6Addr;
@@ -39,7 +40,8 @@ impl Relation {
         }
     }
 
-    /// Returns the inclusive bounds on the lower and on the upper end of a range that has this relation to `low..=high`.
+    /// Returns the inclusive bounds on the lower and on the upper end of a range that has this
+    /// relation to `low..=high`.
     fn ends(self, low: u64, high: u64) -> ((u64, u64), (u64, u64)) {
         match self {
             Relation::Intersects => ((0, high), (low, u64::MAX)),
@@ -66,24 +68,43 @@ pub(super) fn range_field_query(leaf: &LeafField, asked: RangeBounds, relation: 
             let (of_lower, of_upper) = relation.ends(i64_to_u64(low), i64_to_u64(high));
             let ranges = vec![(lower.clone(), of_lower), (upper.clone(), of_upper)];
             let predicate = move |segment: &SegmentReader| {
-                let column = |name: &str| segment.fast_fields().column_opt(&name_in(segment.schema(), name));
-                let columns: Option<(Column<i64>, Column<i64>)> = column(&lower)?.zip(column(&upper)?);
+                let column = |name: &str| {
+                    segment
+                        .fast_fields()
+                        .column_opt(&name_in(segment.schema(), name))
+                };
+                let columns: Option<(Column<i64>, Column<i64>)> =
+                    column(&lower)?.zip(column(&upper)?);
                 Ok(move |doc: u32| {
                     // Both columns have the ranges of a document in the same order.
                     columns.as_ref().is_some_and(|(lower, upper)| {
-                        lower.values_for_doc(doc).zip(upper.values_for_doc(doc)).any(|range| relation.holds(range, (low, high)))
+                        lower
+                            .values_for_doc(doc)
+                            .zip(upper.values_for_doc(doc))
+                            .any(|range| relation.holds(range, (low, high)))
                     })
                 })
             };
-            Box::new(ColumnRanges { ranges, inner: Arc::new(DocPredicateQuery::from(FunctionPredicate::from(predicate))) })
+            Box::new(ColumnRanges {
+                ranges,
+                inner: Arc::new(DocPredicateQuery::from(FunctionPredicate::from(predicate))),
+            })
         }
         RangeBounds::Ip(low, high) => {
             let predicate = move |segment: &SegmentReader| {
-                let column = |name: &str| segment.fast_fields().column_opt(&name_in(segment.schema(), name));
-                let columns: Option<(Column<Ipv6Addr>, Column<Ipv6Addr>)> = column(&lower)?.zip(column(&upper)?);
+                let column = |name: &str| {
+                    segment
+                        .fast_fields()
+                        .column_opt(&name_in(segment.schema(), name))
+                };
+                let columns: Option<(Column<Ipv6Addr>, Column<Ipv6Addr>)> =
+                    column(&lower)?.zip(column(&upper)?);
                 Ok(move |doc: u32| {
                     columns.as_ref().is_some_and(|(lower, upper)| {
-                        lower.values_for_doc(doc).zip(upper.values_for_doc(doc)).any(|range| relation.holds(range, (low, high)))
+                        lower
+                            .values_for_doc(doc)
+                            .zip(upper.values_for_doc(doc))
+                            .any(|range| relation.holds(range, (low, high)))
                     })
                 })
             };
@@ -107,12 +128,27 @@ mod tests {
             ((21, 30), (false, false, false)),
         ];
         for (asked, (intersects, contains, within)) in cases {
-            assert_eq!(Relation::Intersects.holds((10, 20), asked), intersects, "{asked:?}");
-            assert_eq!(Relation::Contains.holds((10, 20), asked), contains, "{asked:?}");
-            assert_eq!(Relation::Within.holds((10, 20), asked), within || asked == (10, 20), "{asked:?}");
+            assert_eq!(
+                Relation::Intersects.holds((10, 20), asked),
+                intersects,
+                "{asked:?}"
+            );
+            assert_eq!(
+                Relation::Contains.holds((10, 20), asked),
+                contains,
+                "{asked:?}"
+            );
+            assert_eq!(
+                Relation::Within.holds((10, 20), asked),
+                within || asked == (10, 20),
+                "{asked:?}"
+            );
             for relation in [Relation::Intersects, Relation::Contains, Relation::Within] {
                 let (lower, upper) = relation.ends(asked.0, asked.1);
-                assert_eq!((lower.0..=lower.1).contains(&10) && (upper.0..=upper.1).contains(&20), relation.holds((10, 20), asked));
+                assert_eq!(
+                    (lower.0..=lower.1).contains(&10) && (upper.0..=upper.1).contains(&20),
+                    relation.holds((10, 20), asked)
+                );
             }
         }
         assert_eq!(Relation::from_name("CONTAINS"), Some(Relation::Contains));

@@ -13,22 +13,37 @@ pub(super) struct RegexpQuery(pub(super) PatternQuery);
 
 pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
     let mut common = Common::new();
-    let (field, body) = single_field("regexp", body, &mut common)?.ok_or_else(|| Error::illegal_argument("field name is null or empty"))?;
+    let (field, body) = single_field("regexp", body, &mut common)?
+        .ok_or_else(|| Error::illegal_argument("field name is null or empty"))?;
     let mut options = RegexpOptions::default();
     let mut rewrite = None;
     let value = read_value("regexp", body, &["value"], &mut |key, value| {
         match key {
-            "flags" => options.flags = RegexpFlags::parse(&if value.is_null() { String::new() } else { text(value)? })?,
+            "flags" => {
+                options.flags = RegexpFlags::parse(&if value.is_null() {
+                    String::new()
+                } else {
+                    text(value)?
+                })?
+            }
             "flags_value" => options.flags = RegexpFlags(whole(value)?),
             "case_insensitive" => options.case_insensitive = flag(value)?,
-            "max_determinized_states" => options.states_max = usize::try_from(whole(value)?).unwrap_or(0),
+            "max_determinized_states" => {
+                options.states_max = usize::try_from(whole(value)?).unwrap_or(0)
+            }
             "rewrite" => rewrite = Rewrite::read(value)?,
             _ => return common.take(key, value),
         }
         Ok(true)
     })?;
     let value = value.ok_or_else(|| Error::illegal_argument("value cannot be null"))?;
-    common.query("regexp", RegexpQuery(PatternQuery { rewrite, ..PatternQuery::new(field, value, PatternKind::Regexp(options)) }))
+    common.query(
+        "regexp",
+        RegexpQuery(PatternQuery {
+            rewrite,
+            ..PatternQuery::new(field, value, PatternKind::Regexp(options))
+        }),
+    )
 }
 
 impl QueryBuilder for RegexpQuery {
@@ -44,7 +59,11 @@ impl QueryBuilder for RegexpQuery {
 }
 
 /// Enforces `index.max_regex_length`. `user` names the query in the error.
-pub(super) fn check_regexp_length(context: &QueryContext<'_>, pattern: &str, user: &str) -> Result<()> {
+pub(super) fn check_regexp_length(
+    context: &QueryContext<'_>,
+    pattern: &str,
+    user: &str,
+) -> Result<()> {
     let length = pattern.encode_utf16().count();
     let limit = MAX_REGEX_LENGTH.get(context.settings);
     if length <= limit {

@@ -1,7 +1,7 @@
 //! Scores of fields that have a similarity of their own.
 //!
-//! tantivy has only BM25 with fixed parameters. The term frequency is recovered from its score, since everything else in the formula is
-//! known, and is then fed into the field's similarity.
+//! tantivy has only BM25 with fixed parameters. The term frequency is recovered from its score,
+//! since everything else in the formula is known, and is then fed into the field's similarity.
 
 use super::scripted_similarity::ScriptedSimilarity;
 use super::text::term_counts;
@@ -32,11 +32,17 @@ pub(crate) enum TermScoring {
 impl TermScoring {
     /// Returns `None` if every match in the field scores 1.
     pub(super) fn of(context: &QueryContext<'_>, leaf: &LeafField, field: Field) -> Option<Self> {
-        match context.shard.similarities.of(leaf.options().similarity.as_deref()) {
+        match context
+            .shard
+            .similarities
+            .of(leaf.options().similarity.as_deref())
+        {
             Similarity::Boolean => None,
             _ if is_constant(context, leaf) => None,
             Similarity::Model(model) => Some(TermScoring::Model(model)),
-            Similarity::Scripted(scripts) => Some(TermScoring::Scripted(Arc::new(ScriptedSimilarity::new(context, scripts, field)))),
+            Similarity::Scripted(scripts) => Some(TermScoring::Scripted(Arc::new(
+                ScriptedSimilarity::new(context, scripts, field),
+            ))),
         }
     }
 
@@ -50,16 +56,33 @@ impl TermScoring {
         /// Allows for rounding.
         const MARGIN: Score = 1.000_01;
         match self {
-            TermScoring::Model(Model::Bm25 { .. }) => self.score(words, f32::MAX.into(), 0.0, boost).max(0.0) * MARGIN,
+            TermScoring::Model(Model::Bm25 { .. }) => {
+                self.score(words, f32::MAX.into(), 0.0, boost).max(0.0) * MARGIN
+            }
             _ => Score::INFINITY,
         }
     }
 
     /// Scores terms that occur together `frequency` times in a field of `length` tokens.
-    pub(super) fn score(&self, words: &[WordStatistics], frequency: f64, length: f64, boost: Score) -> Score {
+    pub(super) fn score(
+        &self,
+        words: &[WordStatistics],
+        frequency: f64,
+        length: f64,
+        boost: Score,
+    ) -> Score {
         match self {
-            TermScoring::Model(model) => boost * words.iter().map(|word| model.score(word, frequency, length)).sum::<f64>() as Score,
-            TermScoring::Scripted(scripts) => words.iter().map(|word| scripts.score(word, frequency, length, boost)).sum::<f64>() as Score,
+            TermScoring::Model(model) => {
+                boost
+                    * words
+                        .iter()
+                        .map(|word| model.score(word, frequency, length))
+                        .sum::<f64>() as Score
+            }
+            TermScoring::Scripted(scripts) => words
+                .iter()
+                .map(|word| scripts.score(word, frequency, length, boost))
+                .sum::<f64>() as Score,
         }
     }
 }
@@ -75,14 +98,31 @@ pub(super) fn is_constant(context: &QueryContext<'_>, leaf: &LeafField) -> bool 
 }
 
 /// Scores a term or phrase query with the similarity of its field.
-pub(super) fn by_similarity(context: &QueryContext<'_>, leaf: &LeafField, terms: &[Term], inner: Built) -> Built {
-    match terms.first().map(|term| TermScoring::of(context, leaf, term.field())) {
+pub(super) fn by_similarity(
+    context: &QueryContext<'_>,
+    leaf: &LeafField,
+    terms: &[Term],
+    inner: Built,
+) -> Built {
+    match terms
+        .first()
+        .map(|term| TermScoring::of(context, leaf, term.field()))
+    {
         Some(None) => constant(inner),
         None if is_constant(context, leaf) => constant(inner),
         None | Some(Some(TermScoring::Model(Model::DEFAULT))) => by_bm25(inner),
         Some(Some(model)) => {
-            let counted = |term: &Term| (term.clone(), term_counts(context, term, &model).map_or(0, |counts| counts.occurrences));
-            Box::new(Rescored { inner: Arc::from(inner), terms: terms.iter().map(counted).collect(), model })
+            let counted = |term: &Term| {
+                (
+                    term.clone(),
+                    term_counts(context, term, &model).map_or(0, |counts| counts.occurrences),
+                )
+            };
+            Box::new(Rescored {
+                inner: Arc::from(inner),
+                terms: terms.iter().map(counted).collect(),
+                model,
+            })
         }
     }
 }
@@ -92,7 +132,8 @@ pub(super) fn by_bm25(inner: Built) -> Built {
     Boosted::of(inner, WITHOUT_K1_PLUS_1)
 }
 
-/// The value that tantivy's BM25 adds to the frequency in the denominator. `length` is the field length divided by the average.
+/// The value that tantivy's BM25 adds to the frequency in the denominator. `length` is the field
+/// length divided by the average.
 fn damping(length: Score) -> Score {
     K1 * (1.0 - B + B * length)
 }
@@ -113,17 +154,39 @@ pub(crate) struct Rescored {
 impl IndexQuery for Rescored {
     fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
         let inner = self.inner.weight(scoring)?;
-        let (EnableScoring::Enabled { statistics_provider, .. }, Some((first, _))) = (scoring, self.terms.first()) else {
+        let (
+            EnableScoring::Enabled {
+                statistics_provider,
+                ..
+            },
+            Some((first, _)),
+        ) = (scoring, self.terms.first())
+        else {
             return Ok(inner);
         };
         let documents = statistics_provider.total_num_docs()?;
         let tokens = statistics_provider.total_num_tokens(first.field())?;
         let word = |(term, occurrences): &(Term, u64)| {
-            Ok(WordStatistics::new(documents, statistics_provider.doc_freq(term)?, *occurrences, tokens))
+            Ok(WordStatistics::new(
+                documents,
+                statistics_provider.doc_freq(term)?,
+                *occurrences,
+                tokens,
+            ))
         };
-        let words = self.terms.iter().map(word).collect::<tantivy::Result<_>>()?;
+        let words = self
+            .terms
+            .iter()
+            .map(word)
+            .collect::<tantivy::Result<_>>()?;
         let average_length = tokens as Score / documents as Score;
-        Ok(Box::new(RescoredWeight { inner, first: first.clone(), average_length, words, model: self.model.clone() }))
+        Ok(Box::new(RescoredWeight {
+            inner,
+            first: first.clone(),
+            average_length,
+            words,
+            model: self.model.clone(),
+        }))
     }
 
     fn query_terms<'a>(&'a self, visitor: &mut dyn FnMut(&'a Term, bool)) {
@@ -191,7 +254,8 @@ impl Scorer for RescoredScorer {
         let length = self.lengths.fieldnorm(self.doc()) as Score;
         // The share is frequency / (frequency + damping).
         let share = self.inner.score() * WITHOUT_K1_PLUS_1 / self.rarity;
-        let frequency = damping(length / self.average_length) * share / (1.0 - share).max(Score::EPSILON);
+        let frequency =
+            damping(length / self.average_length) * share / (1.0 - share).max(Score::EPSILON);
         // The frequency is an integer. Rounding keeps equal scores equal.
         let frequency = f64::from(frequency.round().max(1.0));
         let length = f64::from(length);

@@ -1,4 +1,5 @@
-//! `simple_query_string`: the simplified query syntax over one or several fields, whose scores are summed.
+//! `simple_query_string`: the simplified query syntax over one or several fields, whose scores are
+//! summed.
 
 use super::excluded::excluded;
 use super::fuzzy::{Fuzziness, FuzzyOptions};
@@ -7,14 +8,16 @@ use super::match_::{MatchOptions, build_match, is_and_operator, is_text};
 use super::match_bool_prefix::build_analyzed_prefix;
 use super::match_phrase::build_phrase;
 use super::minimum_should_match::MinimumShouldMatch;
-use super::multi_match::{expanded, field_and_boost, has_boosts, or_default_fields, over_fields, with_quote_suffix};
+use super::multi_match::{
+    expanded, field_and_boost, has_boosts, or_default_fields, over_fields, with_quote_suffix,
+};
 use super::pattern::{PatternKind, PatternQuery};
 use super::simple_syntax::{Flags, Join, Part, Token, parse_simple};
 use super::text::{normalized_for, words};
 use super::to_json::{object, weighted};
 use super::{
-    Built, Common, Query, QueryBuilder, QueryContext, constant, derived, everything, flag, nothing, parsing_at, text as shown, texts,
-    unsupported,
+    Built, Common, Query, QueryBuilder, QueryContext, constant, derived, everything, flag, nothing,
+    parsing_at, text as shown, texts, unsupported,
 };
 use serde_json::Value;
 use tandem_common::json::{Node, NodeValue};
@@ -59,26 +62,39 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
         let (key, value) = field?;
         match key {
             "fields" if value.is_array() => {
-                query.fields = texts(name, key, value)?.iter().map(|field| field_and_boost(field)).collect::<Result<_>>()?;
+                query.fields = texts(name, key, value)?
+                    .iter()
+                    .map(|field| field_and_boost(field))
+                    .collect::<Result<_>>()?;
             }
-            _ if value.is_object() || value.is_array() => return Err(unsupported(name, key, value)),
+            _ if value.is_object() || value.is_array() => {
+                return Err(unsupported(name, key, value));
+            }
             "query" => text = Some(shown(value)?),
             "flags" => query.flags = read_flags(value)?,
             "default_operator" => query.all_words = is_and_operator(value)?,
             "lenient" => query.lenient = Some(flag(value)?),
             "analyzer" => query.analyzer = Some(shown(value)?),
             "quote_field_suffix" => query.quote_field_suffix = Some(shown(value)?),
-            "minimum_should_match" => query.minimum_should_match = Some(MinimumShouldMatch(shown(value)?)),
+            "minimum_should_match" => {
+                query.minimum_should_match = Some(MinimumShouldMatch(shown(value)?))
+            }
             "fuzzy_prefix_length" => drop(query.fuzzy.take("prefix_length", value)?),
             "fuzzy_max_expansions" => drop(query.fuzzy.take("max_expansions", value)?),
             "fuzzy_transpositions" => drop(query.fuzzy.take(key, value)?),
             "analyze_wildcard" => query.analyze_wildcard = flag(value)?,
             "auto_generate_synonyms_phrase_query" => query.splits_synonym_phrases = !flag(value)?,
             _ if common.take(key, value)? => {}
-            _ => return Err(parsing_at(value.location, format!("[{name}] unsupported field [{key}]"))),
+            _ => {
+                return Err(parsing_at(
+                    value.location,
+                    format!("[{name}] unsupported field [{key}]"),
+                ));
+            }
         }
     }
-    query.text = text.ok_or_else(|| parsing_at(body.close, format!("[{name}] query text missing")))?;
+    query.text =
+        text.ok_or_else(|| parsing_at(body.close, format!("[{name}] query text missing")))?;
     common.query("simple_query_string", query)
 }
 
@@ -86,7 +102,9 @@ fn read_flags(value: &Node<'_>) -> Result<Flags> {
     if let NodeValue::Number(_) = value.value {
         return super::whole(value).map(Flags);
     }
-    Flags::parse(&shown(value)?).map_err(|name| Error::illegal_argument(format!("Unknown simple_query_string flag [{name}]")))
+    Flags::parse(&shown(value)?).map_err(|name| {
+        Error::illegal_argument(format!("Unknown simple_query_string flag [{name}]"))
+    })
 }
 
 impl QueryBuilder for SimpleQueryStringQuery {
@@ -100,10 +118,27 @@ impl QueryBuilder for SimpleQueryStringQuery {
         let usual = if self.all_words { Join::All } else { Join::Any };
         let fields = or_default_fields(context, &self.fields)?;
         let every = fields.is_empty() || fields.iter().any(|(field, _)| field == "*");
-        let asked = if every && !has_boosts(&fields) { &[] } else { fields.as_slice() };
+        let asked = if every && !has_boosts(&fields) {
+            &[]
+        } else {
+            fields.as_slice()
+        };
         let (fields, has_patterns) = expanded(context, asked)?;
-        let builder = Builder { context, query: self, lenient: self.lenient.unwrap_or(every), has_patterns, fields };
-        let Some(part) = parse_simple(&self.text, self.flags, usual, context.clauses_max, &|token| builder.token(&token))? else {
+        let builder = Builder {
+            context,
+            query: self,
+            lenient: self.lenient.unwrap_or(every),
+            has_patterns,
+            fields,
+        };
+        let Some(part) = parse_simple(
+            &self.text,
+            self.flags,
+            usual,
+            context.clauses_max,
+            &|token| builder.token(&token),
+        )?
+        else {
             return Ok(nothing());
         };
         let built = builder.part(part)?;
@@ -120,18 +155,41 @@ impl QueryBuilder for SimpleQueryStringQuery {
     fn to_json(&self, boost: f32) -> Value {
         let fields = [
             ("query", Some(self.text.clone().into())),
-            ("fields", (!self.fields.is_empty()).then(|| weighted(&self.fields))),
+            (
+                "fields",
+                (!self.fields.is_empty()).then(|| weighted(&self.fields)),
+            ),
             ("analyzer", self.analyzer.clone().map(Value::from)),
             ("flags", Some(self.flags.0.into())),
-            ("default_operator", Some(if self.all_words { "and" } else { "or" }.into())),
+            (
+                "default_operator",
+                Some(if self.all_words { "and" } else { "or" }.into()),
+            ),
             ("lenient", self.lenient.map(Value::from)),
             ("analyze_wildcard", Some(false.into())),
-            ("quote_field_suffix", self.quote_field_suffix.clone().map(Value::from)),
-            ("minimum_should_match", self.minimum_should_match.as_ref().map(|minimum| minimum.0.clone().into())),
-            ("auto_generate_synonyms_phrase_query", Some((!self.splits_synonym_phrases).into())),
+            (
+                "quote_field_suffix",
+                self.quote_field_suffix.clone().map(Value::from),
+            ),
+            (
+                "minimum_should_match",
+                self.minimum_should_match
+                    .as_ref()
+                    .map(|minimum| minimum.0.clone().into()),
+            ),
+            (
+                "auto_generate_synonyms_phrase_query",
+                Some((!self.splits_synonym_phrases).into()),
+            ),
             ("fuzzy_prefix_length", Some(self.fuzzy.prefix_length.into())),
-            ("fuzzy_max_expansions", Some(self.fuzzy.expansions_max.into())),
-            ("fuzzy_transpositions", Some(self.fuzzy.transpositions.into())),
+            (
+                "fuzzy_max_expansions",
+                Some(self.fuzzy.expansions_max.into()),
+            ),
+            (
+                "fuzzy_transpositions",
+                Some(self.fuzzy.transpositions.into()),
+            ),
         ];
         object(fields, boost)
     }
@@ -149,46 +207,94 @@ impl Builder<'_> {
     fn part(&self, part: Part<Built>) -> Result<Built> {
         let clauses = match part {
             Part::Leaf(built) => return Ok(built),
-            Part::Not(inner) => vec![(Occur::MustNot, excluded(self.part(*inner)?)), (Occur::Should, constant(everything()))],
+            Part::Not(inner) => vec![
+                (Occur::MustNot, excluded(self.part(*inner)?)),
+                (Occur::Should, constant(everything())),
+            ],
             Part::Group(parts, _) => {
                 let mut clauses = Vec::with_capacity(parts.len());
                 for (join, part) in parts {
-                    clauses.push((if join == Join::All { Occur::Must } else { Occur::Should }, self.part(part)?));
+                    clauses.push((
+                        if join == Join::All {
+                            Occur::Must
+                        } else {
+                            Occur::Should
+                        },
+                        self.part(part)?,
+                    ));
                 }
                 clauses
             }
         };
         let wanted = usize::from(clauses.iter().all(|(occur, _)| *occur != Occur::Must));
-        Ok(Box::new(BooleanQuery::with_minimum_required_clauses(clauses, wanted)))
+        Ok(Box::new(BooleanQuery::with_minimum_required_clauses(
+            clauses, wanted,
+        )))
     }
 
     fn token(&self, token: &Token) -> Result<Option<Built>> {
         if derived::names_derived(self.context, &self.fields) {
-            let tie_breaker = if matches!(token, Token::Phrase(..)) { 0.0 } else { 1.0 };
+            let tie_breaker = if matches!(token, Token::Phrase(..)) {
+                0.0
+            } else {
+                1.0
+            };
             let query = self.query.clone();
             let token = token.clone();
             let lenient = self.lenient;
             let has_patterns = self.has_patterns;
-            return derived::over_fields(self.context, &self.fields, tie_breaker, move |context, fields| {
-                Builder { context, query: &query, lenient, has_patterns, fields: fields.to_vec() }.token(&token)
-            });
+            return derived::over_fields(
+                self.context,
+                &self.fields,
+                tie_breaker,
+                move |context, fields| {
+                    Builder {
+                        context,
+                        query: &query,
+                        lenient,
+                        has_patterns,
+                        fields: fields.to_vec(),
+                    }
+                    .token(&token)
+                },
+            );
         }
         match token {
-            Token::Words(text) => self.over_fields(1.0, |field| build_match(self.context, field, &text.as_str().into(), &self.options())),
+            Token::Words(text) => self.over_fields(1.0, |field| {
+                build_match(self.context, field, &text.as_str().into(), &self.options())
+            }),
             Token::Phrase(text, slop) => {
-                let options = MatchOptions { slop: *slop, ..self.options() };
-                let fields = with_quote_suffix(self.context, &self.fields, self.query.quote_field_suffix.as_deref());
-                Builder { fields, ..*self }.over_fields(0.0, |field| build_phrase(self.context, field, &text.as_str().into(), &options))
+                let options = MatchOptions {
+                    slop: *slop,
+                    ..self.options()
+                };
+                let fields = with_quote_suffix(
+                    self.context,
+                    &self.fields,
+                    self.query.quote_field_suffix.as_deref(),
+                );
+                Builder { fields, ..*self }.over_fields(0.0, |field| {
+                    build_phrase(self.context, field, &text.as_str().into(), &options)
+                })
             }
             Token::Prefix(text) => self.over_fields(1.0, |field| {
                 if self.query.analyze_wildcard && is_text(self.context, field) {
-                    let built = build_analyzed_prefix(self.context, field, &text.as_str().into(), &self.options())?;
+                    let built = build_analyzed_prefix(
+                        self.context,
+                        field,
+                        &text.as_str().into(),
+                        &self.options(),
+                    )?;
                     return Ok(Some(built.unwrap_or_else(nothing)));
                 }
                 let value = self.normalized(field, text);
-                PatternQuery::new(field, value, PatternKind::Prefix).build(self.context).map(Some)
+                PatternQuery::new(field, value, PatternKind::Prefix)
+                    .build(self.context)
+                    .map(Some)
             }),
-            Token::Fuzzy(text, edits) => self.over_fields(1.0, |field| self.fuzzy(field, text, *edits).map(Some)),
+            Token::Fuzzy(text, edits) => {
+                self.over_fields(1.0, |field| self.fuzzy(field, text, *edits).map(Some))
+            }
         }
     }
 
@@ -207,15 +313,27 @@ impl Builder<'_> {
     }
 
     fn fuzzy(&self, field: &str, text: &str, edits: u8) -> Result<Built> {
-        let options = FuzzyOptions { fuzziness: Some(Fuzziness::Edits(edits)), ..self.query.fuzzy };
+        let options = FuzzyOptions {
+            fuzziness: Some(Fuzziness::Edits(edits)),
+            ..self.query.fuzzy
+        };
         FuzzyQuery::new(field, self.normalized(field, text), options).build(self.context)
     }
 
-    fn over_fields(&self, tie_breaker: f32, build: impl Fn(&str) -> Result<Option<Built>>) -> Result<Option<Built>> {
-        over_fields(self.context, &self.fields, tie_breaker, |field| match build(field) {
-            // A value that is invalid for the field matches nothing.
-            Err(_) if self.lenient || self.has_patterns => Ok(Some(nothing())),
-            built => built,
-        })
+    fn over_fields(
+        &self,
+        tie_breaker: f32,
+        build: impl Fn(&str) -> Result<Option<Built>>,
+    ) -> Result<Option<Built>> {
+        over_fields(
+            self.context,
+            &self.fields,
+            tie_breaker,
+            |field| match build(field) {
+                // A value that is invalid for the field matches nothing.
+                Err(_) if self.lenient || self.has_patterns => Ok(Some(nothing())),
+                built => built,
+            },
+        )
     }
 }

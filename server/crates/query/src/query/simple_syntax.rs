@@ -1,6 +1,8 @@
-//! The lenient syntax of `simple_query_string`: `quick + (brown | fox) -dog "lazy cat"~2 wor* fuzy~1`.
+//! The lenient syntax of `simple_query_string`:
+//! `quick + (brown | fox) -dog "lazy cat"~2 wor* fuzy~1`.
 //!
-//! Invalid syntax is ignored or read as terms. Operators are left-associative: a change of operator groups everything before it.
+//! Invalid syntax is ignored or read as terms. Operators are left-associative: a change of operator
+//! groups everything before it.
 
 use tandem_common::{Error, Result, budget};
 
@@ -113,12 +115,26 @@ type MakeLeaf<'m, L> = &'m dyn Fn(Token) -> Result<Option<L>>;
 /// Parses a text. Returns `None` if it has no terms.
 ///
 /// # Errors
-/// Parentheses or operators nest too deep, a group has more than `clauses_max` parts, or `leaf` fails.
-pub(super) fn parse_simple<L>(text: &str, flags: Flags, usual: Join, clauses_max: usize, leaf: MakeLeaf<'_, L>) -> Result<Option<Part<L>>> {
+/// Parentheses or operators nest too deep, a group has more than `clauses_max` parts, or `leaf`
+/// fails.
+pub(super) fn parse_simple<L>(
+    text: &str,
+    flags: Flags,
+    usual: Join,
+    clauses_max: usize,
+    leaf: MakeLeaf<'_, L>,
+) -> Result<Option<Part<L>>> {
     budget::reserve(text.len() * (size_of::<char>() + size_of::<Option<usize>>()));
     let letters: Vec<char> = text.chars().collect();
     let closing = closing(&letters, flags);
-    let reader = Reader { letters: &letters, closing: &closing, flags, usual, clauses_max, leaf };
+    let reader = Reader {
+        letters: &letters,
+        closing: &closing,
+        flags,
+        usual,
+        clauses_max,
+        leaf,
+    };
     reader.read(0, letters.len(), 0)
 }
 
@@ -170,7 +186,11 @@ impl<L> Level<L> {
     fn add(&mut self, part: Option<Part<L>>, usual: Join) {
         // An operator before a stop word applies to the next part.
         let Some(part) = part else { return };
-        let part = if self.negations % 2 == 1 { Part::Not(Box::new(part)) } else { part };
+        let part = if self.negations % 2 == 1 {
+            Part::Not(Box::new(part))
+        } else {
+            part
+        };
         self.top = Some(match self.top.take() {
             None => part,
             Some(before) => {
@@ -193,9 +213,18 @@ impl<L> Level<L> {
 impl<L> Reader<'_, L> {
     fn read(&self, start: usize, end: usize, depth: usize) -> Result<Option<Part<L>>> {
         if depth > DEPTH_MAX {
-            return Err(Error::illegal_argument("[simple_query_string] parentheses nest too deep"));
+            return Err(Error::illegal_argument(
+                "[simple_query_string] parentheses nest too deep",
+            ));
         }
-        let mut level = Level { at: start, end, top: None, join: None, last_join: None, negations: 0 };
+        let mut level = Level {
+            at: start,
+            end,
+            top: None,
+            join: None,
+            last_join: None,
+            negations: 0,
+        };
         while let Some(letter) = self.peek(&level) {
             budget::tick();
             match letter {
@@ -214,16 +243,28 @@ impl<L> Reader<'_, L> {
             }
             level.negations = 0;
             if matches!(&level.top, Some(Part::Group(parts, _)) if parts.len() > self.clauses_max) {
-                return Err(Error::TooManyClauses { limit: self.clauses_max });
+                return Err(Error::TooManyClauses {
+                    limit: self.clauses_max,
+                });
             }
-            if level.top.as_ref().is_some_and(|top| top.levels() > LEVELS_MAX) {
-                return Err(Error::illegal_argument(format!("[simple_query_string] operators nest more than [{LEVELS_MAX}] levels deep")));
+            if level
+                .top
+                .as_ref()
+                .is_some_and(|top| top.levels() > LEVELS_MAX)
+            {
+                return Err(Error::illegal_argument(format!(
+                    "[simple_query_string] operators nest more than [{LEVELS_MAX}] levels deep"
+                )));
             }
         }
         Ok(level.top)
     }
 
-    fn add(&self, read: fn(&Self, &mut Level<L>) -> Option<Token>, level: &mut Level<L>) -> Result<()> {
+    fn add(
+        &self,
+        read: fn(&Self, &mut Level<L>) -> Option<Token>,
+        level: &mut Level<L>,
+    ) -> Result<()> {
         if let Some(token) = read(self, level) {
             level.add((self.leaf)(token)?.map(Part::Leaf), self.usual);
         }
@@ -231,7 +272,11 @@ impl<L> Reader<'_, L> {
     }
 
     fn peek(&self, level: &Level<L>) -> Option<char> {
-        if level.at < level.end { self.letters.get(level.at).copied() } else { None }
+        if level.at < level.end {
+            self.letters.get(level.at).copied()
+        } else {
+            None
+        }
     }
 
     /// An operator is ignored before the first part or after another operator.
@@ -244,7 +289,13 @@ impl<L> Reader<'_, L> {
 
     fn group(&self, level: &mut Level<L>, depth: usize) -> Result<()> {
         let start = level.at + 1;
-        match self.closing.get(level.at).copied().flatten().filter(|close| *close < level.end) {
+        match self
+            .closing
+            .get(level.at)
+            .copied()
+            .flatten()
+            .filter(|close| *close < level.end)
+        {
             None => level.at = start,
             Some(close) => {
                 level.at = close + 1;
@@ -291,7 +342,9 @@ impl<L> Reader<'_, L> {
             return None;
         }
         let slop = match self.peek(level) {
-            Some('~') if self.flags.has(Flags::NEAR) && level.at + 1 < level.end => self.number(level),
+            Some('~') if self.flags.has(Flags::NEAR) && level.at + 1 < level.end => {
+                self.number(level)
+            }
             // A `~` at the end of the text means a slop of 0.
             Some('~') if self.flags.has(Flags::NEAR) => {
                 level.at += 1;
@@ -311,7 +364,11 @@ impl<L> Reader<'_, L> {
             text.push(letter);
             level.at += 1;
         }
-        if text.is_empty() { EDITS_MAX } else { text.parse().unwrap_or(0) }
+        if text.is_empty() {
+            EDITS_MAX
+        } else {
+            text.parse().unwrap_or(0)
+        }
     }
 
     fn ends_token(&self, letter: char) -> bool {
@@ -381,7 +438,10 @@ mod tests {
             Part::Not(part) => format!("-{}", shown(part)),
             Part::Group(parts, _) => {
                 let sign = |join: &Join| if *join == Join::All { "+" } else { "" };
-                let parts: Vec<String> = parts.iter().map(|(join, part)| format!("{}{}", sign(join), shown(part))).collect();
+                let parts: Vec<String> = parts
+                    .iter()
+                    .map(|(join, part)| format!("{}{}", sign(join), shown(part)))
+                    .collect();
                 format!("({})", parts.join(" "))
             }
         }
@@ -389,7 +449,9 @@ mod tests {
 
     fn read(text: &str, flags: Flags, usual: Join) -> String {
         let leaf = |token| Ok(Some(token).filter(|token| *token != Token::Words("the".to_owned())));
-        parse_simple(text, flags, usual, usize::MAX, &leaf).unwrap().map_or("nothing".to_owned(), |part| shown(&part))
+        parse_simple(text, flags, usual, usize::MAX, &leaf)
+            .unwrap()
+            .map_or("nothing".to_owned(), |part| shown(&part))
     }
 
     #[test]
@@ -443,15 +505,32 @@ mod tests {
         assert_eq!(Flags::parse("and|Prefix"), Ok(Flags(9)));
         assert_eq!(Flags::parse("AND|NONE|OR"), Ok(Flags(0)));
         assert_eq!(Flags::parse("FOO"), Err("FOO".to_owned()));
-        assert_eq!(read("a +b -c d* (e)", Flags::parse("OR|PREFIX").unwrap(), Join::Any), "a +b -c d* (e)");
+        assert_eq!(
+            read(
+                "a +b -c d* (e)",
+                Flags::parse("OR|PREFIX").unwrap(),
+                Join::Any
+            ),
+            "a +b -c d* (e)"
+        );
         assert_eq!(read("\"a b\" +c", Flags(144), Join::Any), "(\"a b\"~0 +c)");
     }
 
     #[test]
     fn deep_nesting_is_rejected_and_unclosed_parentheses_are_scanned_once() {
         assert!(
-            parse_simple(&format!("{}a{}", "(".repeat(60), ")".repeat(60)), Flags::ALL, Join::Any, 9, &|token| Ok(Some(token))).is_err()
+            parse_simple(
+                &format!("{}a{}", "(".repeat(60), ")".repeat(60)),
+                Flags::ALL,
+                Join::Any,
+                9,
+                &|token| Ok(Some(token))
+            )
+            .is_err()
         );
-        assert_eq!(read(&format!("{}a", "(".repeat(100_000)), Flags::ALL, Join::Any), "a");
+        assert_eq!(
+            read(&format!("{}a", "(".repeat(100_000)), Flags::ALL, Join::Any),
+            "a"
+        );
     }
 }

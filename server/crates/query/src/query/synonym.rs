@@ -26,25 +26,51 @@ pub(crate) struct SynonymQuery {
 }
 
 /// A term that is given twice counts twice.
-pub(super) fn synonym_query(context: &QueryContext<'_>, leaf: &LeafField, field: Field, mut terms: Vec<Term>) -> Result<Built> {
-    let Some(model) = TermScoring::of(context, leaf, field) else { return Ok(constant(any_of(terms))) };
+pub(super) fn synonym_query(
+    context: &QueryContext<'_>,
+    leaf: &LeafField,
+    field: Field,
+    mut terms: Vec<Term>,
+) -> Result<Built> {
+    let Some(model) = TermScoring::of(context, leaf, field) else {
+        return Ok(constant(any_of(terms)));
+    };
     terms.sort();
     let mut own = Counts::default();
     let mut names = Vec::new();
     for term in &terms {
         let counts = term_counts(context, term, &model)?;
-        own = Counts { documents: own.documents.max(counts.documents), occurrences: own.occurrences.saturating_add(counts.occurrences) };
-        names.push(format!("{}:{}", leaf.path, term.value().as_str().unwrap_or_default()));
+        own = Counts {
+            documents: own.documents.max(counts.documents),
+            occurrences: own.occurrences.saturating_add(counts.occurrences),
+        };
+        names.push(format!(
+            "{}:{}",
+            leaf.path,
+            term.value().as_str().unwrap_or_default()
+        ));
     }
     let all = context.shared_field_counts(field, field_counts(context, leaf, field));
-    let all = Counts { documents: all.documents.max(own.documents).max(1), occurrences: all.occurrences.max(1) };
+    let all = Counts {
+        documents: all.documents.max(own.documents).max(1),
+        occurrences: all.occurrences.max(1),
+    };
     let word = CombinedTerm {
         terms: terms.into_iter().map(|term| (term, 1.0)).collect(),
         model,
-        statistics: WordStatistics::new(all.documents, own.documents, own.occurrences, all.occurrences),
+        statistics: WordStatistics::new(
+            all.documents,
+            own.documents,
+            own.occurrences,
+            all.occurrences,
+        ),
         description: format!("Synonym({})", names.join(" ")),
     };
-    Ok(Box::new(SynonymQuery { word, field: all, documents: own.documents }))
+    Ok(Box::new(SynonymQuery {
+        word,
+        field: all,
+        documents: own.documents,
+    }))
 }
 
 impl IndexQuery for SynonymQuery {
@@ -63,13 +89,25 @@ impl Explain for SynonymQuery {
     }
 
     fn explain(&self, at: Explainer<'_>) -> Result<Explanation> {
-        let found = self.word.frequency_and_score(at.segment, at.boost, at.doc).map_err(index_error)?;
+        let found = self
+            .word
+            .frequency_and_score(at.segment, at.boost, at.doc)
+            .map_err(index_error)?;
         let (Some((frequency, score)), Some((first, _))) = (found, self.word.terms.first()) else {
             return Ok(Explanation::miss("no matching term"));
         };
         let freq = Explanation::new(frequency, format!("termFreq={}", java_float(frequency)));
-        let at = Explainer { statistics: self, ..at };
-        at.similarity_with(&self.word.description, std::slice::from_ref(first), &self.word.model, freq, score)
+        let at = Explainer {
+            statistics: self,
+            ..at
+        };
+        at.similarity_with(
+            &self.word.description,
+            std::slice::from_ref(first),
+            &self.word.model,
+            freq,
+            score,
+        )
     }
 }
 

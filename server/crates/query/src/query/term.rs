@@ -4,7 +4,10 @@ use super::field::{FieldTarget, term_query};
 use super::flat_object::takes_patterns;
 use super::pattern::{PatternKind, PatternQuery};
 use super::to_json::{object, of_field};
-use super::{Built, Common, Query, QueryBuilder, QueryContext, constant, flag, parsing_at, single_field, text_of, unsupported};
+use super::{
+    Built, Common, Query, QueryBuilder, QueryContext, constant, flag, parsing_at, single_field,
+    text_of, unsupported,
+};
 use serde_json::Value;
 use tandem_common::json::{Node, NodeValue};
 use tandem_common::{Error, Result};
@@ -31,7 +34,10 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
                 let (key, value) = field?;
                 match key {
                     "value" | "term" if value.is_object() || value.is_array() => {
-                        return Err(parsing_at(value.location, "[term] query does not support array of values"));
+                        return Err(parsing_at(
+                            value.location,
+                            "[term] query does not support array of values",
+                        ));
                     }
                     "value" | "term" => found = value.to_value()?,
                     "case_insensitive" => case_insensitive = flag(value)?,
@@ -41,13 +47,25 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
             }
             found
         }
-        NodeValue::Array(_) => return Err(parsing_at(value.location, "[term] query does not support array of values")),
+        NodeValue::Array(_) => {
+            return Err(parsing_at(
+                value.location,
+                "[term] query does not support array of values",
+            ));
+        }
         NodeValue::Null => return Err(Error::illegal_argument("field name is null or empty")),
         _ => value.to_value()?,
     };
     match value {
         Value::Null => Err(Error::illegal_argument("value cannot be null")),
-        value => common.query("term", TermQuery { field: field.to_owned(), value, case_insensitive }),
+        value => common.query(
+            "term",
+            TermQuery {
+                field: field.to_owned(),
+                value,
+                case_insensitive,
+            },
+        ),
     }
 }
 
@@ -57,18 +75,27 @@ impl QueryBuilder for TermQuery {
             return term_query(context, &self.field, &self.value);
         }
         let refuse = |name: &str, type_name: &str| -> Result<Built> {
-            let reason = format!("[{name}] field which is of type [{type_name}], does not support case insensitive term queries");
+            let reason = format!(
+                "[{name}] field which is of type [{type_name}], does not support case insensitive term queries"
+            );
             Err(context.query_shard(reason, None))
         };
         let target = FieldTarget::find(context, &self.field);
         match target {
-            FieldTarget::Leaf(_, leaf) if matches!(leaf.field_type, FieldType::Boolean | FieldType::Completion) => {
+            FieldTarget::Leaf(_, leaf)
+                if matches!(leaf.field_type, FieldType::Boolean | FieldType::Completion) =>
+            {
                 term_query(context, &self.field, &self.value).map(constant)
             }
-            FieldTarget::Leaf(_, leaf) if !takes_patterns(&target) => refuse(&leaf.path, leaf.field_type.name()),
+            FieldTarget::Leaf(_, leaf) if !takes_patterns(&target) => {
+                refuse(&leaf.path, leaf.field_type.name())
+            }
             FieldTarget::Column(_) => refuse(&self.field, &self.field),
-            _ => PatternQuery { case_insensitive: true, ..PatternQuery::new(&self.field, text_of(&self.value), PatternKind::Exact) }
-                .build(context),
+            _ => PatternQuery {
+                case_insensitive: true,
+                ..PatternQuery::new(&self.field, text_of(&self.value), PatternKind::Exact)
+            }
+            .build(context),
         }
     }
 
@@ -85,6 +112,9 @@ impl QueryBuilder for TermQuery {
     }
 
     fn to_json(&self, boost: f32) -> Value {
-        of_field(&self.field, object([("value", Some(self.value.clone()))], boost))
+        of_field(
+            &self.field,
+            object([("value", Some(self.value.clone()))], boost),
+        )
     }
 }

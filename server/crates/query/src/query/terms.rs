@@ -4,7 +4,10 @@ use super::field::{FieldTarget, exact_term, raw_text_term, term_query};
 use super::terms_bitmap::BitmapQuery;
 use super::terms_lookup::TermsLookupQuery;
 use super::to_json::object;
-use super::{Built, Common, Query, QueryBuilder, QueryContext, any_of, constant, nothing, parsing_at, text, text_of, unsupported};
+use super::{
+    Built, Common, Query, QueryBuilder, QueryContext, any_of, constant, nothing, parsing_at, text,
+    text_of, unsupported,
+};
 use serde_json::Value;
 use tandem_common::json::Node;
 use tandem_common::settings::catalogue::MAX_TERMS_COUNT;
@@ -33,14 +36,21 @@ pub(super) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
         match key {
             _ if value.is_array() || value.is_object() => {
                 if found.replace((key, value)).is_some() {
-                    return Err(parsing_at(value.location, "[terms] query does not support multiple fields"));
+                    return Err(parsing_at(
+                        value.location,
+                        "[terms] query does not support multiple fields",
+                    ));
                 }
             }
             "value_type" => {
                 value_type = match text(value)?.to_lowercase().as_str() {
                     "default" => ValueType::Default,
                     "bitmap" => ValueType::Bitmap,
-                    other => return Err(Error::illegal_argument(format!("{other} is not valid value_type"))),
+                    other => {
+                        return Err(Error::illegal_argument(format!(
+                            "{other} is not valid value_type"
+                        )));
+                    }
                 }
             }
             _ if common.take(key, value)? => {}
@@ -50,14 +60,33 @@ pub(super) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
     let missing = "[terms] query requires a field name, followed by array of terms or a document lookup specification";
     let (field, list) = found.ok_or_else(|| parsing_at(body.close, missing))?;
     if list.is_object() {
-        return common.query("terms", TermsLookupQuery::parse(field, list, value_type, depth)?);
+        return common.query(
+            "terms",
+            TermsLookupQuery::parse(field, list, value_type, depth)?,
+        );
     }
     let read = |item: &Node<'_>| {
-        if item.is_null() { Err(parsing_at(item.location, "No value specified for terms query")) } else { item.to_value() }
+        if item.is_null() {
+            Err(parsing_at(
+                item.location,
+                "No value specified for terms query",
+            ))
+        } else {
+            item.to_value()
+        }
     };
-    let values = list.items().map(|item| read(item?)).collect::<Result<Vec<_>>>()?;
+    let values = list
+        .items()
+        .map(|item| read(item?))
+        .collect::<Result<Vec<_>>>()?;
     match value_type {
-        ValueType::Default => common.query("terms", TermsQuery { field: field.to_owned(), values }),
+        ValueType::Default => common.query(
+            "terms",
+            TermsQuery {
+                field: field.to_owned(),
+                values,
+            },
+        ),
         ValueType::Bitmap => common.query("terms", BitmapQuery::new(field, &values)?),
     }
 }
@@ -84,17 +113,23 @@ impl QueryBuilder for TermsQuery {
         let mut others: Vec<Built> = Vec::new();
         for value in &self.values {
             match target {
-                FieldTarget::Leaf(number, leaf) => match exact_term(context, number, leaf, value)? {
-                    Some(term) => terms.push(term),
-                    None => others.push(term_query(context, &self.field, value)?),
-                },
+                FieldTarget::Leaf(number, leaf) => {
+                    match exact_term(context, number, leaf, value)? {
+                        Some(term) => terms.push(term),
+                        None => others.push(term_query(context, &self.field, value)?),
+                    }
+                }
                 FieldTarget::Flat(flat) => terms.push(flat.term(&text_of(value))),
                 FieldTarget::Raw(field) => terms.push(raw_text_term(field, value)),
                 _ => others.push(term_query(context, &self.field, value)?),
             }
         }
         if others.is_empty() {
-            return Ok(if terms.is_empty() { nothing() } else { constant(any_of(terms)) });
+            return Ok(if terms.is_empty() {
+                nothing()
+            } else {
+                constant(any_of(terms))
+            });
         }
         if !terms.is_empty() {
             others.push(any_of(terms));

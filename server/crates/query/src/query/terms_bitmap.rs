@@ -28,14 +28,19 @@ impl BitmapQuery {
                 "Invalid value for bitmap type: Expected a single-element array with a base64 encoded serialized bitmap.",
             ));
         };
-        Ok(BitmapQuery { field: field.to_owned(), serialized: decode_base64(encoded)? })
+        Ok(BitmapQuery {
+            field: field.to_owned(),
+            serialized: decode_base64(encoded)?,
+        })
     }
 }
 
 impl QueryBuilder for BitmapQuery {
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         let (number, leaf) = match FieldTarget::find(context, &self.field) {
-            FieldTarget::Leaf(number, leaf) if leaf.field_type == FieldType::Integer => (number, leaf),
+            FieldTarget::Leaf(number, leaf) if leaf.field_type == FieldType::Integer => {
+                (number, leaf)
+            }
             FieldTarget::Leaf(_, leaf) if leaf.field_type.is_number() => {
                 return Err(Error::illegal_argument(format!(
                     "Field [{0}] of type [{0}] does not support bitmap queries",
@@ -45,24 +50,44 @@ impl QueryBuilder for BitmapQuery {
             _ => return Ok(nothing()),
         };
         context.count_leaves(1)?;
-        let field = context.shard.schema.leaf_field(number).ok_or_else(|| not_searchable(leaf))?;
+        let field = context
+            .shard
+            .schema
+            .leaf_field(number)
+            .ok_or_else(|| not_searchable(leaf))?;
         let bitmap = RoaringBitmap::deserialize_from(self.serialized.as_slice())
             .map_err(|_| Error::illegal_argument("Failed to deserialize the bitmap."))?;
         // A bitmap holds negative integers in two's complement.
-        let by_terms = |values: RoaringBitmap| any_of(values.iter().map(|value| Term::from_field_i64(field, (value as i32).into())));
-        Ok(constant(if leaf.options().index && bitmap.len() <= context.shard.searcher.num_docs() / DOCUMENTS_PER_TERM {
-            by_terms(bitmap)
-        } else if leaf.options().doc_values {
-            by_column(leaf.path.to_string(), bitmap)
-        } else {
-            by_terms(indexed_values(context, field)? & bitmap)
-        }))
+        let by_terms = |values: RoaringBitmap| {
+            any_of(
+                values
+                    .iter()
+                    .map(|value| Term::from_field_i64(field, (value as i32).into())),
+            )
+        };
+        Ok(constant(
+            if leaf.options().index
+                && bitmap.len() <= context.shard.searcher.num_docs() / DOCUMENTS_PER_TERM
+            {
+                by_terms(bitmap)
+            } else if leaf.options().doc_values {
+                by_column(leaf.path.to_string(), bitmap)
+            } else {
+                by_terms(indexed_values(context, field)? & bitmap)
+            },
+        ))
     }
 }
 
 fn by_column(path: String, bitmap: RoaringBitmap) -> Built {
     let accepts = Arc::new(move |number| bitmap.contains(tantivy::u64_to_i64(number) as u32));
-    Box::new(ColumnPredicate { path, bounds: (0, u64::MAX), longitudes: Vec::new(), accepts, key: None })
+    Box::new(ColumnPredicate {
+        path,
+        bounds: (0, u64::MAX),
+        longitudes: Vec::new(),
+        accepts,
+        key: None,
+    })
 }
 
 fn indexed_values(context: &QueryContext<'_>, field: Field) -> Result<RoaringBitmap> {
@@ -72,7 +97,12 @@ fn indexed_values(context: &QueryContext<'_>, field: Field) -> Result<RoaringBit
         let mut terms = index.terms().stream()?;
         while terms.advance() {
             // A term is big-endian with an inverted sign bit, which leaves the low half as it is.
-            values.extend(terms.key().last_chunk::<4>().map(|bytes| u32::from_be_bytes(*bytes)));
+            values.extend(
+                terms
+                    .key()
+                    .last_chunk::<4>()
+                    .map(|bytes| u32::from_be_bytes(*bytes)),
+            );
         }
     }
     Ok(values)

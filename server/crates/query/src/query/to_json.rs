@@ -1,4 +1,5 @@
-//! Serializes queries as OpenSearch does in its error for a negative boost: with every option, and a boost of 1.
+//! Serializes queries as OpenSearch does in its error for a negative boost: with every option, and
+//! a boost of 1.
 
 use super::match_::MatchOptions;
 use super::{Query, text_of};
@@ -22,8 +23,13 @@ pub(super) fn float(value: f32) -> Value {
 
 /// Builds an object from the fields that are set, in order, with `boost` last.
 pub(super) fn object<const N: usize>(fields: [(&str, Option<Value>); N], boost: f32) -> Value {
-    let present = fields.into_iter().filter_map(|(key, value)| value.map(|value| (key.to_owned(), value)));
-    present.chain([("boost".to_owned(), float(boost))]).collect::<Map<_, _>>().into()
+    let present = fields
+        .into_iter()
+        .filter_map(|(key, value)| value.map(|value| (key.to_owned(), value)));
+    present
+        .chain([("boost".to_owned(), float(boost))])
+        .collect::<Map<_, _>>()
+        .into()
 }
 
 pub(super) fn of_field(field: &str, options: Value) -> Value {
@@ -35,12 +41,22 @@ pub(super) fn list(queries: &[Query]) -> Option<Value> {
 }
 
 pub(super) fn zero_terms(options: &MatchOptions) -> Option<Value> {
-    Some(if options.zero_terms_all { "ALL" } else { "NONE" }.into())
+    Some(
+        if options.zero_terms_all {
+            "ALL"
+        } else {
+            "NONE"
+        }
+        .into(),
+    )
 }
 
 /// Formats fields as `title^2.0`, sorted by name.
 pub(super) fn weighted(fields: &[(String, f32)]) -> Value {
-    let mut shown: Vec<String> = fields.iter().map(|(field, boost)| format!("{field}^{}", text_of(&float(*boost)))).collect();
+    let mut shown: Vec<String> = fields
+        .iter()
+        .map(|(field, boost)| format!("{field}^{}", text_of(&float(*boost))))
+        .collect();
     shown.sort();
     shown.into()
 }

@@ -1,7 +1,8 @@
 //! Wrappers of tantivy queries whose contents can be inspected.
 //!
-//! The matches of a query can often be read from term dictionaries and doc values without running it. tantivy's own wrappers hide their
-//! inner query. These expose it, and turn into tantivy's when they run.
+//! The matches of a query can often be read from term dictionaries and doc values without running
+//! it. tantivy's own wrappers hide their inner query. These expose it, and turn into tantivy's when
+//! they run.
 
 use super::Built;
 use super::excluded::Excluded;
@@ -15,7 +16,9 @@ use std::sync::Arc;
 use tandem_index::schema::name_in;
 use tandem_index::searcher::ShardSearcher;
 use tantivy::query::doc_predicate_query::{DocPredicateQuery, FunctionPredicate};
-use tantivy::query::{BoostQuery, ConstScoreQuery, EnableScoring, Query as IndexQuery, RangeQuery, Weight};
+use tantivy::query::{
+    BoostQuery, ConstScoreQuery, EnableScoring, Query as IndexQuery, RangeQuery, Weight,
+};
 use tantivy::schema::Field;
 use tantivy::{Score, SegmentReader, Term};
 
@@ -48,7 +51,10 @@ pub(crate) struct Constant {
 
 impl Constant {
     pub(super) fn of(inner: Built, score: Score) -> Built {
-        Box::new(Constant { inner: Arc::from(inner), score })
+        Box::new(Constant {
+            inner: Arc::from(inner),
+            score,
+        })
     }
 }
 
@@ -76,7 +82,10 @@ impl Boosted {
                 formula.boost *= boost;
                 formula
             }
-            Err(inner) => Box::new(Boosted { inner: Arc::from(inner), boost }),
+            Err(inner) => Box::new(Boosted {
+                inner: Arc::from(inner),
+                boost,
+            }),
         }
     }
 }
@@ -109,7 +118,8 @@ impl IndexQuery for Fitting {
     }
 }
 
-/// A query that is a conjunction of ranges of raw doc values. With several ranges, that holds only where no column is multi-valued.
+/// A query that is a conjunction of ranges of raw doc values. With several ranges, that holds only
+/// where no column is multi-valued.
 #[derive(Clone, Debug)]
 pub(crate) struct ColumnRanges {
     /// Each column with its inclusive bounds.
@@ -133,7 +143,8 @@ pub(crate) struct ColumnPredicate {
     pub(crate) path: String,
     /// Inclusive bounds of the accepted values.
     pub(crate) bounds: (u64, u64),
-    /// Inclusive ranges that cover the encoded longitudes of the accepted points. Empty for other values than points.
+    /// Inclusive ranges that cover the encoded longitudes of the accepted points. Empty for other
+    /// values than points.
     pub(crate) longitudes: Vec<(u32, u32)>,
     pub(crate) accepts: Accepts,
     /// Tells the function from any other, if its matches may be cached.
@@ -150,9 +161,15 @@ impl IndexQuery for ColumnPredicate {
     fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
         let Self { path, accepts, .. } = self.clone();
         let predicate = move |segment: &SegmentReader| {
-            let column = segment.fast_fields().u64_lenient(&name_in(segment.schema(), &path))?;
+            let column = segment
+                .fast_fields()
+                .u64_lenient(&name_in(segment.schema(), &path))?;
             let accepts = Arc::clone(&accepts);
-            Ok(move |doc: u32| column.as_ref().is_some_and(|(column, _)| column.values_for_doc(doc).any(&*accepts)))
+            Ok(move |doc: u32| {
+                column
+                    .as_ref()
+                    .is_some_and(|(column, _)| column.values_for_doc(doc).any(&*accepts))
+            })
         };
         DocPredicateQuery::from(FunctionPredicate::from(predicate)).weight(scoring)
     }
@@ -169,14 +186,30 @@ pub(crate) struct Between {
 
 impl Between {
     pub(crate) fn new(lower: Bound<Term>, upper: Bound<Term>) -> Self {
-        Between { lower, upper, column: None }
+        Between {
+            lower,
+            upper,
+            column: None,
+        }
     }
 
-    /// Lets a query that is a range of numbers run on the doc values of a shard. Any other query is returned as it is.
+    /// Lets a query that is a range of numbers run on the doc values of a shard. Any other query is
+    /// returned as it is.
     pub(super) fn on_doc_values(query: Built, shard: &ShardSearcher) -> Built {
-        let Some(Constant { inner, score }) = query.downcast_ref() else { return query };
-        match inner.downcast_ref::<Between>().and_then(|between| Some((between, ColumnRange::of(shard, between)?))) {
-            Some((between, column)) => Constant::of(Box::new(Between { column: Some(column), ..between.clone() }), *score),
+        let Some(Constant { inner, score }) = query.downcast_ref() else {
+            return query;
+        };
+        match inner
+            .downcast_ref::<Between>()
+            .and_then(|between| Some((between, ColumnRange::of(shard, between)?)))
+        {
+            Some((between, column)) => Constant::of(
+                Box::new(Between {
+                    column: Some(column),
+                    ..between.clone()
+                }),
+                *score,
+            ),
             None => query,
         }
     }
@@ -202,23 +235,44 @@ pub(crate) struct DisMax {
 
 impl DisMax {
     pub(super) fn blended(terms: Vec<Built>, tie_breaker: Score) -> Built {
-        Box::new(DisMax { clauses: terms.into_iter().map(Arc::from).collect(), tie_breaker, is_blended: true })
+        Box::new(DisMax {
+            clauses: terms.into_iter().map(Arc::from).collect(),
+            tie_breaker,
+            is_blended: true,
+        })
     }
 
     pub(super) fn of(clauses: Vec<Built>, tie_breaker: Score) -> Built {
         // tantivy drops the score of a bare `AllQuery` beside other clauses.
-        let counted = |clause: Built| if clause.is::<tantivy::query::AllQuery>() { Constant::of(clause, 1.0) } else { clause };
-        Box::new(DisMax { clauses: clauses.into_iter().map(counted).map(Arc::from).collect(), tie_breaker, is_blended: false })
+        let counted = |clause: Built| {
+            if clause.is::<tantivy::query::AllQuery>() {
+                Constant::of(clause, 1.0)
+            } else {
+                clause
+            }
+        };
+        Box::new(DisMax {
+            clauses: clauses.into_iter().map(counted).map(Arc::from).collect(),
+            tie_breaker,
+            is_blended: false,
+        })
     }
 }
 
 impl IndexQuery for DisMax {
     fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
-        let clauses = self.clauses.iter().map(|clause| clause.box_clone()).collect();
-        tantivy::query::DisjunctionMaxQuery::with_tie_breaker(clauses, self.tie_breaker).weight(scoring)
+        let clauses = self
+            .clauses
+            .iter()
+            .map(|clause| clause.box_clone())
+            .collect();
+        tantivy::query::DisjunctionMaxQuery::with_tie_breaker(clauses, self.tie_breaker)
+            .weight(scoring)
     }
 
     fn query_terms<'a>(&'a self, visitor: &mut dyn FnMut(&'a Term, bool)) {
-        self.clauses.iter().for_each(|clause| clause.query_terms(visitor));
+        self.clauses
+            .iter()
+            .for_each(|clause| clause.query_terms(visitor));
     }
 }

@@ -8,19 +8,33 @@ use tandem_common::{Error, Result};
 
 pub(super) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
     let mut fields = body.fields();
-    let (key, value) = fields.next().ok_or_else(|| parsing_at(body.close, "[wrapper] query malformed"))??;
+    let (key, value) = fields
+        .next()
+        .ok_or_else(|| parsing_at(body.close, "[wrapper] query malformed"))??;
     if key != "query" {
-        return Err(parsing_at(value.key_location, format!("[wrapper] query malformed, expected `query` but was {key}")));
+        return Err(parsing_at(
+            value.key_location,
+            format!("[wrapper] query malformed, expected `query` but was {key}"),
+        ));
     }
     if let Some(next) = fields.next() {
-        return Err(parsing_at(next?.1.key_location, "[wrapper] malformed query, expected [END_OBJECT] but found [FIELD_NAME]"));
+        return Err(parsing_at(
+            next?.1.key_location,
+            "[wrapper] malformed query, expected [END_OBJECT] but found [FIELD_NAME]",
+        ));
     }
-    let json = decode_base64(&text(value)?)
-        .map_err(|cause| Error::JsonParse { reason: format!("Failed to decode VALUE_STRING as base64: {cause}") })?;
+    let json = decode_base64(&text(value)?).map_err(|cause| Error::JsonParse {
+        reason: format!("Failed to decode VALUE_STRING as base64: {cause}"),
+    })?;
     match json.trim_ascii_start().first() {
-        None => Err(Error::illegal_argument("query source text cannot be null or empty")),
+        None => Err(Error::illegal_argument(
+            "query source text cannot be null or empty",
+        )),
         Some(b'{') => Query::parse_at(&parse_tree(&json)?, depth + 1),
-        Some(_) => Err(Error::XContentParse { reason: "Failed to derive xcontent".to_owned(), cause: None }),
+        Some(_) => Err(Error::XContentParse {
+            reason: "Failed to derive xcontent".to_owned(),
+            cause: None,
+        }),
     }
 }
 

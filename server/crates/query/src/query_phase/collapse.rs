@@ -1,7 +1,7 @@
 //! `collapse` on one shard: the best document of each of the best groups.
 //!
-//! A group that is among the best of the shard is also among the best in the segment of its best document. So each segment keeps only as
-//! many groups as the page needs.
+//! A group that is among the best of the shard is also among the best in the segment of its best
+//! document. So each segment keeps only as many groups as the page needs.
 
 use super::TopDoc;
 use super::search::Search;
@@ -21,8 +21,8 @@ use tandem_mapping::FieldType;
 use tantivy::DocId;
 use tantivy::columnar::Cardinality;
 
-/// When ranking by score, a first pass looks for the groups in this many top docs per requested group. That pass need not visit every
-/// match.
+/// When ranking by score, a first pass looks for the groups in this many top docs per requested
+/// group. That pass need not visit every match.
 const OVERSAMPLING: usize = 10;
 
 /// The resolved field of `collapse`.
@@ -36,27 +36,61 @@ impl<'s> CollapseField<'s> {
     pub(super) fn resolve(context: &QueryContext<'s>, collapse: &'s Collapse) -> Result<Self> {
         let shard = context.shard;
         let field = &collapse.field;
-        let is_accepted =
-            |field_type: FieldType| field_type == FieldType::Keyword || (field_type.is_number() && field_type != FieldType::ScaledFloat);
-        Err(Error::illegal_argument(match shard.schema.mapping().field(field).map(|(_, leaf)| leaf) {
-            None => format!("no mapping found for `{field}` in order to collapse on"),
-            Some(leaf) if !is_accepted(leaf.field_type) => {
-                format!("unknown type for collapse field `{field}`, only keywords and numbers are accepted")
-            }
-            Some(leaf) if !leaf.options().doc_values => format!("cannot collapse on field `{field}` without `doc_values`"),
-            Some(leaf) if !leaf.options().index && !collapse.inner_hits.is_empty() => {
-                format!("cannot expand `inner_hits` for collapse field `{field}`, only indexed field can retrieve `inner_hits`")
-            }
-            Some(leaf) => return Ok(CollapseField { shard, path: &leaf.path, values: DocValueField::resolve(shard, field, None)? }),
-        }))
+        let is_accepted = |field_type: FieldType| {
+            field_type == FieldType::Keyword
+                || (field_type.is_number() && field_type != FieldType::ScaledFloat)
+        };
+        Err(Error::illegal_argument(
+            match shard.schema.mapping().field(field).map(|(_, leaf)| leaf) {
+                None => format!("no mapping found for `{field}` in order to collapse on"),
+                Some(leaf) if !is_accepted(leaf.field_type) => {
+                    format!(
+                        "unknown type for collapse field `{field}`, only keywords and numbers are accepted"
+                    )
+                }
+                Some(leaf) if !leaf.options().doc_values => {
+                    format!("cannot collapse on field `{field}` without `doc_values`")
+                }
+                Some(leaf) if !leaf.options().index && !collapse.inner_hits.is_empty() => {
+                    format!(
+                        "cannot expand `inner_hits` for collapse field `{field}`, only indexed field can retrieve `inner_hits`"
+                    )
+                }
+                Some(leaf) => {
+                    return Ok(CollapseField {
+                        shard,
+                        path: &leaf.path,
+                        values: DocValueField::resolve(shard, field, None)?,
+                    });
+                }
+            },
+        ))
     }
 
     /// Returns the best document and the value of each of the best `limit` groups, best first.
-    pub(super) fn top_groups(&self, search: &mut Search<'_>, limit: usize) -> Result<(Vec<TopDoc>, Vec<Value>)> {
-        let columns = SegmentContext::all(self.shard).map(|leaf| self.column(leaf)).collect::<Result<Vec<_>>>()?;
-        let open = |leaf: SegmentContext<'_>| Ok(Groups { column: self.column(leaf)?, limit, worst_key: u64::MAX, ..Groups::default() });
+    pub(super) fn top_groups(
+        &self,
+        search: &mut Search<'_>,
+        limit: usize,
+    ) -> Result<(Vec<TopDoc>, Vec<Value>)> {
+        let columns = SegmentContext::all(self.shard)
+            .map(|leaf| self.column(leaf))
+            .collect::<Result<Vec<_>>>()?;
+        let open = |leaf: SegmentContext<'_>| {
+            Ok(Groups {
+                column: self.column(leaf)?,
+                limit,
+                worst_key: u64::MAX,
+                ..Groups::default()
+            })
+        };
         // A match with several values is an error, which only a scan finds.
-        if limit == 0 || columns.iter().flatten().all(|column| column.cardinality() != Cardinality::Multivalued) {
+        if limit == 0
+            || columns
+                .iter()
+                .flatten()
+                .all(|column| column.cardinality() != Cardinality::Multivalued)
+        {
             if limit > 0 && search.is_sorted_by_fields() {
                 return self.first_of_each_group(search.sorted(open)?, limit);
             }
@@ -73,14 +107,22 @@ impl<'s> CollapseField<'s> {
 
     /// Returns the value of a document; `null` if it has none.
     pub(super) fn group_of(&self, top_doc: &TopDoc) -> Result<Value> {
-        Ok(self.values.values(segment_of(self.shard, top_doc.address())?, top_doc.doc)?.pop().unwrap_or_default())
+        Ok(self
+            .values
+            .values(segment_of(self.shard, top_doc.address())?, top_doc.doc)?
+            .pop()
+            .unwrap_or_default())
     }
 
     fn column(&self, leaf: SegmentContext<'_>) -> Result<Option<Arc<NumberColumn>>> {
         leaf.view.numbers(leaf.segment, self.path)
     }
 
-    fn first_of_each_group(&self, sorted: Vec<TopDoc>, limit: usize) -> Result<(Vec<TopDoc>, Vec<Value>)> {
+    fn first_of_each_group(
+        &self,
+        sorted: Vec<TopDoc>,
+        limit: usize,
+    ) -> Result<(Vec<TopDoc>, Vec<Value>)> {
         let mut heads = Vec::new();
         let mut values = Vec::new();
         let mut seen_in_segment = HashSet::default();
@@ -91,7 +133,11 @@ impl<'s> CollapseField<'s> {
             }
             let leaf = segment_of(self.shard, top_doc.address())?;
             // Comparing ordinals first saves most dictionary lookups.
-            if seen_in_segment.insert((leaf.ord, self.column(leaf)?.and_then(|column| column.first(top_doc.doc)))) {
+            if seen_in_segment.insert((
+                leaf.ord,
+                self.column(leaf)?
+                    .and_then(|column| column.first(top_doc.doc)),
+            )) {
                 let value = self.group_of(&top_doc)?;
                 if seen.insert(value.clone()) {
                     heads.push(top_doc);
@@ -139,15 +185,30 @@ impl SegmentCollector for Groups {
     fn worst_key_for(&mut self, doc: DocId) -> Result<u64> {
         if let Some(column) = &self.column {
             self.current = column.first(doc);
-            if column.cardinality() == Cardinality::Multivalued && column.values(doc).any(|value| Some(value) != self.current) {
-                return Err(Error::IllegalState { reason: format!("failed to collapse {doc}, the collapse field must be single valued") });
+            if column.cardinality() == Cardinality::Multivalued
+                && column.values(doc).any(|value| Some(value) != self.current)
+            {
+                return Err(Error::IllegalState {
+                    reason: format!(
+                        "failed to collapse {doc}, the collapse field must be single valued"
+                    ),
+                });
             }
         }
-        Ok(self.heads.get(&self.current).map_or(self.worst_key, first_key))
+        Ok(self
+            .heads
+            .get(&self.current)
+            .map_or(self.worst_key, first_key))
     }
 
     fn collect(&mut self, candidate: Candidate) {
-        let worst = || if self.ranked.len() >= self.limit { self.ranked.keys().next_back() } else { None };
+        let worst = || {
+            if self.ranked.len() >= self.limit {
+                self.ranked.keys().next_back()
+            } else {
+                None
+            }
+        };
         match self.heads.get(&self.current).or_else(worst) {
             Some(rival) if *rival < candidate => return,
             Some(rival) => {

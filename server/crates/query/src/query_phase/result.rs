@@ -58,7 +58,8 @@ pub struct QueryResult {
     pub timed_out: bool,
     /// Whether `terminate_after` was reached.
     pub terminated_early: bool,
-    /// The partial aggregation results, if any. Serialized separately, because JSON cannot represent all their numbers.
+    /// The partial aggregation results, if any. Serialized separately, because JSON cannot
+    /// represent all their numbers.
     #[serde(skip)]
     pub aggregations: Option<Vec<Partial>>,
     /// The memory held by `aggregations`.
@@ -67,7 +68,8 @@ pub struct QueryResult {
     /// The shard's best value of the primary sort field, if shards are ordered by that field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub best_value: Option<SortValue>,
-    /// The value of the `collapse` field of each top doc. With `subqueries`, that of each of their documents, oldest first.
+    /// The value of the `collapse` field of each top doc. With `subqueries`, that of each of their
+    /// documents, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<Value>,
     /// For a `hybrid` query, the top docs of each subquery. They replace `top_docs`.
@@ -108,14 +110,27 @@ pub(crate) fn counted(track: TrackTotalHits, total: u64) -> (Option<u64>, TotalR
 }
 
 /// Sorts the top docs of one shard.
-pub(crate) fn sort_top_docs<'s>(specs: impl IntoIterator<Item = &'s SortSpec> + Clone, top_docs: &mut [TopDoc]) {
+pub(crate) fn sort_top_docs<'s>(
+    specs: impl IntoIterator<Item = &'s SortSpec> + Clone,
+    top_docs: &mut [TopDoc],
+) {
     top_docs.sort_by(|a, b| {
-        compare_top_docs(specs.clone(), a, b).then_with(|| (a.seq_no, a.segment, a.doc).cmp(&(b.seq_no, b.segment, b.doc)))
+        compare_top_docs(specs.clone(), a, b)
+            .then_with(|| (a.seq_no, a.segment, a.doc).cmp(&(b.seq_no, b.segment, b.doc)))
     });
 }
 
 /// Compares by sort values alone.
-pub(crate) fn compare_top_docs<'s>(specs: impl IntoIterator<Item = &'s SortSpec>, a: &TopDoc, b: &TopDoc) -> Ordering {
-    let mut by_values = specs.into_iter().zip(a.sort.iter().zip(&b.sort)).map(|(spec, (a, b))| spec.compare(a, b));
-    by_values.find(|ordering| ordering.is_ne()).unwrap_or(Ordering::Equal)
+pub(crate) fn compare_top_docs<'s>(
+    specs: impl IntoIterator<Item = &'s SortSpec>,
+    a: &TopDoc,
+    b: &TopDoc,
+) -> Ordering {
+    let mut by_values = specs
+        .into_iter()
+        .zip(a.sort.iter().zip(&b.sort))
+        .map(|(spec, (a, b))| spec.compare(a, b));
+    by_values
+        .find(|ordering| ordering.is_ne())
+        .unwrap_or(Ordering::Equal)
 }

@@ -41,7 +41,9 @@ impl<C: SegmentCollector> BySortKeys<'_, '_, C> {
             return self.progress.top_threshold;
         }
         // Later keys break ties, so an equal score is competitive.
-        self.progress.top_threshold.max((u64_to_f64(!worst_key) as Score).next_down())
+        self.progress
+            .top_threshold
+            .max((u64_to_f64(!worst_key) as Score).next_down())
     }
 
     pub(super) fn finish(self) -> Vec<Candidate> {
@@ -52,17 +54,35 @@ impl<C: SegmentCollector> BySortKeys<'_, '_, C> {
 
 impl<C: SegmentCollector> ScoreCollector for BySortKeys<'_, '_, C> {
     fn threshold(&self, _blocks: Range<usize>) -> Score {
-        let ScoreProgress { match_threshold, collected_min, collected, .. } = *self.progress;
-        if collected < collected_min { match_threshold } else { match_threshold.max(self.top_threshold()) }
+        let ScoreProgress {
+            match_threshold,
+            collected_min,
+            collected,
+            ..
+        } = *self.progress;
+        if collected < collected_min {
+            match_threshold
+        } else {
+            match_threshold.max(self.top_threshold())
+        }
     }
 
     fn collect(&mut self, doc: DocId, score: Score) -> Result<()> {
         self.progress.collected += 1;
         self.progress.max_score = Some(self.progress.max_score.map_or(score, |max| max.max(score)));
-        let keys = self.ranking.keys_of(self.readers, doc, score, self.inner.worst_key_for(doc)?);
+        let keys = self
+            .ranking
+            .keys_of(self.readers, doc, score, self.inner.worst_key_for(doc)?);
         // Hits up to and including the `after` values belong to earlier pages.
-        if let Some(keys) = keys.filter(|keys| self.after.as_ref().is_none_or(|after| keys > after)) {
-            self.inner.collect(Candidate { keys, seq_no: seq_no_of(self.seq_nos.as_deref(), doc), segment: self.segment, doc, score });
+        if let Some(keys) = keys.filter(|keys| self.after.as_ref().is_none_or(|after| keys > after))
+        {
+            self.inner.collect(Candidate {
+                keys,
+                seq_no: seq_no_of(self.seq_nos.as_deref(), doc),
+                segment: self.segment,
+                doc,
+                score,
+            });
         }
         Ok(())
     }

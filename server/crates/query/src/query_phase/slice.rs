@@ -1,4 +1,5 @@
-//! The documents of a slice on one shard. They are hashed as in OpenSearch, so a slice has the same documents in both.
+//! The documents of a slice on one shard. They are hashed as in OpenSearch, so a slice has the same
+//! documents in both.
 
 use crate::filter::{Filter, FilterKey};
 use crate::query::{Bits, Built, Constant, QueryContext};
@@ -13,7 +14,10 @@ use tandem_common::{Error, Result};
 use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::FieldType;
 use tantivy::index::SegmentId;
-use tantivy::query::{AllQuery, BooleanQuery, ConstScorer, EmptyScorer, EnableScoring, Explanation, Query as IndexQuery, Scorer, Weight};
+use tantivy::query::{
+    AllQuery, BooleanQuery, ConstScorer, EmptyScorer, EnableScoring, Explanation,
+    Query as IndexQuery, Scorer, Weight,
+};
 use tantivy::schema::IndexRecordOption;
 use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED};
 
@@ -38,17 +42,28 @@ impl SliceQuery {
     pub(super) fn resolve(context: &QueryContext<'_>, slice: &Slice) -> Result<Self> {
         let shard = context.shard;
         let column = column_name(shard, &slice.field)?;
-        let key = SliceKey { part_of_shard: slice.part_of_shard(), column: column.map(str::to_owned) };
+        let key = SliceKey {
+            part_of_shard: slice.part_of_shard(),
+            column: column.map(str::to_owned),
+        };
         let mut segments = HashMap::new();
         if let Some((part, parts)) = slice.part_of_shard() {
-            let is_own = |hash: u32| i64::from(hash.cast_signed()).rem_euclid(parts.into()) == i64::from(part);
+            let is_own = |hash: u32| {
+                i64::from(hash.cast_signed()).rem_euclid(parts.into()) == i64::from(part)
+            };
             for segment in shard.searcher.segment_readers() {
                 let find = || match column {
                     _ if parts == 1 => Ok(Bits::new(segment.max_doc(), true)),
                     Some(column) => by_number(shard, segment, column, is_own),
                     None => by_id(shard, segment, is_own),
                 };
-                segments.insert(segment.segment_id(), shard.view(segment).derived.get(key.clone(), Bits::bytes, find)?);
+                segments.insert(
+                    segment.segment_id(),
+                    shard
+                        .view(segment)
+                        .derived
+                        .get(key.clone(), Bits::bytes, find)?,
+                );
             }
         }
         Ok(SliceQuery { key, segments })
@@ -60,47 +75,79 @@ impl SliceQuery {
         if query.is::<AllQuery>() {
             return Box::new(self);
         }
-        Box::new(BooleanQuery::intersection(vec![query.box_clone(), Box::new(Constant { inner: Arc::new(self), score: 0.0 })]))
+        Box::new(BooleanQuery::intersection(vec![
+            query.box_clone(),
+            Box::new(Constant {
+                inner: Arc::new(self),
+                score: 0.0,
+            }),
+        ]))
     }
 
-    /// Returns the slice as a cacheable filter, so that a page does not have to visit all its documents.
+    /// Returns the slice as a cacheable filter, so that a page does not have to visit all its
+    /// documents.
     pub(super) fn filter(&self) -> Filter {
-        Filter::Recurring(Box::new(Filter::Library(Arc::new(self.clone()))), Arc::new(FilterKey::Slice(self.key.clone())))
+        Filter::Recurring(
+            Box::new(Filter::Library(Arc::new(self.clone()))),
+            Arc::new(FilterKey::Slice(self.key.clone())),
+        )
     }
 }
 
 /// Returns the numeric column to hash, or `None` for the id.
 fn column_name<'s>(shard: &'s ShardSearcher, field: &'s str) -> Result<Option<&'s str>> {
-    let is_numeric = |field_type: FieldType| field_type.is_number() || field_type.is_date() || field_type == FieldType::Boolean;
+    let is_numeric = |field_type: FieldType| {
+        field_type.is_number() || field_type.is_date() || field_type == FieldType::Boolean
+    };
     match (field, shard.schema.mapping().field(field)) {
         ("_id", _) => Ok(None),
         ("_seq_no", _) => Ok(Some(field)),
-        (_, Some((_, leaf))) if leaf.options().doc_values && is_numeric(leaf.field_type) => Ok(Some(&leaf.path)),
-        (_, Some(_)) => Err(Error::illegal_argument(format!("cannot load numeric doc values on {field}"))),
+        (_, Some((_, leaf))) if leaf.options().doc_values && is_numeric(leaf.field_type) => {
+            Ok(Some(&leaf.path))
+        }
+        (_, Some(_)) => Err(Error::illegal_argument(format!(
+            "cannot load numeric doc values on {field}"
+        ))),
         (_, None) => Err(Error::illegal_argument(format!("field {field} not found"))),
     }
 }
 
 /// A document without a value has the hash 0.
-fn by_number(shard: &ShardSearcher, segment: &SegmentReader, column: &str, is_own: impl Fn(u32) -> bool) -> Result<Bits> {
-    let Some(column) = shard.view(segment).numbers(segment, column)? else { return Ok(Bits::new(segment.max_doc(), is_own(0))) };
+fn by_number(
+    shard: &ShardSearcher,
+    segment: &SegmentReader,
+    column: &str,
+    is_own: impl Fn(u32) -> bool,
+) -> Result<Bits> {
+    let Some(column) = shard.view(segment).numbers(segment, column)? else {
+        return Ok(Bits::new(segment.max_doc(), is_own(0)));
+    };
     let mut bits = Bits::new(segment.max_doc(), true);
     bits.keep(|doc| match column.first(doc) {
-        Some(_) => column.values(doc).any(|value| is_own(mix64(tantivy::u64_to_i64(value).cast_unsigned()) as u32)),
+        Some(_) => column
+            .values(doc)
+            .any(|value| is_own(mix64(tantivy::u64_to_i64(value).cast_unsigned()) as u32)),
         None => is_own(0),
     });
     Ok(bits)
 }
 
-fn by_id(shard: &ShardSearcher, segment: &SegmentReader, is_own: impl Fn(u32) -> bool) -> Result<Bits> {
-    let index = segment.inverted_index(shard.schema.id()).map_err(index_error)?;
+fn by_id(
+    shard: &ShardSearcher,
+    segment: &SegmentReader,
+    is_own: impl Fn(u32) -> bool,
+) -> Result<Bits> {
+    let index = segment
+        .inverted_index(shard.schema.id())
+        .map_err(index_error)?;
     let mut bits = Bits::new(segment.max_doc(), false);
     let mut encoded = Vec::new();
     let mut ids = index.terms().stream()?;
     while ids.advance() {
         encode_id(ids.key(), &mut encoded);
         if is_own(murmur3_32(&encoded, ID_HASH_SEED)) {
-            let mut postings = index.read_postings_from_terminfo(ids.value(), IndexRecordOption::Basic)?;
+            let mut postings =
+                index.read_postings_from_terminfo(ids.value(), IndexRecordOption::Basic)?;
             while postings.doc() != TERMINATED {
                 bits.set(postings.doc(), true);
                 postings.advance();
@@ -110,13 +157,17 @@ fn by_id(shard: &ShardSearcher, segment: &SegmentReader, is_own: impl Fn(u32) ->
     Ok(bits)
 }
 
-/// Writes the bytes under which OpenSearch indexes an id: packed digits, decoded Base64, or the text.
+/// Writes the bytes under which OpenSearch indexes an id: packed digits, decoded Base64, or the
+/// text.
 fn encode_id(id: &[u8], encoded: &mut Vec<u8>) {
     encoded.clear();
     if id.iter().all(u8::is_ascii_digit) {
         let nibble = |digit: Option<&u8>| digit.map_or(0x0f, |digit| digit - b'0');
         encoded.push(0xfe);
-        encoded.extend(id.chunks(2).map(|pair| nibble(pair.first()) << 4 | nibble(pair.get(1))));
+        encoded.extend(
+            id.chunks(2)
+                .map(|pair| nibble(pair.first()) << 4 | nibble(pair.get(1))),
+        );
     } else if URL_SAFE_NO_PAD.decode_vec(id, encoded).is_err() {
         encoded.clear();
         encoded.push(0xff);
@@ -134,8 +185,17 @@ impl IndexQuery for SliceQuery {
 
 impl Weight for SliceQuery {
     fn scorer(&self, reader: &SegmentReader, boost: Score) -> tantivy::Result<Box<dyn Scorer>> {
-        let Some(bits) = self.segments.get(&reader.segment_id()) else { return Ok(Box::new(EmptyScorer)) };
-        Ok(Box::new(ConstScorer::new(SliceDocs { bits: Arc::clone(bits), doc: bits.next(0), max_doc: reader.max_doc() }, boost)))
+        let Some(bits) = self.segments.get(&reader.segment_id()) else {
+            return Ok(Box::new(EmptyScorer));
+        };
+        Ok(Box::new(ConstScorer::new(
+            SliceDocs {
+                bits: Arc::clone(bits),
+                doc: bits.next(0),
+                max_doc: reader.max_doc(),
+            },
+            boost,
+        )))
     }
 
     fn explain(&self, _reader: &SegmentReader, _doc: DocId) -> tantivy::Result<Explanation> {

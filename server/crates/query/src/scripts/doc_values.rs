@@ -58,11 +58,15 @@ enum Decoder {
 /// Whether `doc` has the key `name`.
 pub(super) fn is_mapped(shard: &ShardSearcher, name: &str) -> bool {
     let mapping = shard.schema.mapping();
-    matches!(name, "_id" | "_index" | "_seq_no" | "_version") || mapping.field(name).is_some() || mapping.flat_field(name).is_some()
+    matches!(name, "_id" | "_index" | "_seq_no" | "_version")
+        || mapping.field(name).is_some()
+        || mapping.flat_field(name).is_some()
 }
 
 pub(super) fn decode_base64(text: &str) -> Option<Vec<u8>> {
-    base64::engine::general_purpose::STANDARD_NO_PAD.decode(text.trim_end_matches('=')).ok()
+    base64::engine::general_purpose::STANDARD_NO_PAD
+        .decode(text.trim_end_matches('='))
+        .ok()
 }
 
 impl DocValues {
@@ -74,27 +78,51 @@ impl DocValues {
             ("_id", ..) => Self::uninverted(shard, segment, shard.schema.id()),
             ("_index", ..) => Ok(Self::constant(&shard.shard.index)),
             ("_seq_no" | "_version", ..) => Self::column(shard, segment, name, Decoder::Long),
-            (_, Some((number, leaf)), _) => Self::of_leaf(shard, segment, leaf, shard.schema.leaf_field(number)),
+            (_, Some((number, leaf)), _) => {
+                Self::of_leaf(shard, segment, leaf, shard.schema.leaf_field(number))
+            }
             (_, _, Some((_, leaf, path))) => {
                 let name = entries_name(&leaf.path);
                 let texts = shard.view(segment).texts(segment, &name)?;
                 let entries = Entries::find(texts.as_ref(), path)?;
-                Self::column(shard, segment, &name, Decoder::Flat(Dictionary::of_column(texts), entries))
+                Self::column(
+                    shard,
+                    segment,
+                    &name,
+                    Decoder::Flat(Dictionary::of_column(texts), entries),
+                )
             }
-            _ => Err(Error::illegal_argument(format!("No field found for [{name}] in mapping"))),
+            _ => Err(Error::illegal_argument(format!(
+                "No field found for [{name}] in mapping"
+            ))),
         }
     }
 
-    fn of_leaf(shard: &ShardSearcher, segment: &SegmentReader, leaf: &LeafField, field: Option<Field>) -> Result<Self> {
+    fn of_leaf(
+        shard: &ShardSearcher,
+        segment: &SegmentReader,
+        leaf: &LeafField,
+        field: Option<Field>,
+    ) -> Result<Self> {
         let view = shard.view(segment);
         match (leaf.field_type, field) {
-            (FieldType::ConstantKeyword, _) => return Ok(Self::constant(leaf.options().constant.as_deref().unwrap_or_default())),
+            (FieldType::ConstantKeyword, _) => {
+                return Ok(Self::constant(
+                    leaf.options().constant.as_deref().unwrap_or_default(),
+                ));
+            }
             (FieldType::KnnVector, Some(field)) => {
-                return Ok(Self::new(view.vectors(field)?.map_or(Source::Empty, Source::Vectors), Decoder::Long));
+                return Ok(Self::new(
+                    view.vectors(field)?.map_or(Source::Empty, Source::Vectors),
+                    Decoder::Long,
+                ));
             }
             (_, Some(field)) if has_words(leaf) => return Self::uninverted(shard, segment, field),
             (range, _) if range.is_range() => {
-                return Err(Error::illegal_argument(format!("[{}] fields do not support scripting", range.name())));
+                return Err(Error::illegal_argument(format!(
+                    "[{}] fields do not support scripting",
+                    range.name()
+                )));
             }
             _ => no_columns(&leaf.path, leaf).map_or(Ok(()), Err)?,
         }
@@ -108,7 +136,9 @@ impl DocValues {
             (_, ColumnType::Unsigned) => Decoder::Plain(Value::unsigned),
             (_, ColumnType::Double) => Decoder::Double,
             (_, ColumnType::Bool) => Decoder::Plain(|code| Value::Bool(code > 0)),
-            (_, ColumnType::Scaled) => Decoder::Scaled { inverse: 1.0 / leaf.options().scaling_factor },
+            (_, ColumnType::Scaled) => Decoder::Scaled {
+                inverse: 1.0 / leaf.options().scaling_factor,
+            },
             (_, ColumnType::Ip) => Decoder::Ip,
             (_, ColumnType::Text) => Decoder::Text(dictionary()?),
         };
@@ -116,17 +146,31 @@ impl DocValues {
     }
 
     fn new(source: Source, decoder: Decoder) -> Self {
-        DocValues { source, decoder, codes: Vec::new(), loaded: TERMINATED, floats: Vec::new() }
+        DocValues {
+            source,
+            decoder,
+            codes: Vec::new(),
+            loaded: TERMINATED,
+            floats: Vec::new(),
+        }
     }
 
     fn constant(text: &str) -> Self {
         Self::new(Source::Constant, Decoder::Constant(text.into()))
     }
 
-    fn column(shard: &ShardSearcher, segment: &SegmentReader, path: &str, decoder: Decoder) -> Result<Self> {
+    fn column(
+        shard: &ShardSearcher,
+        segment: &SegmentReader,
+        path: &str,
+        decoder: Decoder,
+    ) -> Result<Self> {
         let source = match shard.view(segment).numbers(segment, path)? {
             None => Source::Empty,
-            Some(column) if column.cardinality() == Cardinality::Multivalued || matches!(decoder, Decoder::Flat(..)) => {
+            Some(column)
+                if column.cardinality() == Cardinality::Multivalued
+                    || matches!(decoder, Decoder::Flat(..)) =>
+            {
                 Source::Multiple(column)
             }
             Some(column) => Source::Single(FirstValues::new(column)),
@@ -135,7 +179,10 @@ impl DocValues {
     }
 
     fn uninverted(shard: &ShardSearcher, segment: &SegmentReader, field: Field) -> Result<Self> {
-        Ok(Self::new(Source::Uninverted(Uninverted::of(shard, segment, field)?), Decoder::Text(Dictionary::of_index(segment, field)?)))
+        Ok(Self::new(
+            Source::Uninverted(Uninverted::of(shard, segment, field)?),
+            Decoder::Text(Dictionary::of_index(segment, field)?),
+        ))
     }
 
     #[inline]
@@ -165,11 +212,16 @@ impl DocValues {
         }
     }
 
-    /// Returns [`Self::number`] of each document. The usual kinds of column have loops of their own.
+    /// Returns [`Self::number`] of each document. The usual kinds of column have loops of their
+    /// own.
     pub(super) fn numbers(&mut self, docs: impl Iterator<Item = DocId>) -> Numbers {
         match (&mut self.source, &self.decoder) {
-            (Source::Single(values), Decoder::Long) => docs.map(|doc| Number::long(u64_to_i64(values.get(doc)?))).collect(),
-            (Source::Single(values), Decoder::Double) => docs.map(|doc| Number::double(u64_to_f64(values.get(doc)?))).collect(),
+            (Source::Single(values), Decoder::Long) => docs
+                .map(|doc| Number::long(u64_to_i64(values.get(doc)?)))
+                .collect(),
+            (Source::Single(values), Decoder::Double) => docs
+                .map(|doc| Number::double(u64_to_f64(values.get(doc)?)))
+                .collect(),
             _ => docs.map(|doc| self.number(doc)).collect(),
         }
     }
@@ -177,12 +229,24 @@ impl DocValues {
     /// Returns the first value of a `geo_point` field.
     #[inline]
     pub(super) fn point(&mut self, doc: DocId) -> Option<GeoPoint> {
-        if matches!(self.decoder, Decoder::Point) { self.code(doc, 0).map(GeoPoint::decode) } else { None }
+        if matches!(self.decoder, Decoder::Point) {
+            self.code(doc, 0).map(GeoPoint::decode)
+        } else {
+            None
+        }
     }
 
     pub(super) fn value(&mut self, doc: DocId, index: usize) -> Option<Value> {
         if let (Source::Vectors(vectors), 0) = (&self.source, index) {
-            return Value::list(vectors.of_doc(doc)?.iter().copied().map(Value::Float).collect()).ok();
+            return Value::list(
+                vectors
+                    .of_doc(doc)?
+                    .iter()
+                    .copied()
+                    .map(Value::Float)
+                    .collect(),
+            )
+            .ok();
         }
         let code = self.code(doc, index)?;
         Some(match &mut self.decoder {
@@ -204,7 +268,10 @@ impl DocValues {
                     Source::Multiple(column) => column,
                     _ => return None,
                 };
-                print_ip(Ipv6Addr::from_bits(column.addresses()?.address_of(code as u32))).into()
+                print_ip(Ipv6Addr::from_bits(
+                    column.addresses()?.address_of(code as u32),
+                ))
+                .into()
             }
         })
     }
@@ -215,13 +282,21 @@ impl DocValues {
 
     /// Like [`Self::vector`], with the stored norm.
     pub(super) fn vector_with_norm(&mut self, doc: DocId) -> Option<Point<'_>> {
-        if let Source::Vectors(vectors) = &self.source { vectors.point_of_doc(doc, &mut self.floats) } else { None }
+        if let Source::Vectors(vectors) = &self.source {
+            vectors.point_of_doc(doc, &mut self.floats)
+        } else {
+            None
+        }
     }
 
     /// Returns the first value of a `binary` field.
     pub(super) fn bytes(&mut self, doc: DocId) -> Option<Vec<u8>> {
         let code = *self.load(doc).first()?;
-        if let Decoder::Binary(dictionary) = &mut self.decoder { decode_base64(&dictionary.term(code)?) } else { None }
+        if let Decoder::Binary(dictionary) = &mut self.decoder {
+            decode_base64(&dictionary.term(code)?)
+        } else {
+            None
+        }
     }
 
     fn load(&mut self, doc: DocId) -> &[u64] {
@@ -241,7 +316,14 @@ impl DocValues {
         }
         self.codes.sort_unstable();
         // Numbers keep their duplicates.
-        if !matches!(self.decoder, Decoder::Long | Decoder::Double | Decoder::Plain(_) | Decoder::Scaled { .. } | Decoder::Point) {
+        if !matches!(
+            self.decoder,
+            Decoder::Long
+                | Decoder::Double
+                | Decoder::Plain(_)
+                | Decoder::Scaled { .. }
+                | Decoder::Point
+        ) {
             self.codes.dedup();
         }
         &self.codes

@@ -64,7 +64,8 @@ impl SegmentDocument {
         }
     }
 
-    /// Whether a document is hidden. No script may run on it, because a script error could quote its contents.
+    /// Whether a document is hidden. No script may run on it, because a script error could quote
+    /// its contents.
     pub(super) fn hides(&self, doc: DocId) -> bool {
         self.shard.hides(&self.segment, doc)
     }
@@ -81,17 +82,33 @@ impl SegmentDocument {
     /// Empty for a nested document, and where the mapping disables `_source`.
     fn load_source(&self) -> Result<Bytes> {
         let kept = SourceFilter::of_mapping(self.shard.schema.mapping());
-        let ordinal = self.shard.searcher.segment_readers().iter().position(|other| other.segment_id() == self.segment.segment_id());
+        let ordinal = self
+            .shard
+            .searcher
+            .segment_readers()
+            .iter()
+            .position(|other| other.segment_id() == self.segment.segment_id());
         if kept.is_off() {
             return Ok(Bytes::new());
         }
-        let Some(ordinal) = ordinal else { return Ok(Bytes::new()) };
-        let source = self.shard.stored(DocAddress::new(ordinal as u32, self.doc))?.into_bytes(self.shard.schema.source());
-        if source.is_empty() { Ok(source) } else { kept.apply(&source) }
+        let Some(ordinal) = ordinal else {
+            return Ok(Bytes::new());
+        };
+        let source = self
+            .shard
+            .stored(DocAddress::new(ordinal as u32, self.doc))?
+            .into_bytes(self.shard.schema.source());
+        if source.is_empty() {
+            Ok(source)
+        } else {
+            kept.apply(&source)
+        }
     }
 
     fn frequency(&mut self, term: Term) -> Result<u32> {
-        if self.doc < std::mem::replace(&mut self.postings_doc, self.doc) || self.postings.len() > TERMS_MAX {
+        if self.doc < std::mem::replace(&mut self.postings_doc, self.doc)
+            || self.postings.len() > TERMS_MAX
+        {
             self.postings.clear();
         }
         let postings = match self.postings.entry(term) {
@@ -101,7 +118,13 @@ impl SegmentDocument {
                 entry.insert(postings)
             }
         };
-        Ok(if postings.doc() <= self.doc && postings.seek(self.doc) == self.doc { postings.term_freq() } else { 0 })
+        Ok(
+            if postings.doc() <= self.doc && postings.seek(self.doc) == self.doc {
+                postings.term_freq()
+            } else {
+                0
+            },
+        )
     }
 
     fn total_frequency(&mut self, term: Term) -> Result<i64> {
@@ -118,12 +141,15 @@ impl SegmentDocument {
 
 fn read_postings(segment: &SegmentReader, term: &Term) -> Result<SegmentPostings> {
     let index = inverted_index(segment, term.field()).map_err(index_error)?;
-    Ok(index.read_postings(term, IndexRecordOption::WithFreqs)?.unwrap_or_else(SegmentPostings::empty))
+    Ok(index
+        .read_postings(term, IndexRecordOption::WithFreqs)?
+        .unwrap_or_else(SegmentPostings::empty))
 }
 
 impl Document for SegmentDocument {
     fn field(&mut self, name: &str) -> Result<usize> {
-        self.fields.push(DocValues::open(&self.shard, &self.segment, name)?);
+        self.fields
+            .push(DocValues::open(&self.shard, &self.segment, name)?);
         Ok(self.fields.len() - 1)
     }
 
@@ -132,7 +158,9 @@ impl Document for SegmentDocument {
     }
 
     fn count(&mut self, field: usize) -> usize {
-        self.fields.get_mut(field).map_or(0, |values| values.count(self.doc))
+        self.fields
+            .get_mut(field)
+            .map_or(0, |values| values.count(self.doc))
     }
 
     fn value(&mut self, field: usize, index: usize) -> Option<Value> {
@@ -145,7 +173,10 @@ impl Document for SegmentDocument {
     }
 
     fn point(&mut self, field: usize) -> Option<(f64, f64)> {
-        self.fields.get_mut(field)?.point(self.doc).map(|point| (point.latitude, point.longitude))
+        self.fields
+            .get_mut(field)?
+            .point(self.doc)
+            .map(|point| (point.latitude, point.longitude))
     }
 
     fn vector(&mut self, field: usize) -> Option<&[f32]> {
@@ -168,18 +199,35 @@ impl Document for SegmentDocument {
     }
 
     fn scores(&mut self, _count: usize) -> Numbers {
-        self.batch.iter().map(|(_, score)| Number::double((*score).into())).collect()
+        self.batch
+            .iter()
+            .map(|(_, score)| Number::double((*score).into()))
+            .collect()
     }
 
     fn source(&mut self) -> Result<Value> {
         let source = self.source.clone().map_or_else(|| self.load_source(), Ok)?;
-        Ok(Value::from_json_unordered(&parse_tree(if source.is_empty() { b"{}" } else { &source[..] })?.to_value()?))
+        Ok(Value::from_json_unordered(
+            &parse_tree(if source.is_empty() {
+                b"{}"
+            } else {
+                &source[..]
+            })?
+            .to_value()?,
+        ))
     }
 
     fn random_score(&mut self, seed: i32, field: Option<&str>) -> Result<f64> {
-        let slot = self.random.iter().position(|(known, _)| known.as_deref() == field).unwrap_or(self.random.len());
+        let slot = self
+            .random
+            .iter()
+            .position(|(known, _)| known.as_deref() == field)
+            .unwrap_or(self.random.len());
         if slot == self.random.len() {
-            self.random.push((field.map(str::to_owned), RandomScores::open(&self.shard, &self.segment, field)?));
+            self.random.push((
+                field.map(str::to_owned),
+                RandomScores::open(&self.shard, &self.segment, field)?,
+            ));
         }
         self.random[slot].1.score(self.doc, seed)
     }
@@ -187,25 +235,39 @@ impl Document for SegmentDocument {
     fn term_statistic(&mut self, function: &str, field: &str, term: &str) -> Result<Value> {
         let schema = self.shard.schema.tantivy();
         let is_hidden = field == "_field_names" && self.shard.has_field_rules();
-        let field =
-            schema.get_field(&name_in(schema, field)).ok().filter(|field| !is_hidden && schema.get_field_entry(*field).is_indexed());
-        Ok(match (function, field.map(|field| Term::from_field_text(field, term))) {
-            ("termFreq", term) => Value::Int(term.map_or(Ok(0), |term| self.frequency(term))? as i32),
-            (_, None) => Value::Long(0),
-            ("totalTermFreq", Some(term)) => Value::Long(self.total_frequency(term)?),
-            (_, Some(term)) => Value::Long(self.shard.tokens(term.field())? as i64),
-        })
+        let field = schema
+            .get_field(&name_in(schema, field))
+            .ok()
+            .filter(|field| !is_hidden && schema.get_field_entry(*field).is_indexed());
+        Ok(
+            match (
+                function,
+                field.map(|field| Term::from_field_text(field, term)),
+            ) {
+                ("termFreq", term) => {
+                    Value::Int(term.map_or(Ok(0), |term| self.frequency(term))? as i32)
+                }
+                (_, None) => Value::Long(0),
+                ("totalTermFreq", Some(term)) => Value::Long(self.total_frequency(term)?),
+                (_, Some(term)) => Value::Long(self.shard.tokens(term.field())? as i64),
+            },
+        )
     }
 
     fn emit(&mut self, arguments: &[Value]) -> Result<()> {
-        let mut values = arguments.iter().map(Value::to_json).collect::<Result<Vec<_>>>()?;
+        let mut values = arguments
+            .iter()
+            .map(Value::to_json)
+            .collect::<Result<Vec<_>>>()?;
         let value = match &values[..] {
             [latitude, longitude] => serde_json::json!({"lat": latitude, "lon": longitude}),
             _ => values.pop().unwrap_or_default(),
         };
         self.emitted.1 += value.to_string().len().max(size_of::<f64>());
         if self.emitted.1 > EMITTED_BYTES_MAX {
-            return Err(Error::illegal_argument(format!("Exceeded maximum allowed byte size for emitted values [{EMITTED_BYTES_MAX}]")));
+            return Err(Error::illegal_argument(format!(
+                "Exceeded maximum allowed byte size for emitted values [{EMITTED_BYTES_MAX}]"
+            )));
         }
         self.emitted.0.push(value);
         Ok(())

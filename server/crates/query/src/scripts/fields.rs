@@ -26,7 +26,13 @@ struct ScriptField {
 impl ScriptField {
     fn read(name: &str, node: &Node<'_>) -> Result<Self> {
         if !node.is_object() {
-            return Err(parsing_at(node.location, format!("Expected [START_OBJECT] in [{name}] but found [{}]", node.kind_name())));
+            return Err(parsing_at(
+                node.location,
+                format!(
+                    "Expected [START_OBJECT] in [{name}] but found [{}]",
+                    node.kind_name()
+                ),
+            ));
         }
         let mut script = None;
         let mut ignore_failure = false;
@@ -34,17 +40,34 @@ impl ScriptField {
             match field? {
                 ("script", value) if !value.is_array() => script = Some(Script::parse(value)?),
                 ("ignore_failure", value) => ignore_failure = value.flag()?,
-                (key, value) => return Err(parsing_at(value.location, format!("Unknown key for a {} in [{key}].", value.kind_name()))),
+                (key, value) => {
+                    return Err(parsing_at(
+                        value.location,
+                        format!("Unknown key for a {} in [{key}].", value.kind_name()),
+                    ));
+                }
             }
         }
-        let script = script.ok_or_else(|| parsing_at(node.close, format!("the script field [{name}] requires a [script]")))?;
-        Ok(ScriptField { name: name.to_owned(), script, ignore_failure })
+        let script = script.ok_or_else(|| {
+            parsing_at(
+                node.close,
+                format!("the script field [{name}] requires a [script]"),
+            )
+        })?;
+        Ok(ScriptField {
+            name: name.to_owned(),
+            script,
+            ignore_failure,
+        })
     }
 }
 
 impl ScriptFields {
     pub(crate) fn read(node: &Node<'_>) -> Result<Self> {
-        node.fields().map(|field| field.and_then(|(name, node)| ScriptField::read(name, node))).collect::<Result<_>>().map(Self)
+        node.fields()
+            .map(|field| field.and_then(|(name, node)| ScriptField::read(name, node)))
+            .collect::<Result<_>>()
+            .map(Self)
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -52,8 +75,12 @@ impl ScriptFields {
     }
 
     pub(crate) fn to_json(&self) -> Value {
-        let entry =
-            |field: &ScriptField| (field.name.clone(), json!({"script": field.script.to_json(), "ignore_failure": field.ignore_failure}));
+        let entry = |field: &ScriptField| {
+            (
+                field.name.clone(),
+                json!({"script": field.script.to_json(), "ignore_failure": field.ignore_failure}),
+            )
+        };
         self.0.iter().map(entry).collect()
     }
 
@@ -70,9 +97,18 @@ impl ScriptFields {
         }
         let compile = |field: &ScriptField| {
             let script = ShardScript::compile(context, &field.script, &contexts::FIELD)?;
-            Ok(FieldScript { name: field.name.clone(), ignore_failure: field.ignore_failure, script, segments: HashMap::new() })
+            Ok(FieldScript {
+                name: field.name.clone(),
+                ignore_failure: field.ignore_failure,
+                script,
+                segments: HashMap::new(),
+            })
         };
-        self.0.iter().map(compile).collect::<Result<_>>().map(FieldScripts)
+        self.0
+            .iter()
+            .map(compile)
+            .collect::<Result<_>>()
+            .map(FieldScripts)
     }
 }
 
@@ -87,14 +123,37 @@ struct FieldScript {
 }
 
 impl FieldScripts {
-    /// Adds the values for one hit to its `fields`. If `source` is not given, it is loaded when a script needs it.
-    pub(crate) fn add_to(&mut self, fields: &mut Map<String, Value>, segment: u32, doc: DocId, source: Option<&[u8]>) -> Result<()> {
-        let source = if self.0.is_empty() { None } else { source.map(Bytes::copy_from_slice) };
-        for FieldScript { name, ignore_failure, script, segments } in &mut self.0 {
-            let script = segments.entry(segment).or_insert_with(|| script.open(script.shard.searcher.segment_reader(segment)));
+    /// Adds the values for one hit to its `fields`. If `source` is not given, it is loaded when a
+    /// script needs it.
+    pub(crate) fn add_to(
+        &mut self,
+        fields: &mut Map<String, Value>,
+        segment: u32,
+        doc: DocId,
+        source: Option<&[u8]>,
+    ) -> Result<()> {
+        let source = if self.0.is_empty() {
+            None
+        } else {
+            source.map(Bytes::copy_from_slice)
+        };
+        for FieldScript {
+            name,
+            ignore_failure,
+            script,
+            segments,
+        } in &mut self.0
+        {
+            let script = segments
+                .entry(segment)
+                .or_insert_with(|| script.open(script.shard.searcher.segment_reader(segment)));
             script.document.source.clone_from(&source);
-            let values = match script.run(doc, 0.0).and_then(|value| value.to_json().map(|json| (json, value.is_array()))) {
-                // The elements of a collection become the field's values, but an array counts as one value.
+            let values = match script
+                .run(doc, 0.0)
+                .and_then(|value| value.to_json().map(|json| (json, value.is_array())))
+            {
+                // The elements of a collection become the field's values, but an array counts as
+                // one value.
                 Ok((Value::Array(values), false)) => values,
                 Ok((value, _)) => vec![value],
                 Err(_) if *ignore_failure => continue,

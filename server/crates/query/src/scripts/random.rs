@@ -8,10 +8,12 @@ use tandem_index::searcher::ShardSearcher;
 use tandem_script::Value;
 use tantivy::{DocId, SegmentReader};
 
-/// The number of distinct scores: the number of evenly spaced values that an `f32` can represent in [0, 1).
+/// The number of distinct scores: the number of evenly spaced values that an `f32` can represent in
+/// [0, 1).
 const SCORES: u32 = 1 << f32::MANTISSA_DIGITS;
 
-/// The random scores of a segment's documents: a hash of a field's first value, or else of the doc id.
+/// The random scores of a segment's documents: a hash of a field's first value, or else of the doc
+/// id.
 pub(crate) struct RandomScores {
     values: Option<DocValues>,
     /// Makes the scores differ between shards.
@@ -32,10 +34,20 @@ impl RandomScores {
         )))
     }
 
-    pub(crate) fn open(shard: &ShardSearcher, segment: &SegmentReader, field: Option<&str>) -> Result<Self> {
-        let earlier = shard.searcher.segment_readers().iter().take_while(|other| other.segment_id() != segment.segment_id());
+    pub(crate) fn open(
+        shard: &ShardSearcher,
+        segment: &SegmentReader,
+        field: Option<&str>,
+    ) -> Result<Self> {
+        let earlier = shard
+            .searcher
+            .segment_readers()
+            .iter()
+            .take_while(|other| other.segment_id() != segment.segment_id());
         Ok(RandomScores {
-            values: field.map(|field| DocValues::open(shard, segment, field)).transpose()?,
+            values: field
+                .map(|field| DocValues::open(shard, segment, field))
+                .transpose()?,
             salt: (java_hash(&shard.shard.index) as u32) << 10 | shard.shard.shard,
             first_doc: earlier.map(SegmentReader::max_doc).sum(),
             text: String::new(),

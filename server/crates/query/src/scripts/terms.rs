@@ -15,8 +15,16 @@ struct TermsOf(Field);
 pub(super) struct Uninverted(Vec<(DocId, u32)>);
 
 impl Uninverted {
-    pub(super) fn of(shard: &ShardSearcher, segment: &SegmentReader, field: Field) -> Result<Arc<Self>> {
-        shard.view(segment).derived.get(TermsOf(field), |terms: &Self| size_of_val(terms.0.as_slice()), || Self::read(segment, field))
+    pub(super) fn of(
+        shard: &ShardSearcher,
+        segment: &SegmentReader,
+        field: Field,
+    ) -> Result<Arc<Self>> {
+        shard.view(segment).derived.get(
+            TermsOf(field),
+            |terms: &Self| size_of_val(terms.0.as_slice()),
+            || Self::read(segment, field),
+        )
     }
 
     fn read(segment: &SegmentReader, field: Field) -> Result<Self> {
@@ -24,7 +32,8 @@ impl Uninverted {
         let mut terms = index.terms().stream()?;
         let mut pairs = Vec::new();
         while terms.advance() {
-            let mut postings = index.read_postings_from_terminfo(terms.value(), IndexRecordOption::Basic)?;
+            let mut postings =
+                index.read_postings_from_terminfo(terms.value(), IndexRecordOption::Basic)?;
             while postings.doc() != TERMINATED {
                 pairs.push((postings.doc(), terms.term_ord() as u32));
                 postings.advance();
@@ -37,6 +46,9 @@ impl Uninverted {
 
     pub(super) fn ordinals(&self, doc: DocId) -> impl Iterator<Item = u64> + '_ {
         let first = self.0.partition_point(|(other, _)| *other < doc);
-        self.0[first..].iter().take_while(move |(other, _)| *other == doc).map(|(_, ordinal)| u64::from(*ordinal))
+        self.0[first..]
+            .iter()
+            .take_while(move |(other, _)| *other == doc)
+            .map(|(_, ordinal)| u64::from(*ordinal))
     }
 }

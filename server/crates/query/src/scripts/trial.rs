@@ -36,26 +36,49 @@ impl ScriptTrial {
     pub fn evaluate(self, shard: &ShardSearcher, settings: &Settings) -> Result<Value> {
         let source = Bytes::from(self.document);
         let limits = DocumentLimits::from_settings(settings);
-        shard.schema.mapping().parse_document_within(ShardSearcher::TEMPORARY_ID, &source, ParseMode::Strict, limits)?;
-        let index = ShardSearcher::in_memory(shard.shard.clone(), Arc::clone(&shard.schema), Arc::clone(&shard.analysis), &[source])?;
+        shard.schema.mapping().parse_document_within(
+            ShardSearcher::TEMPORARY_ID,
+            &source,
+            ParseMode::Strict,
+            limits,
+        )?;
+        let index = ShardSearcher::in_memory(
+            shard.shard.clone(),
+            Arc::clone(&shard.schema),
+            Arc::clone(&shard.analysis),
+            &[source],
+        )?;
         let context = QueryContext::of(&index, settings, clock::wall_millis(), &self.search);
         let segment = index.searcher.segment_reader(0);
         // Nested documents precede their root.
         let root = segment.max_doc() - 1;
-        let open = |kind| ShardScript::compile(&context, &self.script, kind).map(|script| script.open(segment));
+        let open = |kind| {
+            ShardScript::compile(&context, &self.script, kind).map(|script| script.open(segment))
+        };
         if self.is_filter {
             return open(&contexts::FILTER)?.test(root).map(Value::from);
         }
-        open(&contexts::SCORE)?.number(root, score(&context, &self.search)?).map(Value::from)
+        open(&contexts::SCORE)?
+            .number(root, score(&context, &self.search)?)
+            .map(Value::from)
     }
 }
 
 /// The score of the only root document; 0 without a query or a match.
 fn score(context: &QueryContext<'_>, search: &SearchSource) -> Result<Score> {
-    let Some(query) = &search.query else { return Ok(0.0) };
+    let Some(query) = &search.query else {
+        return Ok(0.0);
+    };
     let searcher = &context.shard.searcher;
-    let weight = without_nested(context, query.build_on_shard(context)?).weight(EnableScoring::enabled_from_searcher(searcher));
-    let mut scorer = weight.and_then(|weight| weight.scorer(searcher.segment_reader(0), 1.0)).map_err(index_error)?;
-    let score = if scorer.doc() == TERMINATED { 0.0 } else { scorer.score() };
+    let weight = without_nested(context, query.build_on_shard(context)?)
+        .weight(EnableScoring::enabled_from_searcher(searcher));
+    let mut scorer = weight
+        .and_then(|weight| weight.scorer(searcher.segment_reader(0), 1.0))
+        .map_err(index_error)?;
+    let score = if scorer.doc() == TERMINATED {
+        0.0
+    } else {
+        scorer.score()
+    };
     context.failure.check().map(|()| score)
 }

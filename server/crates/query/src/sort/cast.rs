@@ -1,4 +1,5 @@
-//! `numeric_type`: sorts a field as another numeric type, so that indices which map it differently can be merged.
+//! `numeric_type`: sorts a field as another numeric type, so that indices which map it differently
+//! can be merged.
 
 use super::key_reader::{key_of_double, key_of_long};
 use crate::query::QueryContext;
@@ -42,12 +43,24 @@ pub(crate) struct Cast {
 }
 
 impl Cast {
-    pub(crate) fn new(context: &QueryContext<'_>, leaf: &LeafField, to: NumericType) -> Result<Self> {
+    pub(crate) fn new(
+        context: &QueryContext<'_>,
+        leaf: &LeafField,
+        to: NumericType,
+    ) -> Result<Self> {
         let from = Numeric::of(leaf).map_err(|_| {
-            context.query_shard(format!("[numeric_type] option cannot be set on a non-numeric field, got {}", leaf.field_type.name()), None)
+            context.query_shard(
+                format!(
+                    "[numeric_type] option cannot be set on a non-numeric field, got {}",
+                    leaf.field_type.name()
+                ),
+                None,
+            )
         })?;
         if to == NumericType::DateNanos && !leaf.field_type.is_date() {
-            return Err(Error::illegal_argument("trying to convert a known date time formatter to a nanosecond one, wrong field used?"));
+            return Err(Error::illegal_argument(
+                "trying to convert a known date time formatter to a nanosecond one, wrong field used?",
+            ));
         }
         Ok(Cast { from, to })
     }
@@ -56,7 +69,9 @@ impl Cast {
         match (self.from, self.to) {
             (from, NumericType::Double) => key_of_double(from.decode(code)),
             (Numeric::Nanos, NumericType::Long | NumericType::DateNanos) => code,
-            (_, NumericType::DateNanos) => key_of_long(tantivy::u64_to_i64(code).saturating_mul(1_000_000)),
+            (_, NumericType::DateNanos) => {
+                key_of_long(tantivy::u64_to_i64(code).saturating_mul(1_000_000))
+            }
             (Numeric::Scaled(1.0), _) => code,
             (Numeric::Unsigned, _) => key_of_long(code.try_into().unwrap_or(i64::MAX)),
             (from, _) => key_of_long(from.decode(code) as i64),

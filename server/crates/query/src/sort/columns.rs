@@ -31,8 +31,9 @@ impl OrdinalLookup {
         position.map_or_else(OrdinalLookup::Before, OrdinalLookup::At)
     }
 
-    /// Returns a sort key between the keys for `_first` and `_last`. Each gap between ordinals has three keys, so that an absent value can
-    /// sort before, with or after a custom `missing` value in the same gap.
+    /// Returns a sort key between the keys for `_first` and `_last`. Each gap between ordinals has
+    /// three keys, so that an absent value can sort before, with or after a custom `missing` value
+    /// in the same gap.
     pub(crate) fn key(self, compared_with_missing: Ordering) -> u64 {
         match self {
             OrdinalLookup::At(ord) => ord * 4 + 4,
@@ -54,9 +55,18 @@ pub(crate) struct Entries {
 impl Entries {
     pub(crate) fn find(texts: Option<&TextColumn>, path: &str) -> Result<Entries> {
         let (first, last) = flat_path_bounds(path);
-        let position = |text: &str| spot_of(texts, text).map(|(OrdinalLookup::At(ord) | OrdinalLookup::Before(ord))| ord);
-        let positions = if texts.is_some() { position(&first)?..position(&last)? } else { 0..0 };
-        Ok(Entries { path: path.to_owned(), positions })
+        let position = |text: &str| {
+            spot_of(texts, text).map(|(OrdinalLookup::At(ord) | OrdinalLookup::Before(ord))| ord)
+        };
+        let positions = if texts.is_some() {
+            position(&first)?..position(&last)?
+        } else {
+            0..0
+        };
+        Ok(Entries {
+            path: path.to_owned(),
+            positions,
+        })
     }
 
     pub(crate) fn has(&self, ord: u64) -> bool {
@@ -66,24 +76,31 @@ impl Entries {
 
 /// Looks a string up in the dictionary of a column.
 pub(crate) fn spot_of(texts: Option<&TextColumn>, text: &str) -> Result<OrdinalLookup> {
-    let Some(texts) = texts else { return Ok(OrdinalLookup::Before(0)) };
+    let Some(texts) = texts else {
+        return Ok(OrdinalLookup::Before(0));
+    };
     let dictionary = texts.dictionary();
     if let Some(ord) = dictionary.term_ord(text.as_bytes())? {
         return Ok(OrdinalLookup::At(ord));
     }
-    let (lower, _) = dictionary.term_bounds_to_ord(Bound::Included(text.as_bytes()), Bound::Unbounded)?;
+    let (lower, _) =
+        dictionary.term_bounds_to_ord(Bound::Included(text.as_bytes()), Bound::Unbounded)?;
     let ord = match lower {
         Bound::Included(ord) => ord,
         Bound::Excluded(ord) => ord.saturating_add(1),
         Bound::Unbounded => 0,
     };
     // For a string after the last term, tantivy returns an ordinal that is out of range.
-    Ok(OrdinalLookup::Before(ord.min(dictionary.num_terms() as u64)))
+    Ok(OrdinalLookup::Before(
+        ord.min(dictionary.num_terms() as u64),
+    ))
 }
 
 /// Looks an IP address up among the values of a column.
 pub(crate) fn spot_of_address(column: Option<&NumberColumn>, address: Ipv6Addr) -> OrdinalLookup {
-    let Some(addresses) = column.and_then(NumberColumn::addresses) else { return OrdinalLookup::Before(0) };
+    let Some(addresses) = column.and_then(NumberColumn::addresses) else {
+        return OrdinalLookup::Before(0);
+    };
     match addresses.code_of(address.to_bits()) {
         CompactHit::Exact(code) => OrdinalLookup::At(code.into()),
         CompactHit::Next(code) => OrdinalLookup::Before(code.into()),
@@ -92,13 +109,20 @@ pub(crate) fn spot_of_address(column: Option<&NumberColumn>, address: Ipv6Addr) 
 }
 
 /// Returns all values of the documents.
-pub(crate) fn values<'c>(column: &'c NumberColumn, docs: &'c [DocId]) -> impl Iterator<Item = u64> + 'c {
+pub(crate) fn values<'c>(
+    column: &'c NumberColumn,
+    docs: &'c [DocId],
+) -> impl Iterator<Item = u64> + 'c {
     docs.iter().flat_map(|doc| column.values(*doc))
 }
 
 /// Returns the minimum or the maximum.
 pub(crate) fn pick_end<T: Ord>(values: impl Iterator<Item = T>, mode: SortMode) -> Option<T> {
-    if mode == SortMode::Max { values.max() } else { values.min() }
+    if mode == SortMode::Max {
+        values.max()
+    } else {
+        values.min()
+    }
 }
 
 pub(crate) fn unsigned_of(value: &Value) -> Result<u64> {
@@ -113,10 +137,14 @@ pub(crate) fn pick_long(values: impl Iterator<Item = i64>, mode: SortMode) -> Op
     match mode {
         SortMode::Min => values.min(),
         SortMode::Max => values.max(),
-        SortMode::Sum => values.fold(None, |sum, value| Some(sum.unwrap_or(0_i64).wrapping_add(value))),
+        SortMode::Sum => values.fold(None, |sum, value| {
+            Some(sum.unwrap_or(0_i64).wrapping_add(value))
+        }),
         SortMode::Avg => {
             // The sum wraps before it is divided, as that of `sum` does.
-            let (sum, count) = values.fold((0_i64, 0_u32), |(sum, count), value| (sum.wrapping_add(value), count + 1));
+            let (sum, count) = values.fold((0_i64, 0_u32), |(sum, count), value| {
+                (sum.wrapping_add(value), count + 1)
+            });
             match count {
                 0 => None,
                 // A single value is returned without loss of precision.
@@ -139,23 +167,35 @@ pub(crate) fn pick_long(values: impl Iterator<Item = i64>, mode: SortMode) -> Op
     }
 }
 
-/// Reduces unsigned integers by the sort mode, exactly. As in OpenSearch, sums wrap and halves are rounded up.
+/// Reduces unsigned integers by the sort mode, exactly. As in OpenSearch, sums wrap and halves are
+/// rounded up.
 pub(crate) fn pick_unsigned(values: impl Iterator<Item = u64>, mode: SortMode) -> Option<u64> {
     if matches!(mode, SortMode::Min | SortMode::Max) {
         return pick_end(values, mode);
     }
     let mut values: Vec<u64> = values.collect();
     values.sort_unstable();
-    let counted = if mode == SortMode::Median { values.get(values.len().checked_sub(1)? / 2..=values.len() / 2)? } else { &values };
+    let counted = if mode == SortMode::Median {
+        values.get(values.len().checked_sub(1)? / 2..=values.len() / 2)?
+    } else {
+        &values
+    };
     let sum = counted.iter().copied().reduce(u64::wrapping_add)?;
     let count = counted.len() as u64;
-    Some(if mode == SortMode::Sum { sum } else { sum / count + u64::from(sum % count * 2 >= count) })
+    Some(if mode == SortMode::Sum {
+        sum
+    } else {
+        sum / count + u64::from(sum % count * 2 >= count)
+    })
 }
 
 pub(crate) fn pick_double(mut values: impl Iterator<Item = f64>, mode: SortMode) -> Option<f64> {
     let first = values.next()?;
-    let Some(second) = values.next() else { return Some(first) };
-    let mut values: smallvec::SmallVec<[f64; 8]> = [first, second].into_iter().chain(values).collect();
+    let Some(second) = values.next() else {
+        return Some(first);
+    };
+    let mut values: smallvec::SmallVec<[f64; 8]> =
+        [first, second].into_iter().chain(values).collect();
     values.sort_by(f64::total_cmp);
     let count = values.len();
     match mode {
@@ -163,7 +203,9 @@ pub(crate) fn pick_double(mut values: impl Iterator<Item = f64>, mode: SortMode)
         SortMode::Max => values.last().copied(),
         SortMode::Sum => Some(values.iter().sum()),
         SortMode::Avg => Some(values.iter().sum::<f64>() / count as f64),
-        SortMode::Median if count.is_multiple_of(2) => Some((values.get(count.checked_sub(2)? / 2)? + values.get(count / 2)?) / 2.0),
+        SortMode::Median if count.is_multiple_of(2) => {
+            Some((values.get(count.checked_sub(2)? / 2)? + values.get(count / 2)?) / 2.0)
+        }
         SortMode::Median => values.get(count / 2).copied(),
     }
 }
@@ -181,7 +223,8 @@ impl IdOrder {
         let mut positions = vec![0; segment.max_doc() as usize];
         let mut stream = index.terms().stream()?;
         while stream.advance() {
-            let mut postings = index.read_postings_from_terminfo(stream.value(), IndexRecordOption::Basic)?;
+            let mut postings =
+                index.read_postings_from_terminfo(stream.value(), IndexRecordOption::Basic)?;
             while postings.doc() != TERMINATED {
                 if let Some(position) = positions.get_mut(postings.doc() as usize) {
                     *position = stream.term_ord();
@@ -193,12 +236,18 @@ impl IdOrder {
     }
 
     pub(crate) fn key(&self, doc: DocId) -> u64 {
-        self.positions.get(doc as usize).map_or(0, |position| position * 2 + 1)
+        self.positions
+            .get(doc as usize)
+            .map_or(0, |position| position * 2 + 1)
     }
 
     pub(crate) fn id(&self, doc: DocId) -> Option<String> {
         let mut bytes = Vec::new();
-        let found = self.index.terms().ord_to_term(*self.positions.get(doc as usize)?, &mut bytes).ok()?;
+        let found = self
+            .index
+            .terms()
+            .ord_to_term(*self.positions.get(doc as usize)?, &mut bytes)
+            .ok()?;
         if !found {
             return None;
         }
@@ -211,7 +260,11 @@ impl IdOrder {
             return Ok(ord * 2 + 1);
         }
         let mut after = self.index.terms().range().ge(id.as_bytes()).into_stream()?;
-        Ok(if after.advance() { after.term_ord() * 2 } else { self.index.terms().num_terms() as u64 * 2 })
+        Ok(if after.advance() {
+            after.term_ord() * 2
+        } else {
+            self.index.terms().num_terms() as u64 * 2
+        })
     }
 }
 
@@ -221,22 +274,41 @@ mod tests {
 
     #[test]
     fn multiple_values_are_reduced_by_the_sort_mode() {
-        for (mode, expected) in [(SortMode::Min, 3), (SortMode::Max, 30), (SortMode::Sum, 33), (SortMode::Avg, 17), (SortMode::Median, 17)]
-        {
-            assert_eq!(pick_long([30, 3].into_iter(), mode), Some(expected), "{mode:?}");
+        for (mode, expected) in [
+            (SortMode::Min, 3),
+            (SortMode::Max, 30),
+            (SortMode::Sum, 33),
+            (SortMode::Avg, 17),
+            (SortMode::Median, 17),
+        ] {
+            assert_eq!(
+                pick_long([30, 3].into_iter(), mode),
+                Some(expected),
+                "{mode:?}"
+            );
             assert_eq!(pick_long([].into_iter(), mode), None);
         }
-        assert_eq!(pick_long([i64::MAX, 1].into_iter(), SortMode::Avg), Some(-4_611_686_018_427_387_904));
-        assert_eq!(pick_long([i64::MAX, 1].into_iter(), SortMode::Median), Some(4_611_686_018_427_387_904));
+        assert_eq!(
+            pick_long([i64::MAX, 1].into_iter(), SortMode::Avg),
+            Some(-4_611_686_018_427_387_904)
+        );
+        assert_eq!(
+            pick_long([i64::MAX, 1].into_iter(), SortMode::Median),
+            Some(4_611_686_018_427_387_904)
+        );
     }
 
     #[test]
     fn unsigned_values_lose_no_precision() {
         let large = (1 << 53) + 1;
-        for (values, expected) in
-            [(vec![large], [large; 3]), (vec![1, 2], [3, 2, 2]), (vec![1, 2, 1], [4, 1, 1]), (vec![u64::MAX, 3], [2, 1, 1])]
-        {
-            let picked = [SortMode::Sum, SortMode::Avg, SortMode::Median].map(|mode| pick_unsigned(values.iter().copied(), mode));
+        for (values, expected) in [
+            (vec![large], [large; 3]),
+            (vec![1, 2], [3, 2, 2]),
+            (vec![1, 2, 1], [4, 1, 1]),
+            (vec![u64::MAX, 3], [2, 1, 1]),
+        ] {
+            let picked = [SortMode::Sum, SortMode::Avg, SortMode::Median]
+                .map(|mode| pick_unsigned(values.iter().copied(), mode));
             assert_eq!(picked, expected.map(Some), "{values:?}");
         }
     }

@@ -19,14 +19,16 @@ pub(crate) fn no_columns(field: &str, leaf: &LeafField) -> Option<Error> {
     let type_name = leaf.field_type.name();
     match leaf.field_type {
         FieldType::Text | FieldType::MatchOnlyText => Some(no_columns_of_text(field)),
-        FieldType::Completion | FieldType::SearchAsYouType => {
-            Some(Error::illegal_argument(format!("Fielddata is not supported on field [{field}] of type [{type_name}]")))
-        }
-        FieldType::FlatObject => {
-            Some(Error::illegal_argument(format!("Field [{field}] of type [{type_name}] does not support doc_value in root field")))
-        }
+        FieldType::Completion | FieldType::SearchAsYouType => Some(Error::illegal_argument(
+            format!("Fielddata is not supported on field [{field}] of type [{type_name}]"),
+        )),
+        FieldType::FlatObject => Some(Error::illegal_argument(format!(
+            "Field [{field}] of type [{type_name}] does not support doc_value in root field"
+        ))),
         FieldType::ConstantKeyword => None,
-        other if other.has_dedicated_query() && other != FieldType::GeoPoint => leaf.check_field_data().err(),
+        other if other.has_dedicated_query() && other != FieldType::GeoPoint => {
+            leaf.check_field_data().err()
+        }
         _ if !leaf.options().doc_values => Some(Error::illegal_argument(format!(
             "Can't load fielddata on [{field}] because fielddata is unsupported on fields of type [{type_name}]. Use doc values instead."
         ))),
@@ -43,10 +45,16 @@ pub(crate) fn unsortable(field_type: FieldType) -> Error {
 
 /// Whether a text field has `fielddata` enabled.
 pub(crate) fn has_words(leaf: &LeafField) -> bool {
-    matches!(leaf.field_type, FieldType::Text | FieldType::MatchOnlyText) && leaf.options().fielddata
+    matches!(leaf.field_type, FieldType::Text | FieldType::MatchOnlyText)
+        && leaf.options().fielddata
 }
 
-pub(crate) fn check_leaf(context: &QueryContext<'_>, spec: &SortSpec, leaf: &LeafField, has_field: bool) -> Result<()> {
+pub(crate) fn check_leaf(
+    context: &QueryContext<'_>,
+    spec: &SortSpec,
+    leaf: &LeafField,
+    has_field: bool,
+) -> Result<()> {
     let with_words = has_words(leaf);
     if !with_words && let Some(refusal) = no_columns(&spec.field, leaf) {
         return Err(refusal);
@@ -71,8 +79,16 @@ pub(crate) fn check_leaf(context: &QueryContext<'_>, spec: &SortSpec, leaf: &Lea
     if !is_text && spec.nested.is_some() && spec.mode == Some(SortMode::Median) {
         return Err(Error::illegal_argument("Unsupported sort mode: MEDIAN"));
     }
-    if is_text && matches!(spec.mode, Some(SortMode::Sum | SortMode::Avg | SortMode::Median)) {
-        return Err(context.query_shard("we only support AVG, MEDIAN and SUM on number based fields".to_owned(), None));
+    if is_text
+        && matches!(
+            spec.mode,
+            Some(SortMode::Sum | SortMode::Avg | SortMode::Median)
+        )
+    {
+        return Err(context.query_shard(
+            "we only support AVG, MEDIAN and SUM on number based fields".to_owned(),
+            None,
+        ));
     }
     Ok(())
 }

@@ -1,9 +1,12 @@
 //! Per-segment sort keys: a `u64` for each document that compares like its sort value.
 //!
-//! String keys are derived from term ordinals, so they are not comparable across segments. Sort values are resolved only for the top docs.
+//! String keys are derived from term ordinals, so they are not comparable across segments. Sort
+//! values are resolved only for the top docs.
 
 use super::cast::Cast;
-use super::columns::{Entries, IdOrder, OrdinalLookup, pick_double, pick_end, pick_long, pick_unsigned, values};
+use super::columns::{
+    Entries, IdOrder, OrdinalLookup, pick_double, pick_end, pick_long, pick_unsigned, values,
+};
 use super::geo::Distances;
 use super::index_sort::DocNumbers;
 use super::nested::Children;
@@ -25,7 +28,8 @@ use tantivy::{DocId, Score};
 pub(crate) enum KeyReader {
     Score,
     Number(Numbers),
-    /// Keyword doc values. For a flat object subfield, `entries` selects its term ordinals, and the path prefix is stripped from values.
+    /// Keyword doc values. For a flat object subfield, `entries` selects its term ordinals, and the
+    /// path prefix is stripped from values.
     Text {
         texts: Option<(Arc<NumberColumn>, TextColumn)>,
         mode: SortMode,
@@ -89,7 +93,9 @@ pub(crate) struct MissingText {
 impl MissingText {
     /// Compares `text` with the `missing` string. Returns `Less` if there is none.
     pub(crate) fn compared(&self, text: &str) -> Ordering {
-        self.text.as_deref().map_or(Ordering::Less, |missing| text.cmp(missing))
+        self.text
+            .as_deref()
+            .map_or(Ordering::Less, |missing| text.cmp(missing))
     }
 }
 
@@ -113,27 +119,45 @@ impl Numbers {
     /// Returns the key of one raw doc value.
     fn key_of(&self, number: u64) -> u64 {
         match self.kind {
-            NumberKind::Long | NumberKind::Unsigned | NumberKind::Double | NumberKind::Float => self.converted(number),
+            NumberKind::Long | NumberKind::Unsigned | NumberKind::Double | NumberKind::Float => {
+                self.converted(number)
+            }
             NumberKind::Bool => key_of_long(i64::from(number > 0)),
-            NumberKind::Scaled { inverse } => key_of_double(tantivy::u64_to_i64(number) as f64 * inverse),
+            NumberKind::Scaled { inverse } => {
+                key_of_double(tantivy::u64_to_i64(number) as f64 * inverse)
+            }
         }
     }
 
     fn key(&self, docs: &[DocId]) -> u64 {
-        let Some(column) = &self.column else { return self.missing };
+        let Some(column) = &self.column else {
+            return self.missing;
+        };
         if let (SortMode::Min | SortMode::Max, [doc]) = (self.mode, docs) {
-            return pick_end(column.values(*doc), self.mode).map_or(self.missing, |number| self.key_of(number));
+            return pick_end(column.values(*doc), self.mode)
+                .map_or(self.missing, |number| self.key_of(number));
         }
         let numbers = values(column, docs).map(|number| self.converted(number));
         let key = match self.kind {
-            NumberKind::Long => pick_long(numbers.map(tantivy::u64_to_i64), self.mode).map(key_of_long),
-            NumberKind::Bool => pick_long(numbers.map(|number| i64::from(number > 0)), self.mode).map(key_of_long),
-            NumberKind::Double => pick_double(numbers.map(tantivy::u64_to_f64), self.mode).map(key_of_double),
-            // Sort sums at the precision of the response, or `search_after` could not resume from the returned value.
-            NumberKind::Float => pick_double(numbers.map(tantivy::u64_to_f64), self.mode).map(round_to_float).map(key_of_double),
-            NumberKind::Scaled { inverse } => {
-                pick_double(numbers.map(|number| tantivy::u64_to_i64(number) as f64 * inverse), self.mode).map(key_of_double)
+            NumberKind::Long => {
+                pick_long(numbers.map(tantivy::u64_to_i64), self.mode).map(key_of_long)
             }
+            NumberKind::Bool => {
+                pick_long(numbers.map(|number| i64::from(number > 0)), self.mode).map(key_of_long)
+            }
+            NumberKind::Double => {
+                pick_double(numbers.map(tantivy::u64_to_f64), self.mode).map(key_of_double)
+            }
+            // Sort sums at the precision of the response, or `search_after` could not resume from
+            // the returned value.
+            NumberKind::Float => pick_double(numbers.map(tantivy::u64_to_f64), self.mode)
+                .map(round_to_float)
+                .map(key_of_double),
+            NumberKind::Scaled { inverse } => pick_double(
+                numbers.map(|number| tantivy::u64_to_i64(number) as f64 * inverse),
+                self.mode,
+            )
+            .map(key_of_double),
             NumberKind::Unsigned => pick_unsigned(numbers, self.mode),
         };
         key.unwrap_or(self.missing)
@@ -143,13 +167,20 @@ impl Numbers {
         match self.kind {
             NumberKind::Long | NumberKind::Bool => SortValue::Long(tantivy::u64_to_i64(key)),
             NumberKind::Unsigned => SortValue::Unsigned(key),
-            NumberKind::Double | NumberKind::Scaled { .. } => SortValue::Double(tantivy::u64_to_f64(key)),
+            NumberKind::Double | NumberKind::Scaled { .. } => {
+                SortValue::Double(tantivy::u64_to_f64(key))
+            }
             NumberKind::Float => SortValue::Float(tantivy::u64_to_f64(key) as f32),
         }
     }
 }
 
-fn text_ord(column: &NumberColumn, mode: SortMode, entries: Option<&Entries>, docs: &[DocId]) -> Option<u64> {
+fn text_ord(
+    column: &NumberColumn,
+    mode: SortMode,
+    entries: Option<&Entries>,
+    docs: &[DocId],
+) -> Option<u64> {
     let ords = values(column, docs).filter(|ord| entries.is_none_or(|entries| entries.has(*ord)));
     pick_end(ords, mode)
 }
@@ -157,7 +188,10 @@ fn text_ord(column: &NumberColumn, mode: SortMode, entries: Option<&Entries>, do
 /// Returns the lowest or highest term ordinal of `docs`, depending on `mode`.
 fn word_ord(data: &FieldData, mode: SortMode, docs: &[DocId]) -> Option<u64> {
     let ends = docs.iter().filter_map(|doc| data.ends(*doc));
-    pick_end(ends.map(|(first, last)| if mode == SortMode::Max { last } else { first }), mode)
+    pick_end(
+        ends.map(|(first, last)| if mode == SortMode::Max { last } else { first }),
+        mode,
+    )
 }
 
 impl KeyReader {
@@ -166,16 +200,28 @@ impl KeyReader {
     pub(crate) fn key(&self, doc: DocId, score: Score) -> u64 {
         match self {
             KeyReader::Score => key_of_score(score),
-            KeyReader::Nested(inner, children) => inner.key_of(&children.before(doc, |child| inner.has_value(child)), (doc, score)),
+            KeyReader::Nested(inner, children) => inner.key_of(
+                &children.before(doc, |child| inner.has_value(child)),
+                (doc, score),
+            ),
             reader => reader.key_of(&[doc], (doc, score)),
         }
     }
 
     /// Begins to load the values of these documents from memory.
     pub(crate) fn prefetch(&self, docs: impl Iterator<Item = DocId>) {
-        if let KeyReader::Number(Numbers { column: Some(column), .. })
-        | KeyReader::Text { texts: Some((column, _)), .. }
-        | KeyReader::Distance(Distances { column: Some(column), .. }) = self
+        if let KeyReader::Number(Numbers {
+            column: Some(column),
+            ..
+        })
+        | KeyReader::Text {
+            texts: Some((column, _)),
+            ..
+        }
+        | KeyReader::Distance(Distances {
+            column: Some(column),
+            ..
+        }) = self
         {
             column.prefetch(docs);
         }
@@ -192,21 +238,43 @@ impl KeyReader {
             KeyReader::Docs(numbers) => key_of_long(numbers.of(doc)),
             KeyReader::Ids(ids) => ids.key(doc),
             KeyReader::Number(numbers) => numbers.key(docs),
-            KeyReader::Text { texts, mode, missing, entries } => {
-                let ord = texts.as_ref().and_then(|(column, _)| text_ord(column, *mode, entries.as_ref(), docs));
-                ord.map_or(missing.key, |ord| OrdinalLookup::At(ord).key(Ordering::Equal))
+            KeyReader::Text {
+                texts,
+                mode,
+                missing,
+                entries,
+            } => {
+                let ord = texts
+                    .as_ref()
+                    .and_then(|(column, _)| text_ord(column, *mode, entries.as_ref(), docs));
+                ord.map_or(missing.key, |ord| {
+                    OrdinalLookup::At(ord).key(Ordering::Equal)
+                })
             }
-            KeyReader::Words { data, mode, missing } => {
-                word_ord(data, *mode, docs).map_or(missing.key, |ord| OrdinalLookup::At(ord).key(Ordering::Equal))
-            }
-            KeyReader::Ip { column, mode, missing } => {
-                let code = column.as_ref().and_then(|column| pick_end(values(column, docs), *mode));
-                code.map_or(*missing, |code| OrdinalLookup::At(code).key(Ordering::Equal))
+            KeyReader::Words {
+                data,
+                mode,
+                missing,
+            } => word_ord(data, *mode, docs).map_or(missing.key, |ord| {
+                OrdinalLookup::At(ord).key(Ordering::Equal)
+            }),
+            KeyReader::Ip {
+                column,
+                mode,
+                missing,
+            } => {
+                let code = column
+                    .as_ref()
+                    .and_then(|column| pick_end(values(column, docs), *mode));
+                code.map_or(*missing, |code| {
+                    OrdinalLookup::At(code).key(Ordering::Equal)
+                })
             }
         }
     }
 
-    /// Returns the sort script if it computes strings. A string key consists of several `u64` values; [`Self::key`] returns the first.
+    /// Returns the sort script if it computes strings. A string key consists of several `u64`
+    /// values; [`Self::key`] returns the first.
     pub(crate) fn text_script(&self) -> Option<&ScriptKeys> {
         match self {
             KeyReader::Script(script) if script.is_text => Some(script),
@@ -227,7 +295,10 @@ impl KeyReader {
     /// Returns a document's sort value for the response.
     pub(crate) fn value(&self, doc: DocId, score: Score) -> SortValue {
         match self {
-            KeyReader::Nested(inner, children) => inner.value_of(&children.before(doc, |child| inner.has_value(child)), (doc, score)),
+            KeyReader::Nested(inner, children) => inner.value_of(
+                &children.before(doc, |child| inner.has_value(child)),
+                (doc, score),
+            ),
             reader => reader.value_of(&[doc], (doc, score)),
         }
     }
@@ -243,32 +314,53 @@ impl KeyReader {
             KeyReader::Docs(numbers) => SortValue::Long(numbers.of(doc)),
             KeyReader::Ids(ids) => ids.id(doc).map_or(SortValue::Null, SortValue::Text),
             KeyReader::Number(numbers) => numbers.value(numbers.key(docs)),
-            KeyReader::Text { texts, mode, missing, entries } => {
+            KeyReader::Text {
+                texts,
+                mode,
+                missing,
+                entries,
+            } => {
                 let found = texts.as_ref().and_then(|(column, texts)| {
                     let mut text = String::new();
                     let ord = text_ord(column, *mode, entries.as_ref(), docs)?;
                     let text = texts.ord_to_str(ord, &mut text).ok()?.then_some(text)?;
-                    Some(if entries.is_some() { split_flat_entry(&text).1.to_owned() } else { text })
+                    Some(if entries.is_some() {
+                        split_flat_entry(&text).1.to_owned()
+                    } else {
+                        text
+                    })
                 });
-                found.or_else(|| missing.text.clone()).map_or(SortValue::Null, SortValue::Text)
+                found
+                    .or_else(|| missing.text.clone())
+                    .map_or(SortValue::Null, SortValue::Text)
             }
-            KeyReader::Words { data, mode, missing } => {
+            KeyReader::Words {
+                data,
+                mode,
+                missing,
+            } => {
                 let found = word_ord(data, *mode, docs).and_then(|ord| data.word(ord));
-                found.or_else(|| missing.text.clone()).map_or(SortValue::Null, SortValue::Text)
+                found
+                    .or_else(|| missing.text.clone())
+                    .map_or(SortValue::Null, SortValue::Text)
             }
             KeyReader::Ip { column, mode, .. } => {
                 let address = column.as_ref().and_then(|column| {
                     let code = pick_end(values(column, docs), *mode)?;
                     Some(column.addresses()?.address_of(u32::try_from(code).ok()?))
                 });
-                address.map_or(SortValue::Null, |bits| SortValue::Ip(Ipv6Addr::from_bits(bits)))
+                address.map_or(SortValue::Null, |bits| {
+                    SortValue::Ip(Ipv6Addr::from_bits(bits))
+                })
             }
         }
     }
 
     /// Whether a document has a value in the sort field.
     fn has_value(&self, doc: DocId) -> bool {
-        let has = |column: Option<&Arc<NumberColumn>>| column.is_some_and(|column| column.first(doc).is_some());
+        let has = |column: Option<&Arc<NumberColumn>>| {
+            column.is_some_and(|column| column.first(doc).is_some())
+        };
         match self {
             KeyReader::Score
             | KeyReader::Ids(_)
@@ -280,9 +372,9 @@ impl KeyReader {
             KeyReader::Number(numbers) => has(numbers.column.as_ref()),
             KeyReader::Ip { column, .. } => has(column.as_ref()),
             KeyReader::Words { data, .. } => data.ends(doc).is_some(),
-            KeyReader::Text { texts, entries, .. } => {
-                texts.as_ref().is_some_and(|(column, _)| text_ord(column, SortMode::Min, entries.as_ref(), &[doc]).is_some())
-            }
+            KeyReader::Text { texts, entries, .. } => texts.as_ref().is_some_and(|(column, _)| {
+                text_ord(column, SortMode::Min, entries.as_ref(), &[doc]).is_some()
+            }),
         }
     }
 }
@@ -311,18 +403,42 @@ impl<'r> BlockKeys<'r> {
     /// Returns `None` unless each key derives from a document's lowest or highest doc value.
     pub(crate) fn new(reader: &'r KeyReader, is_ascending: bool) -> Option<Self> {
         let (column, of, mode, missing) = match reader {
-            KeyReader::Number(numbers) => (numbers.column.as_deref(), KeyOf::Number(numbers), numbers.mode, numbers.missing),
-            KeyReader::Text { texts, mode, missing, entries: None } => {
-                (texts.as_ref().map(|(column, _)| &**column), KeyOf::Ordinal, *mode, missing.key)
-            }
-            KeyReader::Ip { column, mode, missing } => (column.as_deref(), KeyOf::Ordinal, *mode, *missing),
+            KeyReader::Number(numbers) => (
+                numbers.column.as_deref(),
+                KeyOf::Number(numbers),
+                numbers.mode,
+                numbers.missing,
+            ),
+            KeyReader::Text {
+                texts,
+                mode,
+                missing,
+                entries: None,
+            } => (
+                texts.as_ref().map(|(column, _)| &**column),
+                KeyOf::Ordinal,
+                *mode,
+                missing.key,
+            ),
+            KeyReader::Ip {
+                column,
+                mode,
+                missing,
+            } => (column.as_deref(), KeyOf::Ordinal, *mode, *missing),
             KeyReader::Same(_) => (None, KeyOf::Ordinal, SortMode::Min, SAME),
             _ => return None,
         };
         // A cast to a narrower type need not keep the order of a document's values.
         let is_cast = matches!(of, KeyOf::Number(Numbers { cast: Some(_), .. }));
-        let is_ordered = !is_cast || column.is_none_or(|column| column.cardinality() != Cardinality::Multivalued);
-        (matches!(mode, SortMode::Min | SortMode::Max) && is_ordered).then_some(BlockKeys { column, of, mode, missing, is_ascending })
+        let is_ordered = !is_cast
+            || column.is_none_or(|column| column.cardinality() != Cardinality::Multivalued);
+        (matches!(mode, SortMode::Min | SortMode::Max) && is_ordered).then_some(BlockKeys {
+            column,
+            of,
+            mode,
+            missing,
+            is_ascending,
+        })
     }
 
     fn apply_direction(&self, key: u64) -> u64 {
@@ -348,25 +464,47 @@ impl<'r> BlockKeys<'r> {
 
     fn keys_between(&self, bounds: Option<(Option<(u64, u64)>, bool)>) -> (u64, u64) {
         let missing = self.apply_direction(self.missing);
-        let Some((Some((low, high)), all_present)) = bounds else { return (missing, missing) };
+        let Some((Some((low, high)), all_present)) = bounds else {
+            return (missing, missing);
+        };
         let low = self.key_of(low);
         let high = self.key_of(high);
         let (low, high) = (low.min(high), low.max(high));
-        if all_present { (low, high) } else { (low.min(missing), high.max(missing)) }
+        if all_present {
+            (low, high)
+        } else {
+            (low.min(missing), high.max(missing))
+        }
     }
 
     /// Whether the key of an ascending sort is the raw doc value.
     fn has_raw_keys(&self) -> bool {
-        let KeyOf::Number(numbers) = self.of else { return false };
-        numbers.cast.is_none() && !matches!(numbers.kind, NumberKind::Scaled { .. } | NumberKind::Bool)
+        let KeyOf::Number(numbers) = self.of else {
+            return false;
+        };
+        numbers.cast.is_none()
+            && !matches!(numbers.kind, NumberKind::Scaled { .. } | NumberKind::Bool)
     }
 
-    /// Clears the bits of the documents of a block whose keys are outside `low..=high`, if that takes less than reading the keys. Returns
-    /// whether it has.
-    pub(crate) fn keep_between(&self, block: usize, (low, high): (u64, u64), bits: &mut BlockBits) -> bool {
-        let column = self.column.filter(|column| self.has_raw_keys() && column.cardinality() == Cardinality::Full);
-        let Some(reader) = column.and_then(NumberColumn::steps) else { return false };
-        let bounds = if self.is_ascending { (low, high) } else { (!high, !low) };
+    /// Clears the bits of the documents of a block whose keys are outside `low..=high`, if that
+    /// takes less than reading the keys. Returns whether it has.
+    pub(crate) fn keep_between(
+        &self,
+        block: usize,
+        (low, high): (u64, u64),
+        bits: &mut BlockBits,
+    ) -> bool {
+        let column = self
+            .column
+            .filter(|column| self.has_raw_keys() && column.cardinality() == Cardinality::Full);
+        let Some(reader) = column.and_then(NumberColumn::steps) else {
+            return false;
+        };
+        let bounds = if self.is_ascending {
+            (low, high)
+        } else {
+            (!high, !low)
+        };
         filter::keep_between(reader, block, bounds, &mut [0; BLOCK], bits);
         true
     }
@@ -378,12 +516,15 @@ impl<'r> BlockKeys<'r> {
             keys.fill(missing);
             return;
         };
-        // Documents without a value would otherwise keep keys from the previous block, which are not valid input for `key_of`.
+        // Documents without a value would otherwise keep keys from the previous block, which are
+        // not valid input for `key_of`.
         keys.fill(0);
         let present = if column.cardinality() == Cardinality::Multivalued {
             let mut values = BlockValues::default();
             column.read_block(block, &mut values);
-            keys.iter_mut().enumerate().for_each(|(at, key)| *key = pick_end(values.of(at).iter().copied(), self.mode).unwrap_or(0));
+            keys.iter_mut().enumerate().for_each(|(at, key)| {
+                *key = pick_end(values.of(at).iter().copied(), self.mode).unwrap_or(0)
+            });
             column.present(block)
         } else {
             column.read_documents(block, keys)
@@ -406,8 +547,24 @@ mod tests {
     #[test]
     fn keys_keep_the_order_of_numbers() {
         let longs = [i64::MIN, -5, 0, 7, i64::MAX];
-        assert!(longs.windows(2).all(|pair| key_of_long(pair[0]) < key_of_long(pair[1])));
-        let doubles = [f64::NEG_INFINITY, -1.5, -0.1, 0.0, 0.1, 3e300, f64::INFINITY];
-        assert!(doubles.windows(2).all(|pair| key_of_double(pair[0]) < key_of_double(pair[1])));
+        assert!(
+            longs
+                .windows(2)
+                .all(|pair| key_of_long(pair[0]) < key_of_long(pair[1]))
+        );
+        let doubles = [
+            f64::NEG_INFINITY,
+            -1.5,
+            -0.1,
+            0.0,
+            0.1,
+            3e300,
+            f64::INFINITY,
+        ];
+        assert!(
+            doubles
+                .windows(2)
+                .all(|pair| key_of_double(pair[0]) < key_of_double(pair[1]))
+        );
     }
 }

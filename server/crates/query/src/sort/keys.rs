@@ -1,6 +1,7 @@
 //! Converts sort values to keys that are comparable within a segment.
 //!
-//! Each sort value becomes a `u64` that is lower for the hit that comes first, for any sort order and any `missing` option.
+//! Each sort value becomes a `u64` that is lower for the hit that comes first, for any sort order
+//! and any `missing` option.
 
 pub(crate) use super::fields::{has_words, no_columns, unsortable};
 
@@ -9,7 +10,10 @@ use super::columns::{Entries, IdOrder, OrdinalLookup, spot_of, spot_of_address, 
 use super::fields::check_leaf;
 use super::geo::GeoSort;
 use super::index_sort::DocNumbers;
-use super::key_reader::{BlockKeys, KeyReader, MissingText, NumberKind, Numbers, key_of_double, key_of_long, key_of_score};
+use super::key_reader::{
+    BlockKeys, KeyReader, MissingText, NumberKind, Numbers, key_of_double, key_of_long,
+    key_of_score,
+};
 use super::script::ScriptSort;
 use super::{Computed, Missing, SortMode, SortOrder, SortSpec, SortValue};
 use crate::query::{ColumnType, QueryContext, column_type};
@@ -58,7 +62,10 @@ enum KeySource<'s> {
 }
 
 fn no_mapping(context: &QueryContext<'_>, field: &str) -> Error {
-    context.query_shard(format!("No mapping found for [{field}] in order to sort on"), None)
+    context.query_shard(
+        format!("No mapping found for [{field}] in order to sort on"),
+        None,
+    )
 }
 
 impl<'s> SortKey<'s> {
@@ -68,17 +75,24 @@ impl<'s> SortKey<'s> {
     /// The field is unmapped or cannot be sorted on.
     pub(crate) fn resolve(context: &QueryContext<'s>, spec: &'s SortSpec) -> Result<SortKey<'s>> {
         // An unmapped field is not inside any nested object.
-        let is_unmapped = spec.unmapped_type.is_some() && context.shard.schema.mapping().field(&spec.field).is_none();
+        let is_unmapped = spec.unmapped_type.is_some()
+            && context.shard.schema.mapping().field(&spec.field).is_none();
         if !is_unmapped && let Some(nested) = &spec.nested {
             nested.check(context)?;
         }
         let source = match spec.computed.as_deref() {
-            Some(Computed::GeoDistance(sort)) => sort.check(context).map(|()| KeySource::Distance(sort))?,
-            Some(Computed::Script(sort)) => KeySource::Script(sort, Box::new(sort.compile(context)?)),
+            Some(Computed::GeoDistance(sort)) => {
+                sort.check(context).map(|()| KeySource::Distance(sort))?
+            }
+            Some(Computed::Script(sort)) => {
+                KeySource::Script(sort, Box::new(sort.compile(context)?))
+            }
             None => Self::field_source(context, spec)?,
         };
         let source = match (source, spec.numeric_type) {
-            (KeySource::Leaf(leaf), Some(to)) => KeySource::Cast(leaf, Cast::new(context, leaf, to)?),
+            (KeySource::Leaf(leaf), Some(to)) => {
+                KeySource::Cast(leaf, Cast::new(context, leaf, to)?)
+            }
             (KeySource::Unmapped(_), Some(to)) => KeySource::Unmapped(to.field_type()),
             (source, _) => source,
         };
@@ -93,24 +107,45 @@ impl<'s> SortKey<'s> {
             "_version" => KeySource::Metadata("_version"),
             "_index" => KeySource::Index,
             "_id" => KeySource::Id,
-            field => match (context.shard.schema.mapping().field(field), &spec.unmapped_type) {
+            field => match (
+                context.shard.schema.mapping().field(field),
+                &spec.unmapped_type,
+            ) {
                 (Some((number, leaf)), _) => {
-                    check_leaf(context, spec, leaf, context.shard.schema.leaf_field(number).is_some())?;
+                    check_leaf(
+                        context,
+                        spec,
+                        leaf,
+                        context.shard.schema.leaf_field(number).is_some(),
+                    )?;
                     match context.shard.schema.leaf_field(number) {
                         Some(field) if has_words(leaf) => KeySource::Words(field),
                         _ => KeySource::Leaf(leaf),
                     }
                 }
                 (None, _) if context.shard.schema.mapping().flat_field(field).is_some() => {
-                    let (_, leaf, path) = context.shard.schema.mapping().flat_field(field).ok_or_else(|| no_mapping(context, field))?;
+                    let (_, leaf, path) = context
+                        .shard
+                        .schema
+                        .mapping()
+                        .flat_field(field)
+                        .ok_or_else(|| no_mapping(context, field))?;
                     KeySource::Flat(entries_name(&leaf.path), path)
                 }
                 (None, Some(unmapped)) => {
                     let field_type = FieldType::from_name(unmapped);
-                    let field_type = field_type.ok_or_else(|| Error::illegal_argument(format!("No mapper found for type [{unmapped}]")))?;
+                    let field_type = field_type.ok_or_else(|| {
+                        Error::illegal_argument(format!("No mapper found for type [{unmapped}]"))
+                    })?;
                     match field_type {
-                        FieldType::ScaledFloat => return Err(Error::illegal_argument("Field [scaling_factor] is required")),
-                        FieldType::GeoPoint | FieldType::Binary => return Err(unsortable(field_type)),
+                        FieldType::ScaledFloat => {
+                            return Err(Error::illegal_argument(
+                                "Field [scaling_factor] is required",
+                            ));
+                        }
+                        FieldType::GeoPoint | FieldType::Binary => {
+                            return Err(unsortable(field_type));
+                        }
                         _ => {}
                     }
                     KeySource::Unmapped(field_type)
@@ -156,14 +191,24 @@ impl<'s> SortKey<'s> {
     ///
     /// # Errors
     /// A column cannot be read, or `missing` is not a valid value of the field.
-    pub(crate) fn reader(&self, context: &QueryContext<'_>, segment: &SegmentReader) -> Result<KeyReader> {
+    pub(crate) fn reader(
+        &self,
+        context: &QueryContext<'_>,
+        segment: &SegmentReader,
+    ) -> Result<KeyReader> {
         let own = self.own_reader(context, segment)?;
         match &self.spec.nested {
             Some(nested)
                 if self.spec.computed.is_some()
-                    || matches!(self.source, KeySource::Leaf(_) | KeySource::Cast(..) | KeySource::Words(_)) =>
+                    || matches!(
+                        self.source,
+                        KeySource::Leaf(_) | KeySource::Cast(..) | KeySource::Words(_)
+                    ) =>
             {
-                Ok(KeyReader::Nested(Box::new(own), nested.children(context, segment)?))
+                Ok(KeyReader::Nested(
+                    Box::new(own),
+                    nested.children(context, segment)?,
+                ))
             }
             _ => Ok(own),
         }
@@ -172,28 +217,66 @@ impl<'s> SortKey<'s> {
     fn own_reader(&self, context: &QueryContext<'_>, segment: &SegmentReader) -> Result<KeyReader> {
         let view = context.shard.view(segment);
         let column = |path: &str| view.numbers(segment, path);
-        let cast = if let KeySource::Cast(_, cast) = self.source { Some(cast) } else { None };
-        let number = |column, kind, missing| KeyReader::Number(Numbers { column, kind, cast, mode: self.mode(), missing });
+        let cast = if let KeySource::Cast(_, cast) = self.source {
+            Some(cast)
+        } else {
+            None
+        };
+        let number = |column, kind, missing| {
+            KeyReader::Number(Numbers {
+                column,
+                kind,
+                cast,
+                mode: self.mode(),
+                missing,
+            })
+        };
         let long = |missing: Result<i64>| missing.map(key_of_long);
         let texts = |path: &str| Ok::<_, Error>(column(path)?.zip(view.texts(segment, path)?));
         Ok(match &self.source {
             KeySource::Score => KeyReader::Score,
-            KeySource::Distance(sort) => KeyReader::Distance(sort.open(context, segment, self.spec)?),
-            KeySource::Script(sort, script) => KeyReader::Script(Box::new(sort.open(context, script.open(segment), self.spec))),
-            KeySource::Cast(leaf, cast) if cast.to == NumericType::Double => {
-                number(column(&leaf.path)?, NumberKind::Double, key_of_double(self.missing_double()?))
+            KeySource::Distance(sort) => {
+                KeyReader::Distance(sort.open(context, segment, self.spec)?)
             }
-            KeySource::Cast(leaf, _) => number(column(&leaf.path)?, NumberKind::Long, long(self.missing_long(i64::MIN, i64::MAX))?),
+            KeySource::Script(sort, script) => KeyReader::Script(Box::new(sort.open(
+                context,
+                script.open(segment),
+                self.spec,
+            ))),
+            KeySource::Cast(leaf, cast) if cast.to == NumericType::Double => number(
+                column(&leaf.path)?,
+                NumberKind::Double,
+                key_of_double(self.missing_double()?),
+            ),
+            KeySource::Cast(leaf, _) => number(
+                column(&leaf.path)?,
+                NumberKind::Long,
+                long(self.missing_long(i64::MIN, i64::MAX))?,
+            ),
             KeySource::Doc => number(column("_seq_no")?, NumberKind::Long, key_of_long(0)),
-            KeySource::SortedDoc(sort) => KeyReader::Docs(DocNumbers::open(context, segment, sort)?),
-            KeySource::Metadata(name) => number(column(name)?, NumberKind::Long, long(self.missing_long(i64::MIN, i64::MAX))?),
+            KeySource::SortedDoc(sort) => {
+                KeyReader::Docs(DocNumbers::open(context, segment, sort)?)
+            }
+            KeySource::Metadata(name) => number(
+                column(name)?,
+                NumberKind::Long,
+                long(self.missing_long(i64::MIN, i64::MAX))?,
+            ),
             KeySource::Id => KeyReader::Ids(IdOrder::read(segment, context.shard.schema.id())?),
             KeySource::Index => KeyReader::Same(context.shard.shard.index.clone()),
             KeySource::Unmapped(field_type) => match field_type {
                 FieldType::Ip => self.ip_reader(None)?,
-                FieldType::UnsignedLong => number(None, NumberKind::Unsigned, self.missing_unsigned()?),
-                field_type if field_type.is_text() || field_type.is_keyword() => self.text_reader(None, None)?,
-                field_type if field_type.is_float() => number(None, float_kind(*field_type), self.missing_float(*field_type)?),
+                FieldType::UnsignedLong => {
+                    number(None, NumberKind::Unsigned, self.missing_unsigned()?)
+                }
+                field_type if field_type.is_text() || field_type.is_keyword() => {
+                    self.text_reader(None, None)?
+                }
+                field_type if field_type.is_float() => number(
+                    None,
+                    float_kind(*field_type),
+                    self.missing_float(*field_type)?,
+                ),
                 field_type => {
                     let (low, high) = sort_range(*field_type);
                     number(None, NumberKind::Long, long(self.missing_long(low, high))?)
@@ -206,25 +289,52 @@ impl<'s> SortKey<'s> {
             }
             KeySource::Words(field) => {
                 let data = context.shard.field_data(segment, *field)?;
-                let missing = self.missing_text(|text| data.place_of(text).map(OrdinalLookup::of))?;
-                KeyReader::Words { data, mode: self.mode(), missing }
+                let missing =
+                    self.missing_text(|text| data.place_of(text).map(OrdinalLookup::of))?;
+                KeyReader::Words {
+                    data,
+                    mode: self.mode(),
+                    missing,
+                }
             }
-            KeySource::Leaf(leaf) if leaf.field_type == FieldType::ConstantKeyword => KeyReader::Same(context.shard.shard.index.clone()),
+            KeySource::Leaf(leaf) if leaf.field_type == FieldType::ConstantKeyword => {
+                KeyReader::Same(context.shard.shard.index.clone())
+            }
             KeySource::Leaf(leaf) => match column_type(leaf) {
                 ColumnType::Text => self.text_reader(texts(&leaf.path)?, None)?,
                 ColumnType::Ip => self.ip_reader(column(&leaf.path)?)?,
-                ColumnType::Unsigned => number(column(&leaf.path)?, NumberKind::Unsigned, self.missing_unsigned()?),
+                ColumnType::Unsigned => number(
+                    column(&leaf.path)?,
+                    NumberKind::Unsigned,
+                    self.missing_unsigned()?,
+                ),
                 ColumnType::Scaled => {
-                    let kind = NumberKind::Scaled { inverse: 1.0 / leaf.options().scaling_factor };
-                    number(column(&leaf.path)?, kind, key_of_double(self.missing_double()?))
+                    let kind = NumberKind::Scaled {
+                        inverse: 1.0 / leaf.options().scaling_factor,
+                    };
+                    number(
+                        column(&leaf.path)?,
+                        kind,
+                        key_of_double(self.missing_double()?),
+                    )
                 }
-                ColumnType::Double => number(column(&leaf.path)?, float_kind(leaf.field_type), self.missing_float(leaf.field_type)?),
-                ColumnType::Bool => {
-                    number(column(&leaf.path)?, NumberKind::Bool, long(self.missing_long(i64::from(i32::MIN), i64::from(i32::MAX)))?)
-                }
+                ColumnType::Double => number(
+                    column(&leaf.path)?,
+                    float_kind(leaf.field_type),
+                    self.missing_float(leaf.field_type)?,
+                ),
+                ColumnType::Bool => number(
+                    column(&leaf.path)?,
+                    NumberKind::Bool,
+                    long(self.missing_long(i64::from(i32::MIN), i64::from(i32::MAX)))?,
+                ),
                 ColumnType::Long => {
                     let (low, high) = sort_range(leaf.field_type);
-                    number(column(&leaf.path)?, NumberKind::Long, long(self.missing_long(low, high))?)
+                    number(
+                        column(&leaf.path)?,
+                        NumberKind::Long,
+                        long(self.missing_long(low, high))?,
+                    )
                 }
             },
         })
@@ -233,16 +343,22 @@ impl<'s> SortKey<'s> {
     fn missing_long(&self, low: i64, high: i64) -> Result<i64> {
         match &self.spec.missing {
             Missing::First | Missing::Last => Ok(if self.missing_is_low() { low } else { high }),
-            Missing::Value(value) => match value.as_i64().or_else(|| value.as_str()?.parse().ok()) {
-                Some(number) => Ok(number),
-                None => Ok(number_of_query(&text_of(value))?.trunc() as i64),
-            },
+            Missing::Value(value) => {
+                match value.as_i64().or_else(|| value.as_str()?.parse().ok()) {
+                    Some(number) => Ok(number),
+                    None => Ok(number_of_query(&text_of(value))?.trunc() as i64),
+                }
+            }
         }
     }
 
     fn missing_double(&self) -> Result<f64> {
         match &self.spec.missing {
-            Missing::First | Missing::Last => Ok(if self.missing_is_low() { f64::NEG_INFINITY } else { f64::INFINITY }),
+            Missing::First | Missing::Last => Ok(if self.missing_is_low() {
+                f64::NEG_INFINITY
+            } else {
+                f64::INFINITY
+            }),
             Missing::Value(value) => number_of_query(&text_of(value)),
         }
     }
@@ -250,7 +366,13 @@ impl<'s> SortKey<'s> {
     /// Returns the key for missing values, at the precision of the field.
     fn missing_float(&self, field_type: FieldType) -> Result<u64> {
         let missing = self.missing_double()?;
-        Ok(key_of_double(if float_kind(field_type) == NumberKind::Float { f64::from(missing as f32) } else { missing }))
+        Ok(key_of_double(
+            if float_kind(field_type) == NumberKind::Float {
+                f64::from(missing as f32)
+            } else {
+                missing
+            },
+        ))
     }
 
     fn missing_unsigned(&self) -> Result<u64> {
@@ -264,21 +386,36 @@ impl<'s> SortKey<'s> {
     fn missing_code(&self) -> Result<u64> {
         match &self.spec.missing {
             Missing::First | Missing::Last => Ok(if self.missing_is_low() { 0 } else { u64::MAX }),
-            Missing::Value(_) => Err(Error::illegal_argument("encoded bytes are of incorrect length")),
+            Missing::Value(_) => Err(Error::illegal_argument(
+                "encoded bytes are of incorrect length",
+            )),
         }
     }
 
-    fn text_reader(&self, texts: Option<(Arc<NumberColumn>, TextColumn)>, entries: Option<Entries>) -> Result<KeyReader> {
+    fn text_reader(
+        &self,
+        texts: Option<(Arc<NumberColumn>, TextColumn)>,
+        entries: Option<Entries>,
+    ) -> Result<KeyReader> {
         let dictionary = texts.as_ref().map(|(_, texts)| texts);
         let missing = self.missing_text(|text| match &entries {
             Some(entries) => spot_of(dictionary, &flat_entry(&entries.path, text)),
             None => spot_of(dictionary, text),
         })?;
-        Ok(KeyReader::Text { texts, mode: self.mode(), missing, entries })
+        Ok(KeyReader::Text {
+            texts,
+            mode: self.mode(),
+            missing,
+            entries,
+        })
     }
 
     fn ip_reader(&self, column: Option<Arc<NumberColumn>>) -> Result<KeyReader> {
-        Ok(KeyReader::Ip { column, mode: self.mode(), missing: self.missing_code()? })
+        Ok(KeyReader::Ip {
+            column,
+            mode: self.mode(),
+            missing: self.missing_code()?,
+        })
     }
 
     /// Returns the substitute for a missing string, and its sort key.
@@ -305,8 +442,16 @@ impl<'s> SortKey<'s> {
         matches!(reader, KeyReader::Distance(distances) if self.is_ascending() && key_of_double(distances.at_least(doc)) > worst)
     }
 
-    /// As [`Self::exceeds`], for many documents of a block. Clears the bits of those that it rules out. `room` is overwritten.
-    pub(crate) fn drop_exceeding(&self, reader: &KeyReader, block: usize, worst: u64, room: &mut [u64; BLOCK], bits: &mut BlockBits) {
+    /// As [`Self::exceeds`], for many documents of a block. Clears the bits of those that it rules
+    /// out. `room` is overwritten.
+    pub(crate) fn drop_exceeding(
+        &self,
+        reader: &KeyReader,
+        block: usize,
+        worst: u64,
+        room: &mut [u64; BLOCK],
+        bits: &mut BlockBits,
+    ) {
         if let KeyReader::Distance(distances) = reader
             && self.is_ascending()
         {
@@ -354,10 +499,23 @@ impl<'s> SortKey<'s> {
             KeyReader::Same(name) => KeyReader::key_beside(name, &text),
             KeyReader::Docs(_) => key_of_long(self.whole_after(value, &text).map_err(failed)?),
             KeyReader::Ids(ids) => ids.key_of(&text)?,
-            KeyReader::Distance(_) | KeyReader::Script(_) => key_of_double(number_of_query(&text).map_err(failed)?),
-            KeyReader::Text { missing, .. } | KeyReader::Words { missing, .. } if value.is_null() => missing.key,
-            KeyReader::Words { data, missing, .. } => OrdinalLookup::of(data.place_of(&text)?).key(missing.compared(&text)),
-            KeyReader::Text { texts, entries, missing, .. } => {
+            KeyReader::Distance(_) | KeyReader::Script(_) => {
+                key_of_double(number_of_query(&text).map_err(failed)?)
+            }
+            KeyReader::Text { missing, .. } | KeyReader::Words { missing, .. }
+                if value.is_null() =>
+            {
+                missing.key
+            }
+            KeyReader::Words { data, missing, .. } => {
+                OrdinalLookup::of(data.place_of(&text)?).key(missing.compared(&text))
+            }
+            KeyReader::Text {
+                texts,
+                entries,
+                missing,
+                ..
+            } => {
                 let dictionary = texts.as_ref().map(|(_, texts)| texts);
                 let spot = match entries {
                     Some(entries) => spot_of(dictionary, &flat_entry(&entries.path, &text))?,
@@ -366,15 +524,23 @@ impl<'s> SortKey<'s> {
                 spot.key(missing.compared(&text))
             }
             KeyReader::Ip { missing, .. } if value.is_null() => *missing,
-            KeyReader::Ip { column, .. } => spot_of_address(column.as_deref(), parse_ip(&text)?).key(Ordering::Less),
+            KeyReader::Ip { column, .. } => {
+                spot_of_address(column.as_deref(), parse_ip(&text)?).key(Ordering::Less)
+            }
             KeyReader::Score => key_of_score(number_of_query(&text).map_err(failed)? as f32),
             KeyReader::Number(numbers) if value.is_null() => numbers.missing,
             KeyReader::Number(numbers) => match numbers.kind {
                 NumberKind::Unsigned => unsigned_of(value).map_err(failed)?,
-                NumberKind::Scaled { .. } | NumberKind::Double => key_of_double(number_of_query(&text).map_err(failed)?),
+                NumberKind::Scaled { .. } | NumberKind::Double => {
+                    key_of_double(number_of_query(&text).map_err(failed)?)
+                }
                 // A value that was returned as a 32-bit float is compared as one.
-                NumberKind::Float => key_of_double(f64::from(number_of_query(&text).map_err(failed)? as f32)),
-                NumberKind::Long | NumberKind::Bool => key_of_long(self.whole_after(value, &text).map_err(failed)?),
+                NumberKind::Float => {
+                    key_of_double(f64::from(number_of_query(&text).map_err(failed)? as f32))
+                }
+                NumberKind::Long | NumberKind::Bool => {
+                    key_of_long(self.whole_after(value, &text).map_err(failed)?)
+                }
             },
         };
         Ok(self.in_sort_order(key))
@@ -392,8 +558,16 @@ impl<'s> SortKey<'s> {
         }
         match &self.source {
             KeySource::Leaf(leaf) | KeySource::Cast(leaf, _) if leaf.field_type.is_date() => {
-                match self.spec.numeric_type.map_or(leaf.field_type, NumericType::field_type) {
-                    FieldType::DateNanos => leaf.options().date_format.parse_moment(text, Rounding::Down, None)?.to_nanos(),
+                match self
+                    .spec
+                    .numeric_type
+                    .map_or(leaf.field_type, NumericType::field_type)
+                {
+                    FieldType::DateNanos => leaf
+                        .options()
+                        .date_format
+                        .parse_moment(text, Rounding::Down, None)?
+                        .to_nanos(),
                     _ => leaf.options().date_format.parse(text, Rounding::Down, None),
                 }
             }
@@ -403,15 +577,21 @@ impl<'s> SortKey<'s> {
 }
 
 fn float_kind(field_type: FieldType) -> NumberKind {
-    if field_type == FieldType::Double { NumberKind::Double } else { NumberKind::Float }
+    if field_type == FieldType::Double {
+        NumberKind::Double
+    } else {
+        NumberKind::Float
+    }
 }
 
 /// Returns the range of a type's sort values. Small integer types are sorted as 32 bits.
 fn sort_range(field_type: FieldType) -> (i64, i64) {
     match field_type {
-        FieldType::Integer | FieldType::Short | FieldType::Byte | FieldType::TokenCount | FieldType::Boolean => {
-            (i64::from(i32::MIN), i64::from(i32::MAX))
-        }
+        FieldType::Integer
+        | FieldType::Short
+        | FieldType::Byte
+        | FieldType::TokenCount
+        | FieldType::Boolean => (i64::from(i32::MIN), i64::from(i32::MAX)),
         _ => (i64::MIN, i64::MAX),
     }
 }
@@ -421,31 +601,59 @@ pub(crate) fn index_error(error: tantivy::TantivyError) -> Error {
 }
 
 pub(crate) fn text_of(value: &Value) -> String {
-    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+    value
+        .as_str()
+        .map_or_else(|| value.to_string(), str::to_owned)
 }
 
-/// Returns the `u64` values that order a document: one for each sort key, or several where a script computes a string.
-pub(crate) fn all_keys(keys: &[SortKey<'_>], readers: &[KeyReader], doc: DocId, score: Score) -> SmallVec<[u64; 2]> {
+/// Returns the `u64` values that order a document: one for each sort key, or several where a script
+/// computes a string.
+pub(crate) fn all_keys(
+    keys: &[SortKey<'_>],
+    readers: &[KeyReader],
+    doc: DocId,
+    score: Score,
+) -> SmallVec<[u64; 2]> {
     let mut words = SmallVec::new();
     push_keys(&mut words, keys, readers, doc, score);
     words
 }
 
 #[inline]
-fn push_keys(words: &mut SmallVec<[u64; 2]>, keys: &[SortKey<'_>], readers: &[KeyReader], doc: DocId, score: Score) {
+fn push_keys(
+    words: &mut SmallVec<[u64; 2]>,
+    keys: &[SortKey<'_>],
+    readers: &[KeyReader],
+    doc: DocId,
+    score: Score,
+) {
     for (key, reader) in keys.iter().zip(readers) {
         match reader.text_script() {
             None => words.push(key.key(reader, doc, score)),
             Some(script) => {
-                let text = if let SortValue::Text(text) = reader.value(doc, score) { Some(text) } else { None };
-                words.extend(script.words(text.as_deref()).map(|word| key.in_sort_order(word)));
+                let text = if let SortValue::Text(text) = reader.value(doc, score) {
+                    Some(text)
+                } else {
+                    None
+                };
+                words.extend(
+                    script
+                        .words(text.as_deref())
+                        .map(|word| key.in_sort_order(word)),
+                );
             }
         }
     }
 }
 
 /// As [`all_keys`], where the first value is known.
-pub(crate) fn keys_from(first: u64, keys: &[SortKey<'_>], readers: &[KeyReader], doc: DocId, score: Score) -> SmallVec<[u64; 2]> {
+pub(crate) fn keys_from(
+    first: u64,
+    keys: &[SortKey<'_>],
+    readers: &[KeyReader],
+    doc: DocId,
+    score: Score,
+) -> SmallVec<[u64; 2]> {
     match (keys, readers) {
         ([_, keys @ ..], [reader, readers @ ..]) if reader.text_script().is_none() => {
             let mut words = SmallVec::from_buf_and_len([first, 0], 1);

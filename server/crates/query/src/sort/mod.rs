@@ -21,7 +21,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::cmp::Ordering;
 use std::net::Ipv6Addr;
-use tandem_common::json::{Location, Node, NodeValue, failed_exactly_at, java_double, located, unknown_field, wrong_kind};
+use tandem_common::json::{
+    Location, Node, NodeValue, failed_exactly_at, java_double, located, unknown_field, wrong_kind,
+};
 use tandem_common::{Error, Result};
 use tandem_mapping::field_types::print_ip;
 use tandem_mapping::{FieldType, Mapping};
@@ -78,28 +80,46 @@ pub(crate) enum Computed {
     Script(ScriptSort),
 }
 
-const OPTIONS: [&str; 7] = ["order", "missing", "mode", "unmapped_type", "numeric_type", "nested", "nested_path"];
+const OPTIONS: [&str; 7] = [
+    "order",
+    "missing",
+    "mode",
+    "unmapped_type",
+    "numeric_type",
+    "nested",
+    "nested_path",
+];
 
 fn text_of(value: &Value) -> String {
-    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+    value
+        .as_str()
+        .map_or_else(|| value.to_string(), str::to_owned)
 }
 
 fn parse_order(text: &str) -> Result<SortOrder> {
     match text.to_uppercase().as_str() {
         "ASC" => Ok(SortOrder::Asc),
         "DESC" => Ok(SortOrder::Desc),
-        other => Err(Error::illegal_argument(format!("No enum constant org.opensearch.search.sort.SortOrder.{other}"))),
+        other => Err(Error::illegal_argument(format!(
+            "No enum constant org.opensearch.search.sort.SortOrder.{other}"
+        ))),
     }
 }
 
 fn malformed() -> Error {
-    Error::illegal_argument("malformed sort format, within the sort array, an object, or an actual string are allowed")
+    Error::illegal_argument(
+        "malformed sort format, within the sort array, an object, or an actual string are allowed",
+    )
 }
 
 impl SortSpec {
     /// Orders by a field, `_score` (best first) or `_doc`.
     pub fn by(field: &str) -> Self {
-        let order = if field == "_score" { SortOrder::Desc } else { SortOrder::Asc };
+        let order = if field == "_score" {
+            SortOrder::Desc
+        } else {
+            SortOrder::Asc
+        };
         SortSpec {
             field: field.to_owned(),
             order,
@@ -149,7 +169,11 @@ impl SortSpec {
 
     fn read_field(field: &str, options: &Node<'_>) -> Result<SortSpec> {
         let mut spec = Self::by(field);
-        let parser = if field == "_score" { "_score" } else { "field_sort" };
+        let parser = if field == "_score" {
+            "_score"
+        } else {
+            "field_sort"
+        };
         match field {
             "_geo_distance" if options.is_object() => return GeoSort::read(options),
             "_script" if options.is_object() => return ScriptSort::read(options),
@@ -161,7 +185,12 @@ impl SortSpec {
         }
         if !options.is_object() {
             // OpenSearch's parser has already advanced to the closing token of the sort.
-            return Err(located(parser, options.after(), "Expected START_OBJECT but was: END_OBJECT", None));
+            return Err(located(
+                parser,
+                options.after(),
+                "Expected START_OBJECT but was: END_OBJECT",
+                None,
+            ));
         }
         for field in options.fields() {
             let (key, node) = field?;
@@ -177,12 +206,22 @@ impl SortSpec {
                     }
                 }
                 "unmapped_type" => spec.unmapped_type = Some(text_of(&value)),
-                "numeric_type" => spec.numeric_type = Some(NumericType::parse(&text_of(&value)).map_err(failed)?),
+                "numeric_type" => {
+                    spec.numeric_type = Some(NumericType::parse(&text_of(&value)).map_err(failed)?)
+                }
                 "nested" if !node.is_object() => return Err(wrong_kind(parser, key, node)),
                 "nested" => {
                     let mut failed_at = node.location;
                     spec.nested = NestedSort::read(node, &mut failed_at).map_err(|cause| {
-                        let location = if let Error::Parsing { position: Some(location), .. } = &cause { *location } else { failed_at };
+                        let location = if let Error::Parsing {
+                            position: Some(location),
+                            ..
+                        } = &cause
+                        {
+                            *location
+                        } else {
+                            failed_at
+                        };
                         failed_exactly_at(parser, key, location, cause)
                     })?;
                 }
@@ -199,7 +238,9 @@ impl SortSpec {
         match key {
             "order" => self.order = parse_order(&text()?)?,
             "mode" => self.mode = Some(parse_mode(&text()?)?),
-            "nested" if node.is_object() => self.nested = NestedSort::read(node, &mut Location::default())?,
+            "nested" if node.is_object() => {
+                self.nested = NestedSort::read(node, &mut Location::default())?
+            }
             "nested_path" => self.nested = Some(NestedSort::of_path(&text()?)),
             _ => return Ok(false),
         }
@@ -208,7 +249,11 @@ impl SortSpec {
 
     /// Returns `mode`, or else the mode that selects the value which sorts first.
     pub(crate) fn effective_mode(&self) -> SortMode {
-        self.mode.unwrap_or(if self.order == SortOrder::Asc { SortMode::Min } else { SortMode::Max })
+        self.mode.unwrap_or(if self.order == SortOrder::Asc {
+            SortMode::Min
+        } else {
+            SortMode::Max
+        })
     }
 
     /// Serializes to the JSON that [`SortSpec::read`] parses.
@@ -217,8 +262,20 @@ impl SortSpec {
             Computed::GeoDistance(sort) => sort.to_json(),
             Computed::Script(sort) => sort.to_json(),
         });
-        let mut options = if let Some(Value::Object(options)) = computed { options } else { Map::new() };
-        options.insert("order".to_owned(), if self.order == SortOrder::Asc { "asc" } else { "desc" }.into());
+        let mut options = if let Some(Value::Object(options)) = computed {
+            options
+        } else {
+            Map::new()
+        };
+        options.insert(
+            "order".to_owned(),
+            if self.order == SortOrder::Asc {
+                "asc"
+            } else {
+                "desc"
+            }
+            .into(),
+        );
         match &self.missing {
             Missing::Last => {}
             Missing::First => drop(options.insert("missing".to_owned(), "_first".into())),
@@ -233,7 +290,10 @@ impl SortSpec {
         if let Some(nested) = &self.nested {
             options.insert("nested".to_owned(), nested.to_json());
         }
-        options.extend(self.numeric_type.map(|numeric_type| ("numeric_type".to_owned(), json!(numeric_type))));
+        options.extend(
+            self.numeric_type
+                .map(|numeric_type| ("numeric_type".to_owned(), json!(numeric_type))),
+        );
         json!({self.field.as_str(): options})
     }
 
@@ -262,23 +322,40 @@ impl SortSpec {
             }
             _ => {
                 let ordering = a.compare(b);
-                if self.order == SortOrder::Asc { ordering } else { ordering.reverse() }
+                if self.order == SortOrder::Asc {
+                    ordering
+                } else {
+                    ordering.reverse()
+                }
             }
         }
     }
 }
 
-/// Sorts a field as `double` if it has 32-bit floats in some indices and more precise numbers in others. Otherwise a sort value would mean
-/// another number in each, and `search_after` would skip or repeat hits.
-pub fn widen_mixed_floats<'m>(specs: &mut [SortSpec], mappings: impl Iterator<Item = &'m Mapping> + Clone) {
-    for spec in specs.iter_mut().filter(|spec| spec.numeric_type.is_none() && spec.computed.is_none()) {
+/// Sorts a field as `double` if it has 32-bit floats in some indices and more precise numbers in
+/// others. Otherwise a sort value would mean another number in each, and `search_after` would skip
+/// or repeat hits.
+pub fn widen_mixed_floats<'m>(
+    specs: &mut [SortSpec],
+    mappings: impl Iterator<Item = &'m Mapping> + Clone,
+) {
+    for spec in specs
+        .iter_mut()
+        .filter(|spec| spec.numeric_type.is_none() && spec.computed.is_none())
+    {
         let mut has_floats = false;
         let mut has_precise = false;
         let mut has_others = false;
-        for (_, leaf) in mappings.clone().filter_map(|mapping| mapping.field(&spec.field)) {
+        for (_, leaf) in mappings
+            .clone()
+            .filter_map(|mapping| mapping.field(&spec.field))
+        {
             match leaf.field_type {
                 FieldType::Float | FieldType::HalfFloat => has_floats = true,
-                FieldType::Double | FieldType::ScaledFloat | FieldType::Long | FieldType::Integer => has_precise = true,
+                FieldType::Double
+                | FieldType::ScaledFloat
+                | FieldType::Long
+                | FieldType::Integer => has_precise = true,
                 FieldType::Short | FieldType::Byte => {}
                 _ => has_others = true,
             }
@@ -292,13 +369,25 @@ pub fn widen_mixed_floats<'m>(specs: &mut [SortSpec], mappings: impl Iterator<It
 /// Checks that the hits of indices with these mappings can be merged.
 ///
 /// # Errors
-/// A sort field is `unsigned_long` in only some indices. The value ranges differ, and so do the placeholders for missing values.
-pub fn check_sort_types<'m>(specs: &[SortSpec], mappings: impl Iterator<Item = &'m Mapping> + Clone) -> Result<()> {
+/// A sort field is `unsigned_long` in only some indices. The value ranges differ, and so do the
+/// placeholders for missing values.
+pub fn check_sort_types<'m>(
+    specs: &[SortSpec],
+    mappings: impl Iterator<Item = &'m Mapping> + Clone,
+) -> Result<()> {
     for spec in specs.iter().filter(|spec| spec.numeric_type.is_none()) {
         let unmapped = spec.unmapped_type.as_deref().and_then(FieldType::from_name);
-        let types = mappings.clone().filter_map(|mapping| mapping.field(&spec.field).map(|(_, leaf)| leaf.field_type).or(unmapped));
+        let types = mappings.clone().filter_map(|mapping| {
+            mapping
+                .field(&spec.field)
+                .map(|(_, leaf)| leaf.field_type)
+                .or(unmapped)
+        });
         let mut are_unsigned = types.map(|field_type| field_type == FieldType::UnsignedLong);
-        if are_unsigned.next().is_some_and(|first| are_unsigned.any(|other| other != first)) {
+        if are_unsigned
+            .next()
+            .is_some_and(|first| are_unsigned.any(|other| other != first))
+        {
             return Err(Error::illegal_argument(
                 "Can't do sort across indices, as a field has [unsigned_long] type in one index, and different type in another index!",
             ));
@@ -314,7 +403,11 @@ pub(crate) fn parse_mode(text: &str) -> Result<SortMode> {
         "sum" => SortMode::Sum,
         "avg" => SortMode::Avg,
         "median" => SortMode::Median,
-        _ => return Err(Error::illegal_argument(format!("Unknown SortMode [{text}]"))),
+        _ => {
+            return Err(Error::illegal_argument(format!(
+                "Unknown SortMode [{text}]"
+            )));
+        }
     })
 }
 
@@ -325,7 +418,8 @@ pub enum SortValue {
     Null,
     /// An integer, a date in milliseconds, or a boolean as 0 or 1.
     Long(i64),
-    /// A double. Serialized as its bits, because missing values are infinities, which JSON cannot represent.
+    /// A double. Serialized as its bits, because missing values are infinities, which JSON cannot
+    /// represent.
     Double(#[serde(with = "bits64")] f64),
     /// A 32-bit float, or a score.
     Float(#[serde(with = "bits32")] f32),
@@ -378,7 +472,8 @@ impl SortValue {
             (SortValue::Text(a), SortValue::Text(b)) => a.cmp(b),
             (SortValue::Unsigned(a), SortValue::Unsigned(b)) => a.cmp(b),
             (SortValue::Ip(a), SortValue::Ip(b)) => a.cmp(b),
-            // Indices may map a field to different types. Numbers still compare with each other, and sort before strings.
+            // Indices may map a field to different types. Numbers still compare with each other,
+            // and sort before strings.
             _ => match (self.number(), other.number()) {
                 (Some(a), Some(b)) => a.total_cmp(&b),
                 (Some(_), None) => Ordering::Less,
@@ -391,7 +486,11 @@ impl SortValue {
     /// Returns the value as it appears in the `sort` array of a hit.
     pub fn to_json(&self) -> Value {
         let number = |value: f64, text: String| {
-            if value.is_finite() { text.parse::<f64>().map_or(Value::Null, Value::from) } else { java_double(value).into() }
+            if value.is_finite() {
+                text.parse::<f64>().map_or(Value::Null, Value::from)
+            } else {
+                java_double(value).into()
+            }
         };
         match self {
             SortValue::Null => Value::Null,
@@ -420,7 +519,10 @@ mod tests {
             (SortValue::Float(0.1), json!(0.1)),
             (SortValue::Text("a".to_owned()), json!("a")),
             (SortValue::Unsigned(u64::MAX), json!(u64::MAX)),
-            (SortValue::Ip("::ffff:10.0.0.1".parse().unwrap()), json!("10.0.0.1")),
+            (
+                SortValue::Ip("::ffff:10.0.0.1".parse().unwrap()),
+                json!("10.0.0.1"),
+            ),
         ] {
             let text = serde_json::to_string(&value).unwrap();
             assert_eq!(serde_json::from_str::<SortValue>(&text).unwrap(), value);

@@ -1,4 +1,5 @@
-//! Nested sorting: selects the nested documents that supply a root document's sort value. They precede the root in the segment.
+//! Nested sorting: selects the nested documents that supply a root document's sort value. They
+//! precede the root in the segment.
 
 use super::keys::index_error;
 use crate::query::join::level;
@@ -30,20 +31,31 @@ impl NestedSort {
     /// Creates a nested sort on one path, without a filter.
     pub(crate) fn of_path(path: &str) -> Self {
         let json = serde_json::json!({"path": path});
-        NestedSort { levels: vec![(path.to_owned(), None)], children_max: usize::MAX, json }
+        NestedSort {
+            levels: vec![(path.to_owned(), None)],
+            children_max: usize::MAX,
+            json,
+        }
     }
 
     pub(crate) fn filters(&self) -> impl Iterator<Item = &Value> {
         self.levels.iter().filter_map(|(_, filter)| filter.as_ref())
     }
 
-    /// Parses the value of `nested`. Returns `None` if it has no path. For an unknown key, sets `failed_at` to the location of its value.
+    /// Parses the value of `nested`. Returns `None` if it has no path. For an unknown key, sets
+    /// `failed_at` to the location of its value.
     pub(crate) fn read(node: &Node<'_>, failed_at: &mut Location) -> Result<Option<Self>> {
-        let mut sort = NestedSort { levels: Vec::new(), children_max: usize::MAX, json: node.to_value()? };
+        let mut sort = NestedSort {
+            levels: Vec::new(),
+            children_max: usize::MAX,
+            json: node.to_value()?,
+        };
         let mut level = Some(node);
         while let Some(node) = level.take() {
             if sort.levels.len() >= LEVELS_MAX {
-                return Err(Error::illegal_argument(format!("more than [{LEVELS_MAX}] nested objects in a sort")));
+                return Err(Error::illegal_argument(format!(
+                    "more than [{LEVELS_MAX}] nested objects in a sort"
+                )));
             }
             let mut path = None;
             let mut filter = None;
@@ -56,12 +68,15 @@ impl NestedSort {
                         filter = Some(value.to_value()?);
                     }
                     "max_children" => {
-                        sort.children_max = long_of(value).map_or(usize::MAX, |max| usize::try_from(max).unwrap_or(0));
+                        sort.children_max = long_of(value)
+                            .map_or(usize::MAX, |max| usize::try_from(max).unwrap_or(0));
                     }
                     "nested" => level = Some(value),
                     other => {
                         *failed_at = value.location;
-                        return Err(Error::illegal_argument(format!("malformed nested sort format, unknown field name [{other}]")));
+                        return Err(Error::illegal_argument(format!(
+                            "malformed nested sort format, unknown field name [{other}]"
+                        )));
                     }
                 }
             }
@@ -83,7 +98,11 @@ impl NestedSort {
     /// A path that is unmapped or not nested.
     pub(crate) fn check(&self, context: &QueryContext<'_>) -> Result<()> {
         let mapping = context.shard.schema.mapping();
-        if let Some((path, _)) = self.levels.iter().find(|(path, _)| !mapping.is_nested(path)) {
+        if let Some((path, _)) = self
+            .levels
+            .iter()
+            .find(|(path, _)| !mapping.is_nested(path))
+        {
             let reason = match mapping.resolve(path) {
                 Some(tandem_mapping::Resolved::Object) => {
                     format!("[nested] nested object under path [{path}] is not of nested type")
@@ -99,7 +118,11 @@ impl NestedSort {
     ///
     /// # Errors
     /// A filter that does not fit the mapping, and an index that cannot be read.
-    pub(crate) fn children(&self, context: &QueryContext<'_>, segment: &SegmentReader) -> Result<Children> {
+    pub(crate) fn children(
+        &self,
+        context: &QueryContext<'_>,
+        segment: &SegmentReader,
+    ) -> Result<Children> {
         let mut outer: Option<(Arc<Bits>, Arc<Bits>)> = None;
         for (path, filter) in &self.levels {
             let all = level(context.shard, segment, Some(path))?;
@@ -115,22 +138,46 @@ impl NestedSort {
         }
         let objects = outer.map_or_else(|| Arc::new(Bits::new(0, false)), |(_, allowed)| allowed);
         let around = level(context.shard, segment, None)?;
-        Ok(Children { objects, around, max: self.children_max })
+        Ok(Children {
+            objects,
+            around,
+            max: self.children_max,
+        })
     }
 }
 
-/// Wraps the parse error of a filter as OpenSearch's sort parser does, keeping the location of the cause.
+/// Wraps the parse error of a filter as OpenSearch's sort parser does, keeping the location of the
+/// cause.
 fn unreadable_filter(filter: &Node<'_>, cause: Error) -> Error {
     let position = match &cause {
-        Error::Parsing { position: Some(position), .. } => *position,
+        Error::Parsing {
+            position: Some(position),
+            ..
+        } => *position,
         _ => filter.location,
     };
-    Error::Parsing { reason: "Expected nested_filter element.".to_owned(), position: Some(position), cause: Some(Box::new(cause)) }
+    Error::Parsing {
+        reason: "Expected nested_filter element.".to_owned(),
+        position: Some(position),
+        cause: Some(Box::new(cause)),
+    }
 }
 
-fn matching(context: &QueryContext<'_>, segment: &SegmentReader, path: &str, filter: &Value) -> Result<Bits> {
-    let query = Query::parse(filter)?.build(&QueryContext { scope: Some(path), ..context.clone() })?;
-    let weight = query.weight(EnableScoring::disabled_from_searcher(&context.shard.searcher)).map_err(index_error)?;
+fn matching(
+    context: &QueryContext<'_>,
+    segment: &SegmentReader,
+    path: &str,
+    filter: &Value,
+) -> Result<Bits> {
+    let query = Query::parse(filter)?.build(&QueryContext {
+        scope: Some(path),
+        ..context.clone()
+    })?;
+    let weight = query
+        .weight(EnableScoring::disabled_from_searcher(
+            &context.shard.searcher,
+        ))
+        .map_err(index_error)?;
     let mut scorer = weight.scorer(segment, 1.0).map_err(index_error)?;
     let mut bits = Bits::new(segment.max_doc(), false);
     while scorer.doc() != TERMINATED {
@@ -148,9 +195,20 @@ pub(crate) struct Children {
 }
 
 impl Children {
-    /// Returns the first `max` children of the root document `doc` that have a value, in doc id order.
-    pub(crate) fn before(&self, doc: DocId, has_value: impl Fn(DocId) -> bool) -> SmallVec<[DocId; 16]> {
-        let first = (0..doc).rev().find(|doc| self.around.has(*doc)).map_or(0, |root| root + 1);
-        (first..doc).filter(|doc| self.objects.has(*doc) && has_value(*doc)).take(self.max).collect()
+    /// Returns the first `max` children of the root document `doc` that have a value, in doc id
+    /// order.
+    pub(crate) fn before(
+        &self,
+        doc: DocId,
+        has_value: impl Fn(DocId) -> bool,
+    ) -> SmallVec<[DocId; 16]> {
+        let first = (0..doc)
+            .rev()
+            .find(|doc| self.around.has(*doc))
+            .map_or(0, |root| root + 1);
+        (first..doc)
+            .filter(|doc| self.objects.has(*doc) && has_value(*doc))
+            .take(self.max)
+            .collect()
     }
 }

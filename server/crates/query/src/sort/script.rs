@@ -39,21 +39,45 @@ impl ScriptSort {
                 "script" => script = Some(Script::parse(node).map_err(failed)?),
                 "type" => match text_of(&node.to_value()?).to_lowercase().as_str() {
                     name @ ("number" | "string") => is_text = Some(name == "string"),
-                    other => return Err(failed(Error::illegal_argument(format!("Unknown ScriptSortType [{other}]")))),
+                    other => {
+                        return Err(failed(Error::illegal_argument(format!(
+                            "Unknown ScriptSortType [{other}]"
+                        ))));
+                    }
                 },
                 _ if spec.take_shared(key, node).map_err(failed)? => {}
-                _ => return Err(unknown_field(NAME, key, node, &["script", "type", "order", "mode", "nested"])),
+                _ => {
+                    return Err(unknown_field(
+                        NAME,
+                        key,
+                        node,
+                        &["script", "type", "order", "mode", "nested"],
+                    ));
+                }
             }
         }
-        let (script, is_text) = script.zip(is_text).ok_or_else(|| required(options, &["script", "type"]))?;
+        let (script, is_text) = script
+            .zip(is_text)
+            .ok_or_else(|| required(options, &["script", "type"]))?;
         if let Some(mode) = options.get("mode")
             && is_text
             && !matches!(spec.mode, Some(SortMode::Min | SortMode::Max))
         {
-            let reason = format!("script sort of type [string] doesn't support mode [{}]", mode.as_str().unwrap_or_default());
-            return Err(failed_at(NAME, "mode", mode.location, Error::illegal_argument(reason)));
+            let reason = format!(
+                "script sort of type [string] doesn't support mode [{}]",
+                mode.as_str().unwrap_or_default()
+            );
+            return Err(failed_at(
+                NAME,
+                "mode",
+                mode.location,
+                Error::illegal_argument(reason),
+            ));
         }
-        Ok(SortSpec { computed: Some(Box::new(Computed::Script(ScriptSort { script, is_text }))), ..spec })
+        Ok(SortSpec {
+            computed: Some(Box::new(Computed::Script(ScriptSort { script, is_text }))),
+            ..spec
+        })
     }
 
     pub(crate) fn to_json(&self) -> serde_json::Value {
@@ -61,13 +85,32 @@ impl ScriptSort {
     }
 
     pub(crate) fn compile(&self, context: &QueryContext<'_>) -> Result<ShardScript> {
-        ShardScript::compile(context, &self.script, if self.is_text { &contexts::STRING_SORT } else { &contexts::NUMBER_SORT })
+        ShardScript::compile(
+            context,
+            &self.script,
+            if self.is_text {
+                &contexts::STRING_SORT
+            } else {
+                &contexts::NUMBER_SORT
+            },
+        )
     }
 
-    pub(crate) fn open(&self, context: &QueryContext<'_>, script: SegmentScript, spec: &SortSpec) -> ScriptKeys {
+    pub(crate) fn open(
+        &self,
+        context: &QueryContext<'_>,
+        script: SegmentScript,
+        spec: &SortSpec,
+    ) -> ScriptKeys {
         let mode = spec.effective_mode();
         let failure = context.failure.clone();
-        ScriptKeys { script: RefCell::new(script), is_text: self.is_text, is_ascending: spec.order == SortOrder::Asc, mode, failure }
+        ScriptKeys {
+            script: RefCell::new(script),
+            is_text: self.is_text,
+            is_ascending: spec.order == SortOrder::Asc,
+            mode,
+            failure,
+        }
     }
 }
 
@@ -84,7 +127,9 @@ impl ScriptKeys {
     /// Returns the key of a number, or the first `u64` of the key of a string.
     pub(crate) fn key(&self, docs: &[DocId], score: Score) -> u64 {
         if self.is_text {
-            self.words(self.text(docs, score).as_deref()).next().unwrap_or(0)
+            self.words(self.text(docs, score).as_deref())
+                .next()
+                .unwrap_or(0)
         } else {
             key_of_double(self.number(docs, score))
         }
@@ -94,17 +139,22 @@ impl ScriptKeys {
         if !self.is_text {
             return SortValue::Double(self.number(docs, score));
         }
-        self.text(docs, score).map_or(SortValue::Null, |text| SortValue::Text(text.to_string()))
+        self.text(docs, score)
+            .map_or(SortValue::Null, |text| SortValue::Text(text.to_string()))
     }
 
     /// Returns the whole key of a string. A missing one sorts last.
     pub(crate) fn words<'t>(&self, text: Option<&'t str>) -> impl Iterator<Item = u64> + use<'t> {
-        let missing = text.is_none().then_some(if self.is_ascending { u64::MAX } else { 0 });
+        let missing = text
+            .is_none()
+            .then_some(if self.is_ascending { u64::MAX } else { 0 });
         text.into_iter().flat_map(words_of).chain(missing)
     }
 
     fn number(&self, docs: &[DocId], score: Score) -> f64 {
-        let numbers = docs.iter().filter_map(|doc| self.run(|script| script.number(*doc, score)));
+        let numbers = docs
+            .iter()
+            .filter_map(|doc| self.run(|script| script.number(*doc, score)));
         match pick_double(numbers, self.mode) {
             // Java sorts every NaN above infinity, whatever its sign.
             Some(number) if number.is_nan() => f64::NAN,
@@ -129,13 +179,16 @@ impl ScriptKeys {
         if self.failure.is_recorded() {
             return None;
         }
-        run(&mut self.script.borrow_mut()).map_err(|error| self.failure.record(error)).ok()
+        run(&mut self.script.borrow_mut())
+            .map_err(|error| self.failure.record(error))
+            .ok()
     }
 }
 
-/// Encodes a string as 64-bit words that sort in the same order as the string. Each word holds up to seven bytes and their count, and the
-/// last word is never full. So no encoding is a prefix of another. The words can therefore be inverted for a descending sort, or followed
-/// by the words of the next sort key.
+/// Encodes a string as 64-bit words that sort in the same order as the string. Each word holds up
+/// to seven bytes and their count, and the last word is never full. So no encoding is a prefix of
+/// another. The words can therefore be inverted for a descending sort, or followed by the words of
+/// the next sort key.
 fn words_of(text: &str) -> impl Iterator<Item = u64> + '_ {
     let full = text.as_bytes().chunks_exact(WORD_BYTES);
     let rest = full.remainder();
@@ -153,10 +206,30 @@ mod tests {
 
     #[test]
     fn words_order_strings_in_both_directions_whatever_follows_them() {
-        let texts = ["", "\0", "a", "abcdef", "abcdefg", "abcdefg\0", "abcdefgh", "abcdefghijklmn", "abcdefghijklmno", "b", "é"];
+        let texts = [
+            "",
+            "\0",
+            "a",
+            "abcdef",
+            "abcdefg",
+            "abcdefg\0",
+            "abcdefgh",
+            "abcdefghijklmn",
+            "abcdefghijklmno",
+            "b",
+            "é",
+        ];
         for pair in texts.windows(2) {
-            assert!(words_of(pair[0]).chain([u64::MAX]).lt(words_of(pair[1])), "{pair:?}");
-            assert!(words_of(pair[0]).map(|word| !word).gt(words_of(pair[1]).map(|word| !word).chain([u64::MAX])), "{pair:?}");
+            assert!(
+                words_of(pair[0]).chain([u64::MAX]).lt(words_of(pair[1])),
+                "{pair:?}"
+            );
+            assert!(
+                words_of(pair[0])
+                    .map(|word| !word)
+                    .gt(words_of(pair[1]).map(|word| !word).chain([u64::MAX])),
+                "{pair:?}"
+            );
         }
     }
 }

@@ -22,18 +22,34 @@ pub struct Collapse {
 impl Collapse {
     pub(super) fn read(node: &Node<'_>) -> Result<Self> {
         let mut collapse = Collapse::default();
-        read_object("collapse", node, &["field", "inner_hits", "max_concurrent_group_searches"], &mut |key, value| {
-            match key {
-                "field" => collapse.field = string(value)?,
-                "inner_hits" => collapse.inner_hits = one_or_many(value, InnerHitsRequest::read_for_collapse)?,
-                _ => match usize::try_from(integer(value)?) {
-                    Ok(count @ 1..) => collapse.max_concurrent_group_searches = Some(count),
-                    _ => return Err(Error::illegal_argument("maxConcurrentGroupRequests` must be positive")),
-                },
-            }
-            Ok(())
-        })?;
-        if collapse.field.is_empty() { Err(Error::illegal_argument("field name is null or empty")) } else { Ok(collapse) }
+        read_object(
+            "collapse",
+            node,
+            &["field", "inner_hits", "max_concurrent_group_searches"],
+            &mut |key, value| {
+                match key {
+                    "field" => collapse.field = string(value)?,
+                    "inner_hits" => {
+                        collapse.inner_hits =
+                            one_or_many(value, InnerHitsRequest::read_for_collapse)?
+                    }
+                    _ => match usize::try_from(integer(value)?) {
+                        Ok(count @ 1..) => collapse.max_concurrent_group_searches = Some(count),
+                        _ => {
+                            return Err(Error::illegal_argument(
+                                "maxConcurrentGroupRequests` must be positive",
+                            ));
+                        }
+                    },
+                }
+                Ok(())
+            },
+        )?;
+        if collapse.field.is_empty() {
+            Err(Error::illegal_argument("field name is null or empty"))
+        } else {
+            Ok(collapse)
+        }
     }
 
     /// Parses the `collapse` inside `inner_hits`, which has only a field.
@@ -42,16 +58,31 @@ impl Collapse {
         if let Some(second) = node.fields().nth(1) {
             return Err(invalid(second?.1.key_location));
         }
-        let field = node.get("field").and_then(Node::as_str).ok_or_else(|| invalid(node.close))?;
-        Ok(Collapse { field: field.to_owned(), ..Collapse::default() })
+        let field = node
+            .get("field")
+            .and_then(Node::as_str)
+            .ok_or_else(|| invalid(node.close))?;
+        Ok(Collapse {
+            field: field.to_owned(),
+            ..Collapse::default()
+        })
     }
 
     pub(super) fn to_json(&self) -> Value {
         let mut json = Map::from_iter([("field".to_owned(), self.field.as_str().into())]);
         if !self.inner_hits.is_empty() {
-            json.insert("inner_hits".to_owned(), self.inner_hits.iter().map(InnerHitsRequest::to_json).collect());
+            json.insert(
+                "inner_hits".to_owned(),
+                self.inner_hits
+                    .iter()
+                    .map(InnerHitsRequest::to_json)
+                    .collect(),
+            );
         }
-        json.extend(self.max_concurrent_group_searches.map(|count| ("max_concurrent_group_searches".to_owned(), count.into())));
+        json.extend(
+            self.max_concurrent_group_searches
+                .map(|count| ("max_concurrent_group_searches".to_owned(), count.into())),
+        );
         json.into()
     }
 }
@@ -62,22 +93,35 @@ impl SearchSource {
     /// # Errors
     /// Inner hits without a name.
     pub fn group_searches(&self, hit: &Hit) -> Result<Vec<(String, SearchSource)>> {
-        let Some(Collapse { field, inner_hits, .. }) = &self.collapse else { return Ok(Vec::new()) };
+        let Some(Collapse {
+            field, inner_hits, ..
+        }) = &self.collapse
+        else {
+            return Ok(Vec::new());
+        };
         if inner_hits.is_empty() {
             return Ok(Vec::new());
         }
-        // A hybrid query cannot be inside another, so a group is ranked by the sum of its subqueries.
+        // A hybrid query cannot be inside another, so a group is ranked by the sum of its
+        // subqueries.
         let must = match HybridQuery::of(self).ok().flatten() {
             Some(hybrid) => Some(Query::disjunction(hybrid.subqueries(self))),
             None => self.query.clone(),
         };
-        let group = match hit.fields.as_ref().and_then(|fields| fields.get(field)?.get(0)) {
+        let group = match hit
+            .fields
+            .as_ref()
+            .and_then(|fields| fields.get(field)?.get(0))
+        {
             Some(value) => json!({"term": {field: {"value": value}}}),
             None => json!({"bool": {"must_not": {"exists": {"field": field}}}}),
         };
         let query = Query::conjunction(must, Query::parse(&group)?);
         let search = |request: &InnerHitsRequest| {
-            let name = request.name.clone().ok_or_else(|| Error::illegal_argument("Field name cannot be null"))?;
+            let name = request
+                .name
+                .clone()
+                .ok_or_else(|| Error::illegal_argument("Field name cannot be null"))?;
             let source = SearchSource {
                 query: Some(query.clone()),
                 post_filter: self.post_filter.clone(),

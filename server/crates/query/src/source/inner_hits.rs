@@ -47,14 +47,19 @@ impl InnerHitsRequest {
 
     pub(super) fn read_for_collapse(node: &Node<'_>) -> Result<Self> {
         let mut name = None;
-        let mut source = SearchSource { size: Some(SIZE_DEFAULT), ..SearchSource::default() };
+        let mut source = SearchSource {
+            size: Some(SIZE_DEFAULT),
+            ..SearchSource::default()
+        };
         read_object("inner_hits", node, &KEYS, &mut |key, value| {
             match key {
                 "name" => name = Some(string(value)?),
                 // As in OpenSearch, this is ignored in favour of the query's own `ignore_unmapped`.
                 "ignore_unmapped" => drop(value.flag()?),
                 "from" | "size" if integer(value)? < 0 => {
-                    return Err(Error::illegal_argument(format!("illegal {key} value, at least 0 or higher")));
+                    return Err(Error::illegal_argument(format!(
+                        "illegal {key} value, at least 0 or higher"
+                    )));
                 }
                 "collapse" => source.collapse = Some(Collapse::read_second_level(value)?),
                 _ => source.take(key, value, &mut None)?,

@@ -41,7 +41,8 @@ pub const TRACK_TOTAL_HITS_DEFAULT: u64 = 10_000;
 /// The default of `size`.
 const SIZE_DEFAULT: usize = 10;
 
-/// A request that contains one of these strings may depend on the time or on random numbers. `andom` covers both `random` and `Random`.
+/// A request that contains one of these strings may depend on the time or on random numbers.
+/// `andom` covers both `random` and `Random`.
 const VOLATILE: [&str; 5] = ["now", "andom", "currentTimeMillis", "nanoTime", "new Date"];
 
 /// How accurately hits are counted.
@@ -82,9 +83,11 @@ pub struct SearchSource {
     pub search_after: Option<Vec<Value>>,
     /// The timeout per shard.
     pub timeout: Option<Duration>,
-    /// The maximum number of documents to collect per shard. 0 means no limit, and a negative value stops immediately.
+    /// The maximum number of documents to collect per shard. 0 means no limit, and a negative value
+    /// stops immediately.
     pub terminate_after: i64,
-    /// The requested stored fields. If set, `_source` is omitted unless it is listed here or requested explicitly.
+    /// The requested stored fields. If set, `_source` is omitted unless it is listed here or
+    /// requested explicitly.
     pub stored_fields: Option<StoredFields>,
     /// Whether `_source` was requested explicitly.
     pub source_is_asked: bool,
@@ -106,7 +109,8 @@ pub struct SearchSource {
     /// A filter that applies to hits but not to aggregations.
     #[serde(default)]
     pub post_filter: Option<Query>,
-    /// The filter of the alias through which the index is searched. It applies even where the query is ignored.
+    /// The filter of the alias through which the index is searched. It applies even where the query
+    /// is ignored.
     #[serde(default)]
     pub alias_filter: Option<Query>,
     /// Whether to use the request cache; `None` follows the index setting.
@@ -115,7 +119,8 @@ pub struct SearchSource {
     /// The requested aggregations.
     #[serde(default)]
     pub aggregations: Option<Aggregations>,
-    /// A hash of the request's structure, equal for searches that differ only in the values searched for.
+    /// A hash of the request's structure, equal for searches that differ only in the values
+    /// searched for.
     #[serde(default)]
     pub shape: u64,
     /// The point in time to search.
@@ -145,7 +150,8 @@ pub struct SearchSource {
     /// The fields to highlight.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub highlight: Option<Highlight>,
-    /// The values that scripts compute for each hit. If there are any, `_source` is omitted unless it is requested explicitly.
+    /// The values that scripts compute for each hit. If there are any, `_source` is omitted unless
+    /// it is requested explicitly.
     #[serde(default, skip_serializing_if = "ScriptFields::is_empty")]
     pub script_fields: ScriptFields,
     /// The derived fields that only this search has.
@@ -190,20 +196,29 @@ impl SearchSource {
     /// Whether hits include `_source`, whole or filtered.
     pub(crate) fn shows_source(&self) -> bool {
         match &self.stored_fields {
-            None => !self.source.is_off() && (self.source_is_asked || self.script_fields.is_empty()),
+            None => {
+                !self.source.is_off() && (self.source_is_asked || self.script_fields.is_empty())
+            }
             Some(StoredFields::None) => false,
             Some(fields) => self.source_is_asked || fields.has_source(),
         }
     }
 
-    /// Returns the request cache key, or `None` if the search is not cacheable. `derived` are the derived fields of the mapping.
+    /// Returns the request cache key, or `None` if the search is not cacheable. `derived` are the
+    /// derived fields of the mapping.
     pub fn cache_key(&self, enabled: bool, derived: &DerivedFields) -> Option<Vec<u8>> {
-        let is_kept = self.size() == 0 && self.request_cache.unwrap_or(enabled) && self.suggest.is_empty() && !self.profile;
-        let key = is_kept.then(|| serde_json::to_string(&(self, derived)).ok()).flatten()?;
+        let is_kept = self.size() == 0
+            && self.request_cache.unwrap_or(enabled)
+            && self.suggest.is_empty()
+            && !self.profile;
+        let key = is_kept
+            .then(|| serde_json::to_string(&(self, derived)).ok())
+            .flatten()?;
         (!VOLATILE.iter().any(|word| key.contains(word))).then(|| key.into_bytes())
     }
 
-    /// Whether the request has suggestions but no query or aggregations, in which case no query is run.
+    /// Whether the request has suggestions but no query or aggregations, in which case no query is
+    /// run.
     pub fn is_only_suggest(&self) -> bool {
         !self.suggest.is_empty() && self.query.is_none() && self.aggregations.is_none()
     }
@@ -220,7 +235,8 @@ impl SearchSource {
 
     /// Returns how accurately hits are counted.
     pub fn track_total_hits(&self) -> TrackTotalHits {
-        self.track_total_hits.unwrap_or(TrackTotalHits::UpTo(TRACK_TOTAL_HITS_DEFAULT))
+        self.track_total_hits
+            .unwrap_or(TrackTotalHits::UpTo(TRACK_TOTAL_HITS_DEFAULT))
     }
 
     /// Whether hits are ordered by score alone, best first.
@@ -230,7 +246,9 @@ impl SearchSource {
 
     /// Whether hits include their scores.
     pub(crate) fn shows_scores(&self) -> bool {
-        self.track_scores || self.sort.is_empty() || self.sort.iter().any(|spec| spec.field == "_score")
+        self.track_scores
+            || self.sort.is_empty()
+            || self.sort.iter().any(|spec| spec.field == "_score")
     }
 
     /// Whether the response includes the highest score.
@@ -242,32 +260,55 @@ impl SearchSource {
     pub fn visit_queries<'q>(&'q self, visitor: &mut dyn FnMut(&'q Query)) {
         let highlighting = self.highlight.iter().flat_map(Highlight::queries);
         let rescoring = self.rescore.iter().map(|rescorer| &rescorer.query);
-        for query in self.query.iter().chain(&self.post_filter).chain(&self.alias_filter).chain(rescoring).chain(highlighting) {
+        for query in self
+            .query
+            .iter()
+            .chain(&self.post_filter)
+            .chain(&self.alias_filter)
+            .chain(rescoring)
+            .chain(highlighting)
+        {
             visitor(query);
-            query.visit(&mut |inner| inner.inner_hits().into_iter().for_each(|join| join.request.source.visit_queries(visitor)));
+            query.visit(&mut |inner| {
+                inner
+                    .inner_hits()
+                    .into_iter()
+                    .for_each(|join| join.request.source.visit_queries(visitor))
+            });
         }
     }
 
     /// Returns the filters of nested sorts, which are parsed on the shard.
     pub fn sort_filters(&self) -> impl Iterator<Item = &Value> {
-        self.sort.iter().filter_map(|spec| spec.nested.as_ref()).flat_map(|nested| nested.filters())
+        self.sort
+            .iter()
+            .filter_map(|spec| spec.nested.as_ref())
+            .flat_map(|nested| nested.filters())
     }
 
     fn has_inner_hits(&self) -> bool {
         let mut found = false;
-        self.visit_queries(&mut |query| query.visit(&mut |inner| found |= inner.inner_hits().is_some()));
+        self.visit_queries(&mut |query| {
+            query.visit(&mut |inner| found |= inner.inner_hits().is_some())
+        });
         found
     }
 
     /// Whether the query phase has left expansions that the fetch phase may need.
     pub fn fetch_reuses_expansions(&self) -> bool {
         let mut has_names = false;
-        self.visit_queries(&mut |query| query.visit(&mut |inner| has_names |= inner.name().is_some()));
+        self.visit_queries(&mut |query| {
+            query.visit(&mut |inner| has_names |= inner.name().is_some())
+        });
         self.expansions.count() > 0 && (has_names || !self.has_light_fetch())
     }
 
     /// Whether the fetch phase only loads documents, and runs no queries or scripts on them.
     pub fn has_light_fetch(&self) -> bool {
-        !self.explain && self.script_fields.is_empty() && self.derived.is_empty() && self.highlight.is_none() && !self.has_inner_hits()
+        !self.explain
+            && self.script_fields.is_empty()
+            && self.derived.is_empty()
+            && self.highlight.is_none()
+            && !self.has_inner_hits()
     }
 }

@@ -14,9 +14,13 @@ impl SearchSource {
     /// Parses the body of a search request.
     ///
     /// # Errors
-    /// Invalid JSON, an unknown key, a malformed value or an unsupported feature, whichever comes first in the body.
+    /// Invalid JSON, an unknown key, a malformed value or an unsupported feature, whichever comes
+    /// first in the body.
     pub fn parse_text(body: &[u8]) -> Result<SearchSource> {
-        let mut source = SearchSource { shape: shape_of(body), ..SearchSource::default() };
+        let mut source = SearchSource {
+            shape: shape_of(body),
+            ..SearchSource::default()
+        };
         if body.iter().all(u8::is_ascii_whitespace) {
             return Ok(source);
         }
@@ -25,13 +29,25 @@ impl SearchSource {
             return Err(*error);
         }
         if !root.is_object() {
-            return Err(at(&root, format!("Expected [START_OBJECT] but found [{}]", root.kind_name())));
+            return Err(at(
+                &root,
+                format!("Expected [START_OBJECT] but found [{}]", root.kind_name()),
+            ));
         }
         let late = source.take_fields(&root)?;
         match extra {
             None => late.map_or(Ok(source), Err),
-            Some(Node { value: NodeValue::Broken(error), .. }) => Err(*error),
-            Some(extra) => Err(at(&extra, format!("Unexpected token [{}] found after the main object.", extra.kind_name()))),
+            Some(Node {
+                value: NodeValue::Broken(error),
+                ..
+            }) => Err(*error),
+            Some(extra) => Err(at(
+                &extra,
+                format!(
+                    "Unexpected token [{}] found after the main object.",
+                    extra.kind_name()
+                ),
+            )),
         }
     }
 
@@ -40,7 +56,11 @@ impl SearchSource {
     /// # Errors
     /// As `parse_text`.
     pub fn parse(body: &Value) -> Result<SearchSource> {
-        if body.is_null() { Ok(SearchSource::default()) } else { Self::parse_text(body.to_string().as_bytes()) }
+        if body.is_null() {
+            Ok(SearchSource::default())
+        } else {
+            Self::parse_text(body.to_string().as_bytes())
+        }
     }
 
     /// Parses and sets the query.
@@ -57,12 +77,15 @@ impl SearchSource {
     /// # Errors
     /// An unknown key or a malformed value.
     pub fn merge(&mut self, fields: &Map<String, Value>) -> Result<()> {
-        let text = serde_json::to_vec(fields).map_err(|error| Error::internal(error.to_string()))?;
+        let text =
+            serde_json::to_vec(fields).map_err(|error| Error::internal(error.to_string()))?;
         self.shape = self.shape.rotate_left(1) ^ shape_of(&text);
-        self.take_fields(&json::parse_tree(&text)?)?.map_or(Ok(()), Err)
+        self.take_fields(&json::parse_tree(&text)?)?
+            .map_or(Ok(()), Err)
     }
 
-    /// Parses the keys of `body`. May return a deferred error, to be reported only if there is no other error.
+    /// Parses the keys of `body`. May return a deferred error, to be reported only if there is no
+    /// other error.
     fn take_fields(&mut self, body: &Node<'_>) -> Result<Option<Error>> {
         let mut late = None;
         for field in body.fields() {
@@ -72,7 +95,12 @@ impl SearchSource {
         Ok(late)
     }
 
-    pub(super) fn take(&mut self, key: &str, node: &Node<'_>, late: &mut Option<Error>) -> Result<()> {
+    pub(super) fn take(
+        &mut self,
+        key: &str,
+        node: &Node<'_>,
+        late: &mut Option<Error>,
+    ) -> Result<()> {
         let is_scalar = !node.is_object() && !node.is_array();
         match key {
             "query" if node.is_object() => self.query = Some(Query::read(node)?),
@@ -99,11 +127,19 @@ impl SearchSource {
             "indices_boost" => self.indices_boost = parse_indices_boost(node)?,
             "stats" => self.stats_groups = stats_groups(node)?,
             "aggs" | "aggregations" if node.is_object() => {
-                self.aggregations = Some(Aggregations::read(node)?).filter(|aggregations| !aggregations.is_empty());
+                self.aggregations =
+                    Some(Aggregations::read(node)?).filter(|aggregations| !aggregations.is_empty());
             }
             "ext" if node.is_object() => self.mmr = Mmr::read_ext(node)?,
-            "derived" => self.derived = tandem_mapping::DerivedFields::parse(&node.to_value()?)?.into(),
-            "ext" => return Err(Error::XContentParse { reason: "[ext] is not supported in a search".to_owned(), cause: None }),
+            "derived" => {
+                self.derived = tandem_mapping::DerivedFields::parse(&node.to_value()?)?.into()
+            }
+            "ext" => {
+                return Err(Error::XContentParse {
+                    reason: "[ext] is not supported in a search".to_owned(),
+                    cause: None,
+                });
+            }
             _ => return Err(unknown_key(key, node)),
         }
         Ok(())
@@ -141,8 +177,12 @@ impl SearchSource {
                 number => match u64::try_from(number) {
                     Ok(limit) => TrackTotalHits::UpTo(limit),
                     Err(_) => {
-                        let cause = Error::illegal_argument(format!("value must be >= 0, got {number}"));
-                        *late = Some(Error::SearchPhaseFailed { phase: "fetch".to_owned(), cause: Box::new(cause) });
+                        let cause =
+                            Error::illegal_argument(format!("value must be >= 0, got {number}"));
+                        *late = Some(Error::SearchPhaseFailed {
+                            phase: "fetch".to_owned(),
+                            cause: Box::new(cause),
+                        });
                         TrackTotalHits::Off
                     }
                 },
@@ -168,7 +208,13 @@ fn parse_search_after(node: &Node<'_>) -> Result<Vec<Value>> {
         }
         values.push(item.to_value()?);
     }
-    if values.is_empty() { Err(Error::illegal_argument("Values must contains at least one value.")) } else { Ok(values) }
+    if values.is_empty() {
+        Err(Error::illegal_argument(
+            "Values must contains at least one value.",
+        ))
+    } else {
+        Ok(values)
+    }
 }
 
 fn parse_fields(key: &str, node: &Node<'_>) -> Result<Vec<(String, Option<String>)>> {
@@ -192,7 +238,8 @@ fn parse_fields(key: &str, node: &Node<'_>) -> Result<Vec<(String, Option<String
                 _ => return Err(unknown_field("docvalues_field", key, value, &[])),
             }
         }
-        name.map(|name| (name, format)).ok_or_else(|| Error::illegal_argument("Required [field]"))
+        name.map(|name| (name, format))
+            .ok_or_else(|| Error::illegal_argument("Required [field]"))
     };
     node.items().map(|item| read(item?)).collect()
 }
@@ -202,7 +249,13 @@ fn parse_indices_boost(node: &Node<'_>) -> Result<Vec<(String, f32)>> {
     let boost = |(index, value): (&str, &Node<'_>)| match value.value {
         NodeValue::Number(_) => Ok((index.to_owned(), float(value)?)),
         NodeValue::Text(_) if node.is_object() => Ok((index.to_owned(), float(value)?)),
-        _ => Err(at(value, format!("Expected [VALUE_NUMBER] in [indices_boost] but found [{}]", value.kind_name()))),
+        _ => Err(at(
+            value,
+            format!(
+                "Expected [VALUE_NUMBER] in [indices_boost] but found [{}]",
+                value.kind_name()
+            ),
+        )),
     };
     if node.is_object() {
         return node.fields().map(|field| boost(field?)).collect();
@@ -210,17 +263,35 @@ fn parse_indices_boost(node: &Node<'_>) -> Result<Vec<(String, f32)>> {
     let single = |item: &Node<'_>| {
         let mut fields = item.fields();
         match (fields.next(), fields.next()) {
-            _ if !item.is_object() => Err(at(item, format!("Expected [START_OBJECT] in [null] but found [{}]", item.kind_name()))),
-            (None, _) => Err(parsing_at(item.close, "Expected [FIELD_NAME] in [indices_boost] but found [END_OBJECT]")),
+            _ if !item.is_object() => Err(at(
+                item,
+                format!(
+                    "Expected [START_OBJECT] in [null] but found [{}]",
+                    item.kind_name()
+                ),
+            )),
+            (None, _) => Err(parsing_at(
+                item.close,
+                "Expected [FIELD_NAME] in [indices_boost] but found [END_OBJECT]",
+            )),
             (Some(only), None) => boost(only?),
-            (_, Some(second)) => Err(parsing_at(second?.1.key_location, "Expected [END_OBJECT] in [indices_boost] but found [FIELD_NAME]")),
+            (_, Some(second)) => Err(parsing_at(
+                second?.1.key_location,
+                "Expected [END_OBJECT] in [indices_boost] but found [FIELD_NAME]",
+            )),
         }
     };
     node.items().map(|item| single(item?)).collect()
 }
 
-/// Calls `take` with each field of the object `name`, which may have only the `known` keys. Errors name the field.
-pub(super) fn read_object(name: &str, node: &Node<'_>, known: &[&str], take: &mut dyn FnMut(&str, &Node<'_>) -> Result<()>) -> Result<()> {
+/// Calls `take` with each field of the object `name`, which may have only the `known` keys. Errors
+/// name the field.
+pub(super) fn read_object(
+    name: &str,
+    node: &Node<'_>,
+    known: &[&str],
+    take: &mut dyn FnMut(&str, &Node<'_>) -> Result<()>,
+) -> Result<()> {
     json::expect_object(name, node)?;
     for field in node.fields() {
         let (key, value) = field?;
@@ -233,44 +304,64 @@ pub(super) fn read_object(name: &str, node: &Node<'_>, known: &[&str], take: &mu
 }
 
 pub(super) fn one_or_many<T>(node: &Node<'_>, read: fn(&Node<'_>) -> Result<T>) -> Result<Vec<T>> {
-    if node.is_array() { node.items().map(|item| read(item?)).collect() } else { Ok(vec![read(node)?]) }
+    if node.is_array() {
+        node.items().map(|item| read(item?)).collect()
+    } else {
+        Ok(vec![read(node)?])
+    }
 }
 
 pub(super) fn string(node: &Node<'_>) -> Result<String> {
     Ok(text_of(&node.to_value()?))
 }
 
-/// Parses a number. Infinities become the largest floats, because JSON could not carry them to other nodes.
+/// Parses a number. Infinities become the largest floats, because JSON could not carry them to
+/// other nodes.
 pub(super) fn float(node: &Node<'_>) -> Result<f32> {
     let input = string(node)?;
     let number = input.parse::<f32>().ok().filter(|number| !number.is_nan());
-    number.map(|number| number.clamp(f32::MIN, f32::MAX)).ok_or(Error::NumberFormat { input })
+    number
+        .map(|number| number.clamp(f32::MIN, f32::MAX))
+        .ok_or(Error::NumberFormat { input })
 }
 
 fn stats_groups(node: &Node<'_>) -> Result<Vec<String>> {
     if !node.is_array() {
         return Err(unknown_key("stats", node));
     }
-    node.items().map(|item| Ok(text_of(&item?.to_value()?))).collect()
+    node.items()
+        .map(|item| Ok(text_of(&item?.to_value()?)))
+        .collect()
 }
 
 fn unknown_key(key: &str, node: &Node<'_>) -> Error {
-    at(node, format!("Unknown key for a {} in [{key}].", node.kind_name()))
+    at(
+        node,
+        format!("Unknown key for a {} in [{key}].", node.kind_name()),
+    )
 }
 
 pub(crate) fn at(node: &Node<'_>, reason: String) -> Error {
-    Error::Parsing { reason, position: Some(node.location), cause: None }
+    Error::Parsing {
+        reason,
+        position: Some(node.location),
+        cause: None,
+    }
 }
 
 pub(crate) fn text_of(value: &Value) -> String {
-    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+    value
+        .as_str()
+        .map_or_else(|| value.to_string(), str::to_owned)
 }
 
 /// Parses a 32-bit integer from a number or a string, truncating any fraction.
 pub(super) fn integer(node: &Node<'_>) -> Result<i32> {
     let value = node.to_value()?;
     let text = text_of(&value);
-    let number: f64 = text.parse().map_err(|_| Error::NumberFormat { input: text.clone() })?;
+    let number: f64 = text.parse().map_err(|_| Error::NumberFormat {
+        input: text.clone(),
+    })?;
     if !number.is_finite() {
         return Err(Error::NumberFormat { input: text });
     }
@@ -284,9 +375,15 @@ pub(super) fn integer(node: &Node<'_>) -> Result<i32> {
             let least = i32::MIN;
             let most = i32::MAX;
             let location = json::location_text(line, column);
-            Err(Error::InputCoercion { reason: format!("Numeric value ({text}) out of range of int ({least} - {most})\n at {location}") })
+            Err(Error::InputCoercion {
+                reason: format!(
+                    "Numeric value ({text}) out of range of int ({least} - {most})\n at {location}"
+                ),
+            })
         }
-        _ => Err(Error::illegal_argument(format!("Value [{text}] is out of range for an integer"))),
+        _ => Err(Error::illegal_argument(format!(
+            "Value [{text}] is out of range for an integer"
+        ))),
     }
 }
 
@@ -295,5 +392,9 @@ pub(super) fn integer(node: &Node<'_>) -> Result<i32> {
 /// # Errors
 /// `[size] parameter cannot be negative, found [-1]`
 pub(super) fn not_negative(name: &str, number: i32) -> Result<usize> {
-    usize::try_from(number).map_err(|_| Error::illegal_argument(format!("[{name}] parameter cannot be negative, found [{number}]")))
+    usize::try_from(number).map_err(|_| {
+        Error::illegal_argument(format!(
+            "[{name}] parameter cannot be negative, found [{number}]"
+        ))
+    })
 }

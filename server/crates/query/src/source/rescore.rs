@@ -38,13 +38,18 @@ impl Rescorer {
                 ("query", value) if value.is_object() => rescorer = Some(Self::read_query(value)?),
                 (key, value) if value.is_object() => {
                     let (line, column) = value.location;
-                    return Err(Error::NamedObjectNotFound { reason: format!("[{line}:{column}] unknown field [{key}]") });
+                    return Err(Error::NamedObjectNotFound {
+                        reason: format!("[{line}:{column}] unknown field [{key}]"),
+                    });
                 }
                 (key @ "window_size", value) => window_size = not_negative(key, integer(value)?)?,
                 (key, value) => return Err(at(value, format!("rescore doesn't support [{key}]"))),
             }
         }
-        Ok(Rescorer { window_size, ..rescorer.ok_or_else(|| parsing_at(node.close, "missing rescore type"))? })
+        Ok(Rescorer {
+            window_size,
+            ..rescorer.ok_or_else(|| parsing_at(node.close, "missing rescore type"))?
+        })
     }
 
     fn read_query(node: &Node<'_>) -> Result<Self> {
@@ -52,27 +57,48 @@ impl Rescorer {
         let mut query_weight = 1.0;
         let mut rescore_query_weight = 1.0;
         let mut score_mode = ScoreMode::Total;
-        read_object("query", node, &["rescore_query", "query_weight", "rescore_query_weight", "score_mode"], &mut |key, value| {
-            match key {
-                "rescore_query" => query = Some(Query::read(value)?),
-                "query_weight" => query_weight = float(value)?,
-                "rescore_query_weight" => rescore_query_weight = float(value)?,
-                _ => {
-                    let name = string(value)?;
-                    let known = serde_json::from_value(name.to_lowercase().into());
-                    score_mode = known.map_err(|_| Error::illegal_argument(format!("illegal score_mode [{name}]")))?;
+        read_object(
+            "query",
+            node,
+            &[
+                "rescore_query",
+                "query_weight",
+                "rescore_query_weight",
+                "score_mode",
+            ],
+            &mut |key, value| {
+                match key {
+                    "rescore_query" => query = Some(Query::read(value)?),
+                    "query_weight" => query_weight = float(value)?,
+                    "rescore_query_weight" => rescore_query_weight = float(value)?,
+                    _ => {
+                        let name = string(value)?;
+                        let known = serde_json::from_value(name.to_lowercase().into());
+                        score_mode = known.map_err(|_| {
+                            Error::illegal_argument(format!("illegal score_mode [{name}]"))
+                        })?;
+                    }
                 }
-            }
-            Ok(())
-        })?;
+                Ok(())
+            },
+        )?;
         let query = query.ok_or_else(|| Error::illegal_argument("rescore_query cannot be null"))?;
-        Ok(Rescorer { window_size: WINDOW_SIZE_DEFAULT, query, query_weight, rescore_query_weight, score_mode })
+        Ok(Rescorer {
+            window_size: WINDOW_SIZE_DEFAULT,
+            query,
+            query_weight,
+            rescore_query_weight,
+            score_mode,
+        })
     }
 
-    /// Returns the new score of a hit. `second` is `None` if the hit is outside the window or does not match the second query.
+    /// Returns the new score of a hit. `second` is `None` if the hit is outside the window or does
+    /// not match the second query.
     pub(crate) fn combine(&self, first: f32, second: Option<f32>) -> f32 {
         let first = first * self.query_weight;
-        let Some(second) = second.map(|score| score * self.rescore_query_weight) else { return first };
+        let Some(second) = second.map(|score| score * self.rescore_query_weight) else {
+            return first;
+        };
         match self.score_mode {
             ScoreMode::Total => first + second,
             ScoreMode::Multiply => first * second,

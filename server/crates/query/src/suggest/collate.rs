@@ -31,22 +31,43 @@ impl Collate {
             match field.key {
                 "query" => query = Some(Script::parse(field.node)?),
                 "params" if field.node.is_null() => {}
-                "params" => params = field.node.to_value()?.as_object().cloned().ok_or_else(|| field.wrong_kind())?,
+                "params" => {
+                    params = field
+                        .node
+                        .to_value()?
+                        .as_object()
+                        .cloned()
+                        .ok_or_else(|| field.wrong_kind())?
+                }
                 "prune" => prune = field.flag()?,
                 _ => return Err(unsupported("[phrase][collate]", field)),
             }
         }
-        Ok(query.map(|query| Collate { query, params, prune }))
+        Ok(query.map(|query| Collate {
+            query,
+            params,
+            prune,
+        }))
     }
 
-    pub(super) fn apply(&self, context: &QueryContext<'_>, options: &mut Vec<Correction>) -> Result<()> {
+    pub(super) fn apply(
+        &self,
+        context: &QueryContext<'_>,
+        options: &mut Vec<Correction>,
+    ) -> Result<()> {
         let template = Template::of_script(&self.query, &context.resolved.scripts)?;
         let mut params = self.params.clone();
         for option in options.iter_mut() {
             budget::checkpoint();
             params.insert("suggestion".to_owned(), option.text.as_str().into());
             let query = Query::read(&parse_tree(template.render(&params)?.as_bytes())?)?;
-            option.collate_match = Some(has_hit(&QueryContext { leaves: Rc::default(), ..context.clone() }, &query)?);
+            option.collate_match = Some(has_hit(
+                &QueryContext {
+                    leaves: Rc::default(),
+                    ..context.clone()
+                },
+                &query,
+            )?);
         }
         if !self.prune {
             options.retain_mut(|option| option.collate_match.take() == Some(true));
@@ -57,7 +78,10 @@ impl Collate {
 
 fn has_hit(context: &QueryContext<'_>, query: &Query) -> Result<bool> {
     let searcher = &context.shard.searcher;
-    let weight = query.build_on_shard(context)?.weight(EnableScoring::disabled_from_searcher(searcher)).map_err(index_error)?;
+    let weight = query
+        .build_on_shard(context)?
+        .weight(EnableScoring::disabled_from_searcher(searcher))
+        .map_err(index_error)?;
     for segment in searcher.segment_readers() {
         let mut scorer = weight.scorer(segment, 1.0).map_err(index_error)?;
         while scorer.doc() != TERMINATED {

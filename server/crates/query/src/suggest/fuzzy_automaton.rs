@@ -1,18 +1,20 @@
-//! Leads a walk of a completion dictionary to the keys that begin with something close to what was typed.
+//! Leads a walk of a completion dictionary to the keys that begin with something close to what was
+//! typed.
 //!
-//! It simulates a Levenshtein automaton with one bit for each number of typed units that may have been consumed. So nothing is built for a
-//! request, and a step takes a few instructions.
+//! It simulates a Levenshtein automaton with one bit for each number of typed units that may have
+//! been consumed. So nothing is built for a request, and a step takes a few instructions.
 
 use tantivy_fst::Automaton;
 
-/// Only this many typed units are compared. A key that is close to all of them is also close to these.
+/// Only this many typed units are compared. A key that is close to all of them is also close to
+/// these.
 const UNITS_MAX: usize = 60;
 
 /// The highest fuzziness.
 const EDITS_MAX: usize = 2;
 
-/// Accepts at least the entries that begin with `exact`, and go on with at most `edits` edits of the typed units. Swapping two neighbors
-/// counts as one edit.
+/// Accepts at least the entries that begin with `exact`, and go on with at most `edits` edits of
+/// the typed units. Swapping two neighbors counts as one edit.
 pub(super) struct FuzzyAutomaton<'a> {
     exact: &'a [u8],
     /// The bytes of each unit, as a number.
@@ -33,9 +35,11 @@ pub(super) enum State {
 
 #[derive(Clone, Copy)]
 pub(super) struct Progress {
-    /// Bit `n` at index `e` is set if the key so far is within `e` edits of the first `n` typed units.
+    /// Bit `n` at index `e` is set if the key so far is within `e` edits of the first `n` typed
+    /// units.
     consumed: [u64; EDITS_MAX + 1],
-    /// Likewise, if the last unit of the key was the typed one after `n`, so that unit `n` would complete a swap.
+    /// Likewise, if the last unit of the key was the typed one after `n`, so that unit `n` would
+    /// complete a swap.
     swapping: [u64; EDITS_MAX + 1],
     /// The bytes so far of a character, and how many it lacks.
     unit: u32,
@@ -43,17 +47,38 @@ pub(super) struct Progress {
 }
 
 impl<'a> FuzzyAutomaton<'a> {
-    pub(super) fn new(exact: &'a [u8], typed: &[&[u8]], edits: usize, has_wide_units: bool) -> Self {
-        let number = |unit: &&[u8]| unit.iter().fold(0, |number, byte| number << 8 | u32::from(*byte));
-        FuzzyAutomaton { exact, typed: typed.iter().take(UNITS_MAX).map(number).collect(), edits: edits.min(EDITS_MAX), has_wide_units }
+    pub(super) fn new(
+        exact: &'a [u8],
+        typed: &[&[u8]],
+        edits: usize,
+        has_wide_units: bool,
+    ) -> Self {
+        let number = |unit: &&[u8]| {
+            unit.iter()
+                .fold(0, |number, byte| number << 8 | u32::from(*byte))
+        };
+        FuzzyAutomaton {
+            exact,
+            typed: typed.iter().take(UNITS_MAX).map(number).collect(),
+            edits: edits.min(EDITS_MAX),
+            has_wide_units,
+        }
     }
 
     fn after_exact(&self, bytes: usize) -> State {
-        if bytes < self.exact.len() { State::Exact(bytes) } else { self.judge([0b1, 0b11, 0b111], [0; EDITS_MAX + 1]) }
+        if bytes < self.exact.len() {
+            State::Exact(bytes)
+        } else {
+            self.judge([0b1, 0b11, 0b111], [0; EDITS_MAX + 1])
+        }
     }
 
     fn after_unit(&self, before: &Progress, unit: u32) -> State {
-        let equal = self.typed.iter().rev().fold(0, |equal, typed| equal << 1 | u64::from(*typed == unit));
+        let equal = self
+            .typed
+            .iter()
+            .rev()
+            .fold(0, |equal, typed| equal << 1 | u64::from(*typed == unit));
         let mut consumed = before.consumed.map(|consumed| (consumed & equal) << 1);
         let mut swapping = [0; EDITS_MAX + 1];
         for edits in 1..=self.edits {
@@ -71,7 +96,12 @@ impl<'a> FuzzyAutomaton<'a> {
         match consumed[self.edits] {
             0 => State::Failed,
             bits if bits >> self.typed.len() != 0 => State::Matched,
-            _ => State::Fuzzy(Progress { consumed, swapping, unit: 0, missing_bytes: 0 }),
+            _ => State::Fuzzy(Progress {
+                consumed,
+                swapping,
+                unit: 0,
+                missing_bytes: 0,
+            }),
         }
     }
 }
@@ -102,7 +132,11 @@ impl Automaton for FuzzyAutomaton<'_> {
                     missing_bytes => missing_bytes.saturating_sub(1),
                 };
                 if missing_bytes > 0 {
-                    State::Fuzzy(Progress { unit, missing_bytes, ..*progress })
+                    State::Fuzzy(Progress {
+                        unit,
+                        missing_bytes,
+                        ..*progress
+                    })
                 } else {
                     self.after_unit(progress, unit)
                 }

@@ -1,4 +1,5 @@
-//! The n-gram language model of the phrase suggester: how likely a term is after the one or two before it.
+//! The n-gram language model of the phrase suggester: how likely a term is after the one or two
+//! before it.
 
 use super::generator::Candidate;
 use super::request::unsupported;
@@ -28,31 +29,47 @@ pub(super) enum Smoothing {
 
 impl Default for Smoothing {
     fn default() -> Self {
-        Smoothing::StupidBackoff { discount: DISCOUNT_DEFAULT }
+        Smoothing::StupidBackoff {
+            discount: DISCOUNT_DEFAULT,
+        }
     }
 }
 
 impl Smoothing {
     pub(super) fn read(node: &Node<'_>) -> Result<Self> {
-        let Some(model) = ObjectField::all("smoothing", node)?.pop() else { return Ok(Self::default()) };
+        let Some(model) = ObjectField::all("smoothing", node)?.pop() else {
+            return Ok(Self::default());
+        };
         let parameters = ObjectField::all("smoothing", model.node)?;
         let parameter = |name: &str, default| {
-            parameters.iter().find(|field| field.key == name && !field.node.is_null()).map_or(Ok(default), |field| field.number())
+            parameters
+                .iter()
+                .find(|field| field.key == name && !field.node.is_null())
+                .map_or(Ok(default), |field| field.number())
         };
         match model.key {
-            "stupid_backoff" => Ok(Smoothing::StupidBackoff { discount: parameter("discount", DISCOUNT_DEFAULT)? }),
-            "laplace" => Ok(Smoothing::Laplace { alpha: parameter("alpha", ALPHA_DEFAULT)? }),
+            "stupid_backoff" => Ok(Smoothing::StupidBackoff {
+                discount: parameter("discount", DISCOUNT_DEFAULT)?,
+            }),
+            "laplace" => Ok(Smoothing::Laplace {
+                alpha: parameter("alpha", ALPHA_DEFAULT)?,
+            }),
             "linear" => Self::read_linear(&parameters),
-            other => Err(Error::illegal_argument(format!("suggester[phrase] doesn't support object field [{other}]"))),
+            other => Err(Error::illegal_argument(format!(
+                "suggester[phrase] doesn't support object field [{other}]"
+            ))),
         }
     }
 
     fn read_linear(parameters: &[ObjectField<'_>]) -> Result<Self> {
         let mut lambdas = [0.0; 3];
         for field in parameters {
-            let mut named = ["unigram_lambda", "bigram_lambda", "trigram_lambda"].into_iter().zip(&mut lambdas);
-            let (name, lambda) =
-                named.find(|(name, _)| *name == field.key).ok_or_else(|| unsupported("[phrase][smoothing][linear]", *field))?;
+            let mut named = ["unigram_lambda", "bigram_lambda", "trigram_lambda"]
+                .into_iter()
+                .zip(&mut lambdas);
+            let (name, lambda) = named
+                .find(|(name, _)| *name == field.key)
+                .ok_or_else(|| unsupported("[phrase][smoothing][linear]", *field))?;
             *lambda = field.number()?;
             if *lambda < 0.0 {
                 return Err(Error::illegal_argument(format!("{name} must be positive")));
@@ -60,7 +77,9 @@ impl Smoothing {
         }
         let sum: f64 = lambdas.iter().sum();
         if (sum - 1.0).abs() > 0.001 {
-            return Err(Error::illegal_argument("linear smoothing lambdas must sum to 1"));
+            return Err(Error::illegal_argument(
+                "linear smoothing lambdas must sum to 1",
+            ));
         }
         Ok(Smoothing::Linear(lambdas.map(|lambda| lambda / sum)))
     }
@@ -80,7 +99,14 @@ impl<'m> LanguageModel<'m> {
     pub(super) fn new(dictionary: Dictionary, smoothing: Smoothing, separator: &'m str) -> Self {
         let tokens = dictionary.tokens() as f64;
         let distinct_terms = dictionary.distinct_terms() as f64;
-        LanguageModel { dictionary, smoothing, separator, counts: HashMap::default(), tokens, distinct_terms }
+        LanguageModel {
+            dictionary,
+            smoothing,
+            separator,
+            counts: HashMap::default(),
+            tokens,
+            distinct_terms,
+        }
     }
 
     /// Returns the probability of the last of one to three terms.
@@ -97,16 +123,28 @@ impl<'m> LanguageModel<'m> {
         Ok(match self.smoothing {
             Smoothing::Laplace { alpha } => (count + alpha) / (total + alpha * self.distinct_terms),
             _ if shorter.is_empty() => (count + 1.0) / (total + self.distinct_terms),
-            Smoothing::StupidBackoff { .. } if is_trigram && total == 0.0 => self.probability(shorter)?,
-            Smoothing::StupidBackoff { discount } if count == 0.0 => discount * self.probability(shorter)?,
+            Smoothing::StupidBackoff { .. } if is_trigram && total == 0.0 => {
+                self.probability(shorter)?
+            }
+            Smoothing::StupidBackoff { discount } if count == 0.0 => {
+                discount * self.probability(shorter)?
+            }
             Smoothing::StupidBackoff { .. } => count / (total + EPSILON),
-            Smoothing::Linear([_, _, trigram]) if is_trigram => trigram * count / (total + 1.0) + self.probability(shorter)?,
-            Smoothing::Linear([unigram, bigram, _]) => bigram * count / (total + 0.5) + unigram * self.probability(shorter)?,
+            Smoothing::Linear([_, _, trigram]) if is_trigram => {
+                trigram * count / (total + 1.0) + self.probability(shorter)?
+            }
+            Smoothing::Linear([unigram, bigram, _]) => {
+                bigram * count / (total + 0.5) + unigram * self.probability(shorter)?
+            }
         })
     }
 
     fn count(&mut self, gram: &[&Candidate]) -> Result<f64> {
-        let shingle = gram.iter().map(|candidate| candidate.term.as_str()).collect::<Vec<_>>().join(self.separator);
+        let shingle = gram
+            .iter()
+            .map(|candidate| candidate.term.as_str())
+            .collect::<Vec<_>>()
+            .join(self.separator);
         if let Some(count) = self.counts.get(&shingle) {
             return Ok(*count);
         }

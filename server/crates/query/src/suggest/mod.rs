@@ -1,11 +1,14 @@
 //! The suggesters: `term` and `phrase` correct spelling, `completion` finds inputs by their prefix.
 //!
-//! - *What it is*: [`suggest`] runs the suggesters on one shard, [`reduce_suggestions`] merges the results of several.
+//! - *What it is*: [`suggest`] runs the suggesters on one shard, [`reduce_suggestions`] merges the
+//!   results of several.
 //! - *Types to know*: [`SuggestRequest`], [`Suggested`], [`Suggestion`], [`CorrectionEntry`].
-//! - **Invariants**: a shard returns one [`Suggested`] per request, in the order of the requests. Frequencies are those of one shard and
-//!   include deleted documents; completions never do.
-//! - *How it fails*: an invalid option fails the request; a field, analyzer or context that the index lacks fails the shard.
-//! - *How it is tested*: `scenarios/search/suggest*.yaml` and `scripts/compare/compare_features/suggest.py`, both against OpenSearch.
+//! - **Invariants**: a shard returns one [`Suggested`] per request, in the order of the requests.
+//!   Frequencies are those of one shard and include deleted documents; completions never do.
+//! - *How it fails*: an invalid option fails the request; a field, analyzer or context that the
+//!   index lacks fails the shard.
+//! - *How it is tested*: `scenarios/search/suggest*.yaml` and
+//!   `scripts/compare/compare_features/suggest.py`, both against OpenSearch.
 
 mod collate;
 mod completion;
@@ -42,14 +45,23 @@ use tandem_mapping::{FieldType, LeafField};
 ///
 /// # Errors
 /// A request that does not fit the mapping, or an index that cannot be read.
-pub fn suggest(shard: &ShardSearcher, source: &SearchSource, now_millis: i64, settings: &Settings) -> Result<Vec<Suggested>> {
+pub fn suggest(
+    shard: &ShardSearcher,
+    source: &SearchSource,
+    now_millis: i64,
+    settings: &Settings,
+) -> Result<Vec<Suggested>> {
     let _lookups = TermLookups::begin(shard);
     let run = |request: &SuggestRequest| {
         budget::spend(64);
         let input = Input::new(shard, request)?;
         match &request.suggester {
             Suggester::Term(options) => term::suggest(&input, options),
-            Suggester::Phrase(options) => phrase::suggest(&input, options, &QueryContext::of(shard, settings, now_millis, source)),
+            Suggester::Phrase(options) => phrase::suggest(
+                &input,
+                options,
+                &QueryContext::of(shard, settings, now_millis, source),
+            ),
             Suggester::Completion(options) => completion::suggest(&input, options),
         }
     };
@@ -75,14 +87,31 @@ struct Input<'i> {
 
 impl<'i> Input<'i> {
     fn new(shard: &'i ShardSearcher, request: &'i SuggestRequest) -> Result<Self> {
-        let text = request.text.as_deref().ok_or_else(|| Error::illegal_argument("The required text option is missing"))?;
+        let text = request
+            .text
+            .as_deref()
+            .ok_or_else(|| Error::illegal_argument("The required text option is missing"))?;
         let Some((leaf_number, leaf)) = shard.schema.mapping().field(&request.common.field) else {
-            return Err(Error::illegal_argument(format!("no mapping found for field [{}]", request.common.field)));
+            return Err(Error::illegal_argument(format!(
+                "no mapping found for field [{}]",
+                request.common.field
+            )));
         };
         let is_analyzed = leaf.field_type.is_text() || leaf.field_type == FieldType::Completion;
-        let name = request.common.analyzer.as_deref().or(is_analyzed.then(|| shard.analysis.search_analyzer(leaf)));
+        let name = request
+            .common
+            .analyzer
+            .as_deref()
+            .or(is_analyzed.then(|| shard.analysis.search_analyzer(leaf)));
         let analyzer = name.map(|name| analyzer(shard, name)).transpose()?;
-        Ok(Input { shard, request, text, leaf_number, leaf, analyzer })
+        Ok(Input {
+            shard,
+            request,
+            text,
+            leaf_number,
+            leaf,
+            analyzer,
+        })
     }
 
     fn analyze(&self, text: &str) -> Vec<Token> {
@@ -91,7 +120,10 @@ impl<'i> Input<'i> {
         }
         let end_offset = text.len();
         let normalizer = self.leaf.options().normalizer.as_ref();
-        let text = normalizer.map_or_else(|| text.to_owned(), |name| self.shard.analysis.normalize(name, text));
+        let text = normalizer.map_or_else(
+            || text.to_owned(),
+            |name| self.shard.analysis.normalize(name, text),
+        );
         vec![Token {
             text,
             position: 0,
@@ -107,6 +139,9 @@ impl<'i> Input<'i> {
 }
 
 fn analyzer(shard: &ShardSearcher, name: &str) -> Result<Arc<Analyzer>> {
-    let found = shard.analysis.analyzer(name).or_else(|| shard.analysis.typed(name).map(Arc::new));
+    let found = shard
+        .analysis
+        .analyzer(name)
+        .or_else(|| shard.analysis.typed(name).map(Arc::new));
     found.ok_or_else(|| Error::illegal_argument(format!("analyzer [{name}] doesn't exists")))
 }

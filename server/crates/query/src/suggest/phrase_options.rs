@@ -11,7 +11,8 @@ use tandem_common::{Error, Result};
 #[derive(Clone, Debug)]
 pub(super) struct PhraseOptions {
     pub(super) gram_size: Option<usize>,
-    /// `real_word_error_likelihood`, which despite its name is the likelihood that a term is meant as it was typed.
+    /// `real_word_error_likelihood`, which despite its name is the likelihood that a term is meant
+    /// as it was typed.
     pub(super) likelihood: f32,
     pub(super) confidence: f32,
     /// A number of terms or, below 1, a share of them.
@@ -47,7 +48,9 @@ impl PhraseOptions {
             }
         }
         if options.generators.is_empty() {
-            options.generators.push(GeneratorOptions::of_field(&common.field));
+            options
+                .generators
+                .push(GeneratorOptions::of_field(&common.field));
         }
         Ok(options)
     }
@@ -55,14 +58,30 @@ impl PhraseOptions {
     fn take(&mut self, field: ObjectField<'_>) -> Result<()> {
         match field.key {
             "gram_size" => self.gram_size = Some(at_least(1, field, "gramSize must be >= 1")?),
-            "real_word_error_likelihood" => self.likelihood = float(field, |it| it > 0.0, "real_word_error_likelihood must be > 0.0")?,
-            "confidence" => self.confidence = float(field, |it| it >= 0.0, "confidence must be >= 0.0")?,
-            "max_errors" => self.max_errors = float(field, |it| it > 0.0, "max_error must be > 0.0")?,
+            "real_word_error_likelihood" => {
+                self.likelihood = float(
+                    field,
+                    |it| it > 0.0,
+                    "real_word_error_likelihood must be > 0.0",
+                )?
+            }
+            "confidence" => {
+                self.confidence = float(field, |it| it >= 0.0, "confidence must be >= 0.0")?
+            }
+            "max_errors" => {
+                self.max_errors = float(field, |it| it > 0.0, "max_error must be > 0.0")?
+            }
             "separator" => self.separator = field.text()?.to_owned(),
             "force_unigrams" => self.force_unigrams = field.flag()?,
-            "token_limit" => self.token_limit = at_least(1, field, "token_limit must be >= 1")?.min(TOKENS_MAX),
+            "token_limit" => {
+                self.token_limit = at_least(1, field, "token_limit must be >= 1")?.min(TOKENS_MAX)
+            }
             "direct_generator" if field.node.is_array() => {
-                self.generators = field.node.items().map(|item| GeneratorOptions::read(item?)).collect::<Result<_>>()?;
+                self.generators = field
+                    .node
+                    .items()
+                    .map(|item| GeneratorOptions::read(item?))
+                    .collect::<Result<_>>()?;
             }
             "smoothing" => self.smoothing = Smoothing::read(field.node)?,
             "highlight" => self.tags = read_tags(field.node)?,
@@ -84,7 +103,9 @@ fn read_tags(node: &Node<'_>) -> Result<Option<(String, String)>> {
         }
     }
     if pre.is_some() != post.is_some() {
-        return Err(Error::illegal_argument("Pre and post tag must both be null or both not be null."));
+        return Err(Error::illegal_argument(
+            "Pre and post tag must both be null or both not be null.",
+        ));
     }
     Ok(pre.zip(post))
 }

@@ -54,7 +54,9 @@ impl Common {
             "field" => self.field = field.text()?.to_owned(),
             "analyzer" => self.analyzer = Some(field.text()?.to_owned()),
             "size" => self.size = Some(at_least(1, field, "size must be positive")?.min(SIZE_MAX)),
-            "shard_size" => self.shard_size = Some(at_least(1, field, "size must be positive")?.min(SIZE_MAX)),
+            "shard_size" => {
+                self.shard_size = Some(at_least(1, field, "size must be positive")?.min(SIZE_MAX))
+            }
             _ => return Ok(false),
         }
         Ok(true)
@@ -81,7 +83,9 @@ impl SuggestRequest {
             } else if name == "text" {
                 global_text = Some(text_of(&entry.to_value()?));
             } else {
-                return Err(Error::illegal_argument(format!("[suggest] does not support [{name}]")));
+                return Err(Error::illegal_argument(format!(
+                    "[suggest] does not support [{name}]"
+                )));
             }
         }
         for request in &mut requests {
@@ -100,10 +104,17 @@ impl SuggestRequest {
         for field in entry.fields() {
             let (key, value) = field?;
             match key {
-                _ if value.is_object() => found = Some((read_suggester(key, value, &mut common)?, value.to_value()?)),
+                _ if value.is_object() => {
+                    found = Some((read_suggester(key, value, &mut common)?, value.to_value()?))
+                }
                 "text" | "prefix" if !value.is_array() => text = Some(text_of(&value.to_value()?)),
                 "regex" if !value.is_array() => regex = Some(text_of(&value.to_value()?)),
-                _ => return Err(parsing_at(value.location, format!("suggestion does not support [{key}]"))),
+                _ => {
+                    return Err(parsing_at(
+                        value.location,
+                        format!("suggestion does not support [{key}]"),
+                    ));
+                }
             }
         }
         let (suggester, json) = found.ok_or_else(|| Error::parse("missing suggestion object"))?;
@@ -111,14 +122,31 @@ impl SuggestRequest {
             return Err(Error::parse("the required field option [field] is missing"));
         }
         let is_regex = text.is_none() && regex.is_some();
-        Ok(SuggestRequest { name: name.to_owned(), text: text.or(regex), is_regex, common, suggester, json })
+        Ok(SuggestRequest {
+            name: name.to_owned(),
+            text: text.or(regex),
+            is_regex,
+            common,
+            suggester,
+            json,
+        })
     }
 
     /// Returns the entry that [`SuggestRequest::read`] parses into this request.
     pub(crate) fn to_json(&self) -> (String, Value) {
         budget::tick();
-        let text = self.text.as_deref().map(|text| (if self.is_regex { "regex" } else { "text" }, Value::from(text)));
-        (self.name.clone(), text.into_iter().chain([(self.type_name(), self.json.clone())]).collect())
+        let text = self.text.as_deref().map(|text| {
+            (
+                if self.is_regex { "regex" } else { "text" },
+                Value::from(text),
+            )
+        });
+        (
+            self.name.clone(),
+            text.into_iter()
+                .chain([(self.type_name(), self.json.clone())])
+                .collect(),
+        )
     }
 
     /// Whether it asks the completion suggester.
@@ -145,23 +173,39 @@ fn read_suggester(name: &str, body: &Node<'_>, common: &mut Common) -> Result<Su
     let (line, column) = body.location;
     match name {
         "term" => super::term::read(body, common).map(Suggester::Term),
-        "phrase" => PhraseOptions::read(body, common).map(Box::new).map(Suggester::Phrase),
+        "phrase" => PhraseOptions::read(body, common)
+            .map(Box::new)
+            .map(Suggester::Phrase),
         "completion" => CompletionOptions::read(body, common).map(Suggester::Completion),
-        _ => Err(Error::NamedObjectNotFound { reason: format!("[{line}:{column}] unknown field [{name}]") }),
+        _ => Err(Error::NamedObjectNotFound {
+            reason: format!("[{line}:{column}] unknown field [{name}]"),
+        }),
     }
 }
 
 /// Reads an integer, and fails with `reason` if it is below `minimum`.
 pub(super) fn at_least(minimum: usize, field: ObjectField<'_>, reason: &str) -> Result<usize> {
-    field.size()?.filter(|size| *size >= minimum).ok_or_else(|| Error::illegal_argument(reason))
+    field
+        .size()?
+        .filter(|size| *size >= minimum)
+        .ok_or_else(|| Error::illegal_argument(reason))
 }
 
 /// Reads a float, and fails with `reason` unless it `is_valid`.
-pub(super) fn float(field: ObjectField<'_>, is_valid: fn(f32) -> bool, reason: &str) -> Result<f32> {
-    Some(field.number()? as f32).filter(|number| is_valid(*number)).ok_or_else(|| Error::illegal_argument(reason))
+pub(super) fn float(
+    field: ObjectField<'_>,
+    is_valid: fn(f32) -> bool,
+    reason: &str,
+) -> Result<f32> {
+    Some(field.number()? as f32)
+        .filter(|number| is_valid(*number))
+        .ok_or_else(|| Error::illegal_argument(reason))
 }
 
 /// `path` is like `[phrase][collate]`.
 pub(super) fn unsupported(path: &str, field: ObjectField<'_>) -> Error {
-    parsing_at(field.node.location, format!("suggester{path} doesn't support field [{}]", field.key))
+    parsing_at(
+        field.node.location,
+        format!("suggester{path} doesn't support field [{}]", field.key),
+    )
 }

@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, HashSet};
 use tandem_common::{Error, Result};
 
-/// The result of one entry of `suggest`. Serialized untagged, because nodes of 0.13 send and expect completions as a bare array.
+/// The result of one entry of `suggest`. Serialized untagged, because nodes of 0.13 send and expect
+/// completions as a bare array.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum Suggested {
@@ -92,21 +93,31 @@ impl Suggestion {
 }
 
 pub(super) fn boosted(weight: u32, boost: Option<u32>) -> u64 {
-    boost.map_or(u64::from(weight), |boost| u64::from(weight.max(1)) * u64::from(boost))
+    boost.map_or(u64::from(weight), |boost| {
+        u64::from(weight.max(1)) * u64::from(boost)
+    })
 }
 
 /// Merges the results of several shards into one per request.
 ///
 /// # Errors
 /// The indices analyze the text of a term suggester differently.
-pub fn reduce_suggestions(requests: &[SuggestRequest], shards: Vec<Vec<Suggested>>) -> Result<Vec<Suggested>> {
+pub fn reduce_suggestions(
+    requests: &[SuggestRequest],
+    shards: Vec<Vec<Suggested>>,
+) -> Result<Vec<Suggested>> {
     let mut shards: Vec<_> = shards.into_iter().map(Vec::into_iter).collect();
     let reduce = |request: &SuggestRequest| {
         let mut completions = Vec::new();
         let mut corrections = Vec::new();
         for (shard_position, shard) in (0..).zip(&mut shards) {
             match shard.next() {
-                Some(Suggested::Completions(found)) => completions.extend(found.into_iter().map(|it| Suggestion { shard_position, ..it })),
+                Some(Suggested::Completions(found)) => {
+                    completions.extend(found.into_iter().map(|it| Suggestion {
+                        shard_position,
+                        ..it
+                    }))
+                }
                 Some(Suggested::Corrections { entries }) => corrections.push(entries),
                 None => {}
             }
@@ -121,9 +132,18 @@ pub fn reduce_suggestions(requests: &[SuggestRequest], shards: Vec<Vec<Suggested
     requests.iter().map(reduce).collect()
 }
 
-pub(super) fn best_completions(mut found: Vec<Suggestion>, request: &SuggestRequest, size: usize) -> Suggested {
+pub(super) fn best_completions(
+    mut found: Vec<Suggestion>,
+    request: &SuggestRequest,
+    size: usize,
+) -> Suggested {
     let position = |it: &Suggestion| (it.shard_position, it.segment, it.doc);
-    found.sort_by(|a, b| b.score().total_cmp(&a.score()).then_with(|| a.text.cmp(&b.text)).then_with(|| position(a).cmp(&position(b))));
+    found.sort_by(|a, b| {
+        b.score()
+            .total_cmp(&a.score())
+            .then_with(|| a.text.cmp(&b.text))
+            .then_with(|| position(a).cmp(&position(b)))
+    });
     if matches!(&request.suggester, Suggester::Completion(options) if options.skip_duplicates) {
         let mut seen = HashSet::new();
         found.retain(|suggestion| seen.insert(suggestion.text.clone()));
@@ -132,21 +152,36 @@ pub(super) fn best_completions(mut found: Vec<Suggestion>, request: &SuggestRequ
     Suggested::Completions(found)
 }
 
-fn merge_corrections(shards: Vec<Vec<CorrectionEntry>>, sort: Sort, size: usize) -> Result<Suggested> {
+fn merge_corrections(
+    shards: Vec<Vec<CorrectionEntry>>,
+    sort: Sort,
+    size: usize,
+) -> Result<Suggested> {
     let mut shards = shards.into_iter();
     let mut entries = shards.next().unwrap_or_default();
     for others in shards {
-        if !entries.iter().map(|entry| &entry.text).eq(others.iter().map(|entry| &entry.text)) {
+        if !entries
+            .iter()
+            .map(|entry| &entry.text)
+            .eq(others.iter().map(|entry| &entry.text))
+        {
             return Err(Error::illegal_argument(
                 "Can't merge suggest result, this might be caused by suggest calls across multiple indices with different analysis chains.",
             ));
         }
         for (entry, other) in entries.iter_mut().zip(others) {
             entry.options.extend(other.options);
-            entry.cutoff = entry.cutoff.into_iter().chain(other.cutoff).reduce(f32::max);
+            entry.cutoff = entry
+                .cutoff
+                .into_iter()
+                .chain(other.cutoff)
+                .reduce(f32::max);
         }
     }
-    for CorrectionEntry { options, cutoff, .. } in &mut entries {
+    for CorrectionEntry {
+        options, cutoff, ..
+    } in &mut entries
+    {
         options.sort_by(|a, b| a.text.cmp(&b.text));
         options.dedup_by(|other, kept| {
             if other.text == kept.text {
@@ -170,23 +205,34 @@ mod tests {
     use serde_json::json;
 
     fn reduced(body: &serde_json::Value, shards: Vec<Vec<Suggested>>) -> serde_json::Value {
-        let requests = SuggestRequest::read(&tandem_common::json::parse_tree(body.to_string().as_bytes()).unwrap()).unwrap();
+        let requests = SuggestRequest::read(
+            &tandem_common::json::parse_tree(body.to_string().as_bytes()).unwrap(),
+        )
+        .unwrap();
         json!(reduce_suggestions(&requests, shards).unwrap())
     }
 
     #[test]
     fn completions_are_merged_by_weight_and_keep_their_wire_form() {
         let wire = |text, weight, shard| json!({"text": text, "weight": weight, "shard_position": shard, "segment": 0, "doc": 0});
-        let shards = json!([[[wire("b", 2, 0), wire("a", 1, 0)]], [[wire("c", 9, 0), wire("a", 2, 0), wire("z", 1, 0)]]]);
+        let shards = json!([
+            [[wire("b", 2, 0), wire("a", 1, 0)]],
+            [[wire("c", 9, 0), wire("a", 2, 0), wire("z", 1, 0)]]
+        ]);
         let body = json!({"r": {"prefix": "x", "completion": {"field": "c", "size": 3, "skip_duplicates": true}}});
-        assert_eq!(reduced(&body, serde_json::from_value(shards).unwrap()), json!([[wire("c", 9, 1), wire("a", 2, 1), wire("b", 2, 0)]]));
+        assert_eq!(
+            reduced(&body, serde_json::from_value(shards).unwrap()),
+            json!([[wire("c", 9, 1), wire("a", 2, 1), wire("b", 2, 0)]])
+        );
     }
 
     #[test]
     fn the_frequencies_of_a_term_add_up() {
-        let wire =
-            |freq| json!([{"entries": [{"text": "a", "offset": 0, "length": 1, "options": [{"text": "b", "score": 0.5, "freq": freq}]}]}]);
+        let wire = |freq| json!([{"entries": [{"text": "a", "offset": 0, "length": 1, "options": [{"text": "b", "score": 0.5, "freq": freq}]}]}]);
         let shards = serde_json::from_value(json!([wire(1), wire(2)])).unwrap();
-        assert_eq!(reduced(&json!({"r": {"text": "a", "term": {"field": "t"}}}), shards), wire(3));
+        assert_eq!(
+            reduced(&json!({"r": {"text": "a", "term": {"field": "t"}}}), shards),
+            wire(3)
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! Finds the indexed terms that a token may be a misspelling of, for the term suggester and the generators of the phrase suggester.
+//! Finds the indexed terms that a token may be a misspelling of, for the term suggester and the
+//! generators of the phrase suggester.
 
 use super::Correction;
 use super::distance::StringDistance;
@@ -17,7 +18,8 @@ use tantivy::schema::Field;
 /// The maximum number of tokens that one suggester corrects.
 pub(super) const TOKENS_MAX: usize = 1_024;
 
-/// Longer tokens, in characters, get no corrections. The automaton for a token grows with its length.
+/// Longer tokens, in characters, get no corrections. The automaton for a token grows with its
+/// length.
 const TOKEN_LENGTH_MAX: usize = 255;
 
 /// `suggest_mode`
@@ -39,7 +41,11 @@ impl Sort {
         options.sort_by(|a, b| {
             let score = b.score.total_cmp(&a.score);
             let frequency = b.freq.cmp(&a.freq);
-            let order = if matches!(self, Sort::Score) { score.then(frequency) } else { frequency.then(score) };
+            let order = if matches!(self, Sort::Score) {
+                score.then(frequency)
+            } else {
+                frequency.then(score)
+            };
             order.then_with(|| a.text.cmp(&b.text))
         });
         options.truncate(size);
@@ -82,7 +88,11 @@ impl Default for SpellingOptions {
 impl SpellingOptions {
     /// Returns false if `field` is not one of these options.
     pub(super) fn take(&mut self, field: ObjectField<'_>) -> Result<bool> {
-        let unknown = |of: &str, name: &str| Error::illegal_argument(format!("No enum constant org.opensearch.search.suggest.{of}.{name}"));
+        let unknown = |of: &str, name: &str| {
+            Error::illegal_argument(format!(
+                "No enum constant org.opensearch.search.suggest.{of}.{name}"
+            ))
+        };
         match field.key {
             "suggest_mode" => match field.text()?.to_uppercase().as_str() {
                 "MISSING" => self.mode = Mode::Missing,
@@ -96,11 +106,30 @@ impl SpellingOptions {
                 other => return Err(unknown("SortBy", other)),
             },
             "string_distance" => self.distance = StringDistance::parse(field.text()?)?,
-            "accuracy" => self.accuracy = float(field, |share| (0.0..=1.0).contains(&share), "accuracy must be between 0 and 1")?,
-            "max_edits" => self.max_edits = float(field, |edits| (1.0..3.0).contains(&edits), "maxEdits must be between 1 and 2")? as u8,
-            "max_inspections" => self.max_inspections = at_least(0, field, "maxInspections must be positive")?,
-            "prefix_length" => self.prefix_length = at_least(0, field, "prefixLength must be positive")?,
-            "min_word_length" => self.min_word_length = at_least(1, field, "minWordLength must be greater or equal to 1")?,
+            "accuracy" => {
+                self.accuracy = float(
+                    field,
+                    |share| (0.0..=1.0).contains(&share),
+                    "accuracy must be between 0 and 1",
+                )?
+            }
+            "max_edits" => {
+                self.max_edits = float(
+                    field,
+                    |edits| (1.0..3.0).contains(&edits),
+                    "maxEdits must be between 1 and 2",
+                )? as u8
+            }
+            "max_inspections" => {
+                self.max_inspections = at_least(0, field, "maxInspections must be positive")?
+            }
+            "prefix_length" => {
+                self.prefix_length = at_least(0, field, "prefixLength must be positive")?
+            }
+            "min_word_length" => {
+                self.min_word_length =
+                    at_least(1, field, "minWordLength must be greater or equal to 1")?
+            }
             "max_term_freq" => self.max_term_freq = read_frequency(field, "maxTermFreq")?,
             "min_doc_freq" => self.min_doc_freq = read_frequency(field, "minDocFreq")?,
             _ => return Ok(false),
@@ -110,8 +139,16 @@ impl SpellingOptions {
 }
 
 fn read_frequency(field: ObjectField<'_>, name: &str) -> Result<f32> {
-    float(field, |number| number >= 0.0, &format!("{name} must be positive"))?;
-    float(field, |number| number < 1.0 || number.fract() == 0.0, &format!("if {name} is greater than 1, it must not be a fraction"))
+    float(
+        field,
+        |number| number >= 0.0,
+        &format!("{name} must be positive"),
+    )?;
+    float(
+        field,
+        |number| number < 1.0 || number.fract() == 0.0,
+        &format!("if {name} is greater than 1, it must not be a fraction"),
+    )
 }
 
 /// The terms of one field on a shard. It is empty for a field without string terms.
@@ -125,15 +162,34 @@ pub(super) struct Dictionary {
 
 impl Dictionary {
     pub(super) fn open(shard: &ShardSearcher, name: &str) -> Result<Self> {
-        let leaf = shard.schema.mapping().field(name).filter(|(_, leaf)| leaf.field_type.is_text() || leaf.field_type.is_keyword());
+        let leaf = shard
+            .schema
+            .mapping()
+            .field(name)
+            .filter(|(_, leaf)| leaf.field_type.is_text() || leaf.field_type.is_keyword());
         let field = leaf.and_then(|(number, _)| shard.schema.leaf_field(number));
-        let recorded = field.and_then(|field| shard.schema.tantivy().get_field_entry(field).field_type().get_index_record_option());
+        let recorded = field.and_then(|field| {
+            shard
+                .schema
+                .tantivy()
+                .get_field_entry(field)
+                .field_type()
+                .get_index_record_option()
+        });
         let readers = shard
             .searcher
             .segment_readers()
             .iter()
-            .filter_map(|segment| Some(shard.view(segment).inverted_index(segment, recorded.and(field)?)));
-        let segments = readers.collect::<tantivy::Result<_>>().map_err(index_error)?;
+            .filter_map(|segment| {
+                Some(
+                    shard
+                        .view(segment)
+                        .inverted_index(segment, recorded.and(field)?),
+                )
+            });
+        let segments = readers
+            .collect::<tantivy::Result<_>>()
+            .map_err(index_error)?;
         Ok(Dictionary {
             shard: shard.clone(),
             field,
@@ -148,18 +204,32 @@ impl Dictionary {
         if self.segments.is_empty() {
             return 0;
         }
-        self.field.and_then(|field| self.shard.tokens(field).ok()).unwrap_or(0)
+        self.field
+            .and_then(|field| self.shard.tokens(field).ok())
+            .unwrap_or(0)
     }
 
-    /// Returns the number of distinct terms. For several segments it is unknown, and OpenSearch takes the number of documents.
+    /// Returns the number of distinct terms. For several segments it is unknown, and OpenSearch
+    /// takes the number of documents.
     pub(super) fn distinct_terms(&self) -> u64 {
-        let ([only], Some(field)) = (self.segments.as_slice(), self.field) else { return self.documents };
-        self.shard.visible_postings(field).map_or(self.documents, |visible| visible.map_or(only.num_terms() as u64, |sums| sums.terms))
+        let ([only], Some(field)) = (self.segments.as_slice(), self.field) else {
+            return self.documents;
+        };
+        self.shard
+            .visible_postings(field)
+            .map_or(self.documents, |visible| {
+                visible.map_or(only.num_terms() as u64, |sums| sums.terms)
+            })
     }
 
-    /// Converts a threshold to a number of documents. A value below 1 is a fraction of all documents.
+    /// Converts a threshold to a number of documents. A value below 1 is a fraction of all
+    /// documents.
     pub(super) fn documents_for(&self, frequency: f32) -> f32 {
-        if frequency >= 1.0 { frequency } else { frequency * self.documents as f32 }
+        if frequency >= 1.0 {
+            frequency
+        } else {
+            frequency * self.documents as f32
+        }
     }
 
     fn term(&self, text: &str) -> Option<Term> {
@@ -170,7 +240,9 @@ impl Dictionary {
     }
 
     pub(super) fn doc_freq(&self, term: &str) -> Result<u64> {
-        self.term(term).map_or(Ok(0), |term| self.shard.doc_freq(&term).map_err(index_error))
+        self.term(term).map_or(Ok(0), |term| {
+            self.shard.doc_freq(&term).map_err(index_error)
+        })
     }
 
     /// Returns how often `term` occurs in all documents, which takes a pass over its postings.
@@ -179,49 +251,101 @@ impl Dictionary {
         if !self.has_frequencies {
             return self.doc_freq(term);
         }
-        self.term(term).map_or(Ok(0), |term| self.shard.occurrences(&term).map_err(index_error))
+        self.term(term).map_or(Ok(0), |term| {
+            self.shard.occurrences(&term).map_err(index_error)
+        })
     }
 
     /// Returns the best `size` corrections of `token`.
-    pub(super) fn corrections(&self, token: &str, options: &SpellingOptions, size: usize) -> Result<Vec<Correction>> {
+    pub(super) fn corrections(
+        &self,
+        token: &str,
+        options: &SpellingOptions,
+        size: usize,
+    ) -> Result<Vec<Correction>> {
         budget::checkpoint();
         let own = self.doc_freq(token)?;
-        let is_correct = own > if options.mode == Mode::Missing { 0 } else { self.documents_for(options.max_term_freq).ceil() as u64 };
-        if is_correct || !(options.min_word_length..=TOKEN_LENGTH_MAX).contains(&token.chars().count()) {
+        let is_correct = own
+            > if options.mode == Mode::Missing {
+                0
+            } else {
+                self.documents_for(options.max_term_freq).ceil() as u64
+            };
+        if is_correct
+            || !(options.min_word_length..=TOKEN_LENGTH_MAX).contains(&token.chars().count())
+        {
             return Ok(Vec::new());
         }
         // The threshold is inclusive if given as a fraction, and exclusive if given as a number.
         let required = self.documents_for(options.min_doc_freq) as u64;
         let required = required.saturating_add(u64::from(options.min_doc_freq >= 1.0));
-        let required = if options.mode == Mode::Popular { required.max(own + 1) } else { required };
+        let required = if options.mode == Mode::Popular {
+            required.max(own + 1)
+        } else {
+            required
+        };
         let inspected = size.saturating_mul(options.max_inspections);
         let mut found: BTreeMap<String, Correction> = BTreeMap::new();
         for edits in 1..=options.max_edits {
             if found.len() >= inspected {
                 break;
             }
-            let near = self.near(token, edits, options.prefix_length.max(usize::from(edits) - 1))?;
-            let scored = near.into_iter().filter(|(text, freq)| text != token && *freq >= required).map(|(text, freq)| {
-                let closeness = StringDistance::DamerauLevenshtein.similarity(token, &text);
-                let score = options.distance.similarity(token, &text);
-                (closeness, Correction { text, score, freq: Some(freq), ..Correction::default() })
-            });
-            let mut accurate: Vec<_> = scored.filter(|(_, option)| option.score >= options.accuracy).collect();
+            let near = self.near(
+                token,
+                edits,
+                options.prefix_length.max(usize::from(edits) - 1),
+            )?;
+            let scored = near
+                .into_iter()
+                .filter(|(text, freq)| text != token && *freq >= required)
+                .map(|(text, freq)| {
+                    let closeness = StringDistance::DamerauLevenshtein.similarity(token, &text);
+                    let score = options.distance.similarity(token, &text);
+                    (
+                        closeness,
+                        Correction {
+                            text,
+                            score,
+                            freq: Some(freq),
+                            ..Correction::default()
+                        },
+                    )
+                });
+            let mut accurate: Vec<_> = scored
+                .filter(|(_, option)| option.score >= options.accuracy)
+                .collect();
             accurate.sort_by(|a, b| b.0.total_cmp(&a.0));
-            found.extend(accurate.into_iter().take(inspected).map(|(_, option)| (option.text.clone(), option)));
+            found.extend(
+                accurate
+                    .into_iter()
+                    .take(inspected)
+                    .map(|(_, option)| (option.text.clone(), option)),
+            );
         }
         let mut found = found.into_values().collect();
         options.sort.keep_best(&mut found, size);
         Ok(found)
     }
 
-    /// Returns the terms within `edits` of `token` that share its first characters, with their document frequencies.
+    /// Returns the terms within `edits` of `token` that share its first characters, with their
+    /// document frequencies.
     fn near(&self, token: &str, edits: u8, prefix_length: usize) -> Result<BTreeMap<String, u64>> {
-        let Some(field) = self.field else { return Ok(BTreeMap::new()) };
+        let Some(field) = self.field else {
+            return Ok(BTreeMap::new());
+        };
         if self.segments.is_empty() {
             return Ok(BTreeMap::new());
         }
-        let fuzzy = FuzzyTerm { word: token.to_owned(), edits, prefix_length, transpositions: true };
-        Ok(fuzzy.search(&self.shard, field)?.into_iter().map(|(text, found)| (text, found.doc_freq)).collect())
+        let fuzzy = FuzzyTerm {
+            word: token.to_owned(),
+            edits,
+            prefix_length,
+            transpositions: true,
+        };
+        Ok(fuzzy
+            .search(&self.shard, field)?
+            .into_iter()
+            .map(|(text, found)| (text, found.doc_freq))
+            .collect())
     }
 }

@@ -1,4 +1,5 @@
-//! The edit distance from a fuzzy term: by an automaton that can walk an FST, or by bit vectors, which take no time to set up.
+//! The edit distance from a fuzzy term: by an automaton that can walk an FST, or by bit vectors,
+//! which take no time to set up.
 
 use super::FuzzyTerm;
 use levenshtein_automata::{DFA, Distance, LevenshteinAutomatonBuilder, SINK_STATE};
@@ -8,7 +9,8 @@ use tandem_common::budget;
 /// The most characters of a word that [`BitParallelDistance`] takes.
 pub(super) const BIT_PARALLEL_LENGTH_MAX: usize = 64;
 
-/// Myers's algorithm with Hyyrö's extension for transpositions. A bit vector holds the differences within a column of the distance matrix.
+/// Myers's algorithm with Hyyrö's extension for transpositions. A bit vector holds the differences
+/// within a column of the distance matrix.
 pub(super) struct BitParallelDistance {
     letters: Vec<char>,
     /// The positions of each ASCII character in `letters`.
@@ -19,21 +21,35 @@ pub(super) struct BitParallelDistance {
 impl BitParallelDistance {
     /// Returns `None` if the word is too long.
     pub(super) fn new(fuzzy: &FuzzyTerm) -> Option<Self> {
-        let letters: Vec<char> = fuzzy.word.chars().take(BIT_PARALLEL_LENGTH_MAX + 1).collect();
+        let letters: Vec<char> = fuzzy
+            .word
+            .chars()
+            .take(BIT_PARALLEL_LENGTH_MAX + 1)
+            .collect();
         if letters.len() > BIT_PARALLEL_LENGTH_MAX {
             return None;
         }
         let mut ascii_positions = [0; 128];
-        for (position, letter) in letters.iter().enumerate().filter(|(_, letter)| letter.is_ascii()) {
+        for (position, letter) in letters
+            .iter()
+            .enumerate()
+            .filter(|(_, letter)| letter.is_ascii())
+        {
             ascii_positions[*letter as usize] |= 1_u64 << position;
         }
-        Some(BitParallelDistance { letters, ascii_positions, transpositions: fuzzy.transpositions })
+        Some(BitParallelDistance {
+            letters,
+            ascii_positions,
+            transpositions: fuzzy.transpositions,
+        })
     }
 
     fn positions(&self, letter: char) -> u64 {
         match self.ascii_positions.get(letter as usize) {
             Some(positions) => *positions,
-            None => self.letters.iter().rev().fold(0, |positions, own| (positions << 1) | u64::from(*own == letter)),
+            None => self.letters.iter().rev().fold(0, |positions, own| {
+                (positions << 1) | u64::from(*own == letter)
+            }),
         }
     }
 
@@ -47,7 +63,10 @@ impl BitParallelDistance {
         for letter in term.chars() {
             let equal = self.positions(letter);
             let transposed = ((!diagonal_zero & equal) << 1) & previous;
-            diagonal_zero = ((equal & vertical_plus).wrapping_add(vertical_plus) ^ vertical_plus) | equal | vertical_minus | transposed;
+            diagonal_zero = ((equal & vertical_plus).wrapping_add(vertical_plus) ^ vertical_plus)
+                | equal
+                | vertical_minus
+                | transposed;
             let horizontal_plus = ((vertical_minus | !(diagonal_zero | vertical_plus)) << 1) | 1;
             let horizontal_minus = (diagonal_zero & vertical_plus) << 1;
             vertical_plus = horizontal_minus | !(diagonal_zero | horizontal_plus);
@@ -69,11 +88,17 @@ pub(crate) struct Levenshtein {
 
 impl Levenshtein {
     pub(crate) fn new(fuzzy: &FuzzyTerm) -> Self {
-        static BUILDERS: [OnceLock<LevenshteinAutomatonBuilder>; 6] = [const { OnceLock::new() }; 6];
+        static BUILDERS: [OnceLock<LevenshteinAutomatonBuilder>; 6] =
+            [const { OnceLock::new() }; 6];
         let (prefix, rest) = fuzzy.split();
         let builder = &BUILDERS[usize::from(fuzzy.edits) * 2 + usize::from(fuzzy.transpositions)];
-        let rest = builder.get_or_init(|| LevenshteinAutomatonBuilder::new(fuzzy.edits, fuzzy.transpositions)).build_dfa(rest);
-        Levenshtein { prefix: prefix.into(), rest }
+        let rest = builder
+            .get_or_init(|| LevenshteinAutomatonBuilder::new(fuzzy.edits, fuzzy.transpositions))
+            .build_dfa(rest);
+        Levenshtein {
+            prefix: prefix.into(),
+            rest,
+        }
     }
 
     /// Returns the edit distance of a term that it accepts.

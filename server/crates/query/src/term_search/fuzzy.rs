@@ -33,14 +33,23 @@ pub(crate) struct FuzzyMatch {
 impl FuzzyTerm {
     /// Returns the exact prefix, and the rest of the word.
     pub(super) fn split(&self) -> (&str, &str) {
-        self.word.split_at(self.word.char_indices().nth(self.prefix_length).map_or(self.word.len(), |(at, _)| at))
+        self.word.split_at(
+            self.word
+                .char_indices()
+                .nth(self.prefix_length)
+                .map_or(self.word.len(), |(at, _)| at),
+        )
     }
 
     /// Returns the matching terms, without those that only hidden documents have.
     ///
     /// # Errors
     /// The index cannot be read.
-    pub(crate) fn search(&self, shard: &ShardSearcher, field: Field) -> Result<BTreeMap<String, FuzzyMatch>> {
+    pub(crate) fn search(
+        &self,
+        shard: &ShardSearcher,
+        field: Field,
+    ) -> Result<BTreeMap<String, FuzzyMatch>> {
         budget::checkpoint();
         let bit_parallel = BitParallelDistance::new(self);
         let automaton = LazyCell::new(|| Levenshtein::new(self));
@@ -65,7 +74,12 @@ impl FuzzyTerm {
                 }
             } else {
                 terms.walk(&*automaton, &mut |term, info| {
-                    add(&String::from_utf8_lossy(term), automaton.distance(term).unwrap_or(0), info).map(ControlFlow::Continue)
+                    add(
+                        &String::from_utf8_lossy(term),
+                        automaton.distance(term).unwrap_or(0),
+                        info,
+                    )
+                    .map(ControlFlow::Continue)
                 })?;
             }
         }
@@ -73,10 +87,21 @@ impl FuzzyTerm {
     }
 
     /// Returns the ordinals and distances of the matches, or `None` if walking the FST is faster.
-    pub(super) fn scan(&self, list: &TermList, bit_parallel: &BitParallelDistance) -> Option<Vec<(usize, u8)>> {
-        let candidates = list.signatures.candidates(&self.word, self.edits.into(), list.with_prefix(self.split().0))?;
+    pub(super) fn scan(
+        &self,
+        list: &TermList,
+        bit_parallel: &BitParallelDistance,
+    ) -> Option<Vec<(usize, u8)>> {
+        let candidates = list.signatures.candidates(
+            &self.word,
+            self.edits.into(),
+            list.with_prefix(self.split().0),
+        )?;
         // In a loop of their own, the cache misses of the candidates overlap.
-        let terms: Vec<&str> = candidates.iter().map(|ordinal| list.term(*ordinal as usize)).collect();
+        let terms: Vec<&str> = candidates
+            .iter()
+            .map(|ordinal| list.term(*ordinal as usize))
+            .collect();
         let mut matches = Vec::new();
         for (ordinal, term) in candidates.into_iter().zip(terms) {
             budget::tick();

@@ -10,9 +10,11 @@ use tantivy::termdict::TermDictionary;
 
 /// A larger dictionary is not decoded. This is room for about three million words.
 const BYTES_MAX: usize = 96 << 20;
-/// The memory of a term besides its text: its offset, the location of its postings, and its signature with its ordinal.
+/// The memory of a term besides its text: its offset, the location of its postings, and its
+/// signature with its ordinal.
 const TERM_BYTES: usize = 24;
-/// The request that builds a list must have this many times its size left, so that the list never makes the request fail.
+/// The request that builds a list must have this many times its size left, so that the list never
+/// makes the request fail.
 const HEADROOM: u64 = 4;
 
 /// The [`TermInfo`] of a term, without positions.
@@ -49,8 +51,12 @@ impl TermList {
         offsets.push(0);
         while stream.advance() {
             let info = stream.value();
-            let Ok(term) = str::from_utf8(stream.key()) else { return Ok(None) };
-            let Ok(postings_end) = u32::try_from(info.postings_range.end) else { return Ok(None) };
+            let Ok(term) = str::from_utf8(stream.key()) else {
+                return Ok(None);
+            };
+            let Ok(postings_end) = u32::try_from(info.postings_range.end) else {
+                return Ok(None);
+            };
             budget::spend(1 + term.len() / 4);
             let end = text.len() + term.len();
             if end > text.capacity() && !has_room(2 * end) {
@@ -59,11 +65,19 @@ impl TermList {
             signatures.add(postings.len() as u32, term);
             text.push_str(term);
             offsets.push(end as u32);
-            postings.push(PostingsLocation { doc_freq: info.doc_freq, bytes: info.postings_range.start as u32..postings_end });
+            postings.push(PostingsLocation {
+                doc_freq: info.doc_freq,
+                bytes: info.postings_range.start as u32..postings_end,
+            });
         }
         text.shrink_to_fit();
         signatures.shrink_to_fit();
-        Ok(Some(TermList { text, offsets, postings, signatures }))
+        Ok(Some(TermList {
+            text,
+            offsets,
+            postings,
+            signatures,
+        }))
     }
 
     pub(super) fn bytes(&self) -> usize {
@@ -76,7 +90,11 @@ impl TermList {
 
     pub(super) fn info(&self, ordinal: usize) -> TermInfo {
         let PostingsLocation { doc_freq, bytes } = &self.postings[ordinal];
-        TermInfo { doc_freq: *doc_freq, postings_range: bytes.start as usize..bytes.end as usize, positions_range: 0..0 }
+        TermInfo {
+            doc_freq: *doc_freq,
+            postings_range: bytes.start as usize..bytes.end as usize,
+            positions_range: 0..0,
+        }
     }
 
     /// Returns the ordinals of the terms with a prefix.
@@ -84,27 +102,35 @@ impl TermList {
         if prefix.is_empty() {
             return 0..self.postings.len();
         }
-        let first = gallop(0..self.postings.len(), |ordinal| self.term(ordinal) < prefix);
+        let first = gallop(0..self.postings.len(), |ordinal| {
+            self.term(ordinal) < prefix
+        });
         first..self.skip_prefix(first, prefix.as_bytes())
     }
 
     /// Returns the first ordinal from `first` on whose term lacks a prefix.
     pub(super) fn skip_prefix(&self, first: usize, prefix: &[u8]) -> usize {
-        gallop(first..self.postings.len(), |ordinal| self.term(ordinal).as_bytes().starts_with(prefix))
+        gallop(first..self.postings.len(), |ordinal| {
+            self.term(ordinal).as_bytes().starts_with(prefix)
+        })
     }
 
-    /// Returns the first of `ordinals` in whose term a match of `infix` begins. The match may extend into the next term.
+    /// Returns the first of `ordinals` in whose term a match of `infix` begins. The match may
+    /// extend into the next term.
     pub(super) fn find(&self, infix: &Regex, ordinals: Range<usize>) -> Option<usize> {
         let start = self.offsets[ordinals.start] as usize;
         let text = &self.text.as_bytes()[start..self.offsets[ordinals.end] as usize];
         let skipped = infix.find(text).map(|found| found.start());
         budget::spend(skipped.unwrap_or(text.len()) / 256);
         let offset = start + skipped?;
-        Some(gallop(ordinals, |ordinal| self.offsets[ordinal + 1] as usize <= offset))
+        Some(gallop(ordinals, |ordinal| {
+            self.offsets[ordinal + 1] as usize <= offset
+        }))
     }
 }
 
-/// Returns the partition point of a range, in time that is logarithmic in its distance from the start.
+/// Returns the partition point of a range, in time that is logarithmic in its distance from the
+/// start.
 fn gallop(mut range: Range<usize>, is_before: impl Fn(usize) -> bool) -> usize {
     let mut stride = 0;
     while !range.is_empty() {

@@ -1,9 +1,11 @@
 //! Finds the terms of a field that match a pattern or a fuzzy term.
 //!
-//! - *What it is*: tantivy's term dictionary is an FST, which is slow to enumerate. A dictionary that is enumerated often is therefore
-//!   decoded into a [`TermList`] in the node's cache, which is scanned with vector instructions.
+//! - *What it is*: tantivy's term dictionary is an FST, which is slow to enumerate. A dictionary
+//!   that is enumerated often is therefore decoded into a [`TermList`] in the node's cache, which
+//!   is scanned with vector instructions.
 //! - *Types to know*: [`SegmentTerms`], [`FuzzyTerm`].
-//! - **Invariants**: the FST and the list yield the same terms. A list is built only after walks of the FST have cost about as much.
+//! - **Invariants**: the FST and the list yield the same terms. A list is built only after walks of
+//!   the FST have cost about as much.
 //! - *How it fails*: without memory for a list, the FST is walked.
 //! - *How it is tested*: seeded tests compare both methods with a check of every term.
 
@@ -35,10 +37,12 @@ use tantivy_fst::Automaton;
 /// A dictionary of at most this many terms is decoded faster than a Levenshtein automaton is built.
 const SMALL_TERMS_MAX: usize = 1_000;
 
-/// A build is attempted twice in a row, because a search that exceeds its time on a network thread restarts on another.
+/// A build is attempted twice in a row, because a search that exceeds its time on a network thread
+/// restarts on another.
 const ATTEMPTS_PER_ROUND: u32 = 2;
 
-/// Each round of attempts needs this many times the walks of the last, so that timeouts and evictions waste little.
+/// Each round of attempts needs this many times the walks of the last, so that timeouts and
+/// evictions waste little.
 const BACKOFF: usize = 8;
 
 /// Receives a term and the location of its postings, which may lack that of the positions.
@@ -61,7 +65,8 @@ struct Demand {
 impl Demand {
     /// Whether to build the list now. If so, the attempt is counted.
     fn begin_attempt(&mut self, terms: usize) -> bool {
-        let required = terms.saturating_mul(BACKOFF.saturating_pow(self.attempts / ATTEMPTS_PER_ROUND));
+        let required =
+            terms.saturating_mul(BACKOFF.saturating_pow(self.attempts / ATTEMPTS_PER_ROUND));
         let is_due = self.steps > required || (self.attempts == 0 && terms <= SMALL_TERMS_MAX);
         self.attempts += u32::from(is_due);
         is_due
@@ -76,8 +81,16 @@ pub(crate) struct SegmentTerms<'s> {
 }
 
 impl<'s> SegmentTerms<'s> {
-    pub(crate) fn open(segment: &SegmentReader, view: &'s SegmentView, field: Field) -> tantivy::Result<Self> {
-        Ok(SegmentTerms { view, field, index: view.inverted_index(segment, field)? })
+    pub(crate) fn open(
+        segment: &SegmentReader,
+        view: &'s SegmentView,
+        field: Field,
+    ) -> tantivy::Result<Self> {
+        Ok(SegmentTerms {
+            view,
+            field,
+            index: view.inverted_index(segment, field)?,
+        })
     }
 
     /// Whether there is a list, for a caller that otherwise reads all terms by its own means.
@@ -91,7 +104,11 @@ impl<'s> SegmentTerms<'s> {
 
     fn demand(&self) -> Arc<Mutex<Demand>> {
         let create = || Ok::<_, Infallible>(Mutex::new(Demand::default()));
-        let Ok(demand) = self.view.derived.get(CacheKey::Demand(self.field), |_| size_of::<Demand>(), create);
+        let Ok(demand) = self.view.derived.get(
+            CacheKey::Demand(self.field),
+            |_| size_of::<Demand>(),
+            create,
+        );
         demand
     }
 
@@ -105,15 +122,27 @@ impl<'s> SegmentTerms<'s> {
         if !demand.lock().begin_attempt(self.index.num_terms()) {
             return Ok(None);
         }
-        let Some(list) = TermList::decode(self.index.all_terms()?)?.map(Arc::new) else { return Ok(None) };
+        let Some(list) = TermList::decode(self.index.all_terms()?)?.map(Arc::new) else {
+            return Ok(None);
+        };
         self.view.derived.keep(key, &list, list.bytes());
-        *demand.lock() = Demand { steps: 0, attempts: ATTEMPTS_PER_ROUND };
+        *demand.lock() = Demand {
+            steps: 0,
+            attempts: ATTEMPTS_PER_ROUND,
+        };
         Ok(Some(list))
     }
 
     /// Visits the terms of the FST that an automaton accepts, in order.
-    fn walk<A: Automaton<State: Clone>>(&self, automaton: &A, visit: &mut TermVisitor<'_>) -> io::Result<()> {
-        let counting = StepCounter { automaton, steps: Cell::new(0) };
+    fn walk<A: Automaton<State: Clone>>(
+        &self,
+        automaton: &A,
+        visit: &mut TermVisitor<'_>,
+    ) -> io::Result<()> {
+        let counting = StepCounter {
+            automaton,
+            steps: Cell::new(0),
+        };
         self.index.search(&counting, &[], visit)?;
         self.demand().lock().steps += counting.steps.get();
         Ok(())

@@ -11,7 +11,11 @@ const INFIX_TERMS_MIN: usize = 1_000;
 
 impl SegmentTerms<'_> {
     /// Visits the matching terms in order.
-    pub(crate) fn matching(&self, automaton: &TermAutomaton, visit: &mut TermVisitor<'_>) -> io::Result<()> {
+    pub(crate) fn matching(
+        &self,
+        automaton: &TermAutomaton,
+        visit: &mut TermVisitor<'_>,
+    ) -> io::Result<()> {
         match self.list()? {
             Some(list) => scan(&list, automaton, visit),
             None => self.walk(automaton, visit),
@@ -19,12 +23,24 @@ impl SegmentTerms<'_> {
     }
 }
 
-pub(super) fn scan(list: &TermList, automaton: &TermAutomaton, visit: &mut TermVisitor<'_>) -> io::Result<()> {
+pub(super) fn scan(
+    list: &TermList,
+    automaton: &TermAutomaton,
+    visit: &mut TermVisitor<'_>,
+) -> io::Result<()> {
     let (prefix, is_selective) = automaton.common_prefix();
     let mut remaining = list.with_prefix(&prefix);
-    let infix = if is_selective || remaining.len() < INFIX_TERMS_MIN { None } else { automaton.required_infix() };
+    let infix = if is_selective || remaining.len() < INFIX_TERMS_MIN {
+        None
+    } else {
+        automaton.required_infix()
+    };
     while !remaining.is_empty() {
-        let Some(ordinal) = infix.map_or(Some(remaining.start), |infix| list.find(infix, remaining.clone())) else { break };
+        let Some(ordinal) = infix.map_or(Some(remaining.start), |infix| {
+            list.find(infix, remaining.clone())
+        }) else {
+            break;
+        };
         let term = list.term(ordinal).as_bytes();
         budget::spend(1 + term.len() / 16);
         remaining.start = ordinal + 1;

@@ -1,8 +1,10 @@
 //! Term vectors: the terms of one document, with their positions, offsets and statistics.
 //!
-//! - *What it is*: the index keeps no term vectors, so the source is analyzed again. The mapping's `term_vector` only decides what is shown.
+//! - *What it is*: the index keeps no term vectors, so the source is analyzed again. The mapping's
+//!   `term_vector` only decides what is shown.
 //! - *Types to know*: [`TermVectorOptions`], [`DocumentTerms`].
-//! - **Invariants**: offsets count UTF-16 code units. Statistics are those of one shard, deleted documents included.
+//! - **Invariants**: offsets count UTF-16 code units. Statistics are those of one shard, deleted
+//!   documents included.
 //! - *How it fails*: an artificial document does not fit the mapping, or the index cannot be read.
 //! - *How it is tested*: `scenarios/search/term_vectors.yaml`.
 
@@ -25,7 +27,8 @@ use terms::{Occurrence, Terms};
 /// The options of a term vectors request.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct TermVectorOptions {
-    /// Field names and patterns. If empty, selects the fields with `term_vector`, or all fields of an artificial document.
+    /// Field names and patterns. If empty, selects the fields with `term_vector`, or all fields of
+    /// an artificial document.
     pub fields: Vec<String>,
     /// Whether tokens have positions.
     pub positions: bool,
@@ -56,7 +59,12 @@ pub struct TermFilter {
 
 impl Default for TermFilter {
     fn default() -> Self {
-        TermFilter { terms_max: 25, term_freq: (0, usize::MAX), doc_freq: (0, usize::MAX), word_length: (0, 0) }
+        TermFilter {
+            terms_max: 25,
+            term_freq: (0, usize::MAX),
+            doc_freq: (0, usize::MAX),
+            word_length: (0, 0),
+        }
     }
 }
 
@@ -64,7 +72,9 @@ impl TermFilter {
     pub(crate) fn accepts_term(&self, term: &str, frequency: usize) -> bool {
         let length = term.encode_utf16().count();
         let (shortest, longest) = self.word_length;
-        (self.term_freq.0..=self.term_freq.1).contains(&frequency) && length >= shortest && (longest == 0 || length <= longest)
+        (self.term_freq.0..=self.term_freq.1).contains(&frequency)
+            && length >= shortest
+            && (longest == 0 || length <= longest)
     }
 
     pub(crate) fn accepts_doc_freq(&self, documents: u64) -> bool {
@@ -89,65 +99,115 @@ pub fn term_vectors(
     options: &TermVectorOptions,
 ) -> Result<Map<String, Value>> {
     let _lookups = TermLookups::begin(shard);
-    budget::Step::new("computing the term vectors of a document").run(|| of_fields(shard, source, seq_no, options))
+    budget::Step::new("computing the term vectors of a document")
+        .run(|| of_fields(shard, source, seq_no, options))
 }
 
-fn of_fields(shard: &ShardSearcher, source: &[u8], seq_no: Option<SeqNo>, options: &TermVectorOptions) -> Result<Map<String, Value>> {
+fn of_fields(
+    shard: &ShardSearcher,
+    source: &[u8],
+    seq_no: Option<SeqNo>,
+    options: &TermVectorOptions,
+) -> Result<Map<String, Value>> {
     budget::grant(source.len(), budget::Per::Byte);
     budget::grant(shard.searcher.num_docs() as usize, budget::Per::Document);
     if seq_no.is_none() {
-        shard.schema.mapping().parse_document("_id_for_tv_api", source, ParseMode::Strict)?;
+        shard
+            .schema
+            .mapping()
+            .parse_document("_id_for_tv_api", source, ParseMode::Strict)?;
     }
     let document = DocumentTerms::new(shard, source);
     let mut vectors = Map::new();
     for (number, leaf) in document.fields() {
         budget::spend(1 + options.fields.len());
-        let analyzer = options.per_field_analyzer.get(&*leaf.path).map(String::as_str);
-        let kept = if seq_no.is_some() && analyzer.is_none() { leaf.text("term_vector") } else { None };
+        let analyzer = options
+            .per_field_analyzer
+            .get(&*leaf.path)
+            .map(String::as_str);
+        let kept = if seq_no.is_some() && analyzer.is_none() {
+            leaf.text("term_vector")
+        } else {
+            None
+        };
         let is_wanted = match options.fields.as_slice() {
             [] => seq_no.is_none() || kept.is_some() || analyzer.is_some(),
-            patterns => patterns.iter().any(|wanted| pattern::matches(wanted, &leaf.path)),
+            patterns => patterns
+                .iter()
+                .any(|wanted| pattern::matches(wanted, &leaf.path)),
         };
         if !is_wanted {
             continue;
         }
-        let Some(field) = shard.schema.leaf_field(number) else { continue };
+        let Some(field) = shard.schema.leaf_field(number) else {
+            continue;
+        };
         let terms = document.terms(number, leaf, analyzer);
         if terms.is_empty() {
             continue;
         }
-        let unrefreshed = seq_no.is_some_and(|seq_no| seq_no > shard.checkpoint).then(|| document.terms(number, leaf, None));
-        let statistics = FieldStatistics { shard, leaf, field, unrefreshed: unrefreshed.unwrap_or_default() };
+        let unrefreshed = seq_no
+            .is_some_and(|seq_no| seq_no > shard.checkpoint)
+            .then(|| document.terms(number, leaf, None));
+        let statistics = FieldStatistics {
+            shard,
+            leaf,
+            field,
+            unrefreshed: unrefreshed.unwrap_or_default(),
+        };
         let keeps = |what: &str| kept.is_none_or(|kept| kept.contains(what));
         let options = TermVectorOptions {
             positions: options.positions && keeps("positions"),
             offsets: options.offsets && keeps("offsets"),
             ..options.clone()
         };
-        vectors.insert(leaf.path.to_string(), render_field(&terms, &statistics, &options)?);
+        vectors.insert(
+            leaf.path.to_string(),
+            render_field(&terms, &statistics, &options)?,
+        );
     }
     Ok(vectors)
 }
 
-fn render_field(terms: &Terms, statistics: &FieldStatistics<'_>, options: &TermVectorOptions) -> Result<Value> {
+fn render_field(
+    terms: &Terms,
+    statistics: &FieldStatistics<'_>,
+    options: &TermVectorOptions,
+) -> Result<Value> {
     let mut field = json!({});
     if options.field_statistics {
         field["field_statistics"] = statistics.to_json()?;
     }
-    let scores = options.filter.as_ref().map(|filter| best_terms(terms, statistics, filter)).transpose()?;
+    let scores = options
+        .filter
+        .as_ref()
+        .map(|filter| best_terms(terms, statistics, filter))
+        .transpose()?;
     let mut rendered = Map::new();
-    for (term, occurrences) in terms.iter().filter(|(term, _)| scores.as_ref().is_none_or(|scores| scores.contains_key(term))) {
+    for (term, occurrences) in terms.iter().filter(|(term, _)| {
+        scores
+            .as_ref()
+            .is_none_or(|scores| scores.contains_key(term))
+    }) {
         budget::spend(16);
-        let mut entry = match if options.term_statistics { statistics.doc_freq(term)? } else { 0 } {
+        let mut entry = match if options.term_statistics {
+            statistics.doc_freq(term)?
+        } else {
+            0
+        } {
             0 => json!({}),
             doc_freq => json!({"doc_freq": doc_freq, "ttf": statistics.total_term_freq(term)?}),
         };
         entry["term_freq"] = occurrences.len().into();
         if options.positions || options.offsets {
-            entry["tokens"] = occurrences.iter().map(|occurrence| render_token(occurrence, options)).collect();
+            entry["tokens"] = occurrences
+                .iter()
+                .map(|occurrence| render_token(occurrence, options))
+                .collect();
         }
         if let Some(scores) = &scores {
-            // Convert through a string, so that the `f32` is not printed with the extra digits of an `f64`.
+            // Convert through a string, so that the `f32` is not printed with the extra digits of
+            // an `f64`.
             entry["score"] = scores[term].to_string().parse::<f64>().ok().into();
         }
         rendered.insert(term.clone(), entry);
@@ -158,7 +218,11 @@ fn render_field(terms: &Terms, statistics: &FieldStatistics<'_>, options: &TermV
 
 fn render_token(occurrence: &Occurrence, options: &TermVectorOptions) -> Value {
     budget::tick();
-    let mut token = if options.positions { json!({"position": occurrence.position}) } else { json!({}) };
+    let mut token = if options.positions {
+        json!({"position": occurrence.position})
+    } else {
+        json!({})
+    };
     if options.offsets {
         token["start_offset"] = occurrence.start.into();
         token["end_offset"] = occurrence.end.into();
@@ -166,10 +230,17 @@ fn render_token(occurrence: &Occurrence, options: &TermVectorOptions) -> Value {
     token
 }
 
-fn best_terms<'t>(terms: &'t Terms, statistics: &FieldStatistics<'_>, filter: &TermFilter) -> Result<BTreeMap<&'t String, f32>> {
+fn best_terms<'t>(
+    terms: &'t Terms,
+    statistics: &FieldStatistics<'_>,
+    filter: &TermFilter,
+) -> Result<BTreeMap<&'t String, f32>> {
     let documents = statistics.doc_count()?;
     let mut scored = Vec::new();
-    for (term, occurrences) in terms.iter().filter(|(term, occurrences)| filter.accepts_term(term, occurrences.len())) {
+    for (term, occurrences) in terms
+        .iter()
+        .filter(|(term, occurrences)| filter.accepts_term(term, occurrences.len()))
+    {
         budget::spend(16);
         let doc_freq = statistics.doc_freq(term)?;
         if filter.accepts_doc_freq(doc_freq) {

@@ -22,7 +22,8 @@ pub(super) struct FieldStatistics<'s> {
     pub(super) shard: &'s ShardSearcher,
     pub(super) leaf: &'s LeafField,
     pub(super) field: Field,
-    /// The terms of the requested document, if it is not refreshed yet. They are included in the statistics.
+    /// The terms of the requested document, if it is not refreshed yet. They are included in the
+    /// statistics.
     pub(super) unrefreshed: Terms,
 }
 
@@ -34,7 +35,10 @@ impl FieldStatistics<'_> {
         let count = u64::from(!self.unrefreshed.is_empty());
         if !shard.schema.is_counted(path) {
             let (present, wordless) = shard.schema.field_name_terms(path);
-            return Ok(count + self.indexed(&present)?.saturating_sub(self.indexed(&wordless)?));
+            return Ok(count
+                + self
+                    .indexed(&present)?
+                    .saturating_sub(self.indexed(&wordless)?));
         }
         Ok(count + shard.column_counts(path)?.0)
     }
@@ -44,7 +48,8 @@ impl FieldStatistics<'_> {
     }
 
     pub(super) fn doc_freq(&self, text: &str) -> Result<u64> {
-        Ok(self.indexed(&Term::from_field_text(self.field, text))? + u64::from(self.unrefreshed.contains_key(text)))
+        Ok(self.indexed(&Term::from_field_text(self.field, text))?
+            + u64::from(self.unrefreshed.contains_key(text)))
     }
 
     /// The occurrences of a term in all documents. The index does not keep the sum.
@@ -53,7 +58,8 @@ impl FieldStatistics<'_> {
             return self.doc_freq(text);
         }
         let term = Term::from_field_text(self.field, text);
-        Ok(self.unrefreshed.get(text).map_or(0, Vec::len) as u64 + self.shard.occurrences(&term).map_err(index_error)?)
+        Ok(self.unrefreshed.get(text).map_or(0, Vec::len) as u64
+            + self.shard.occurrences(&term).map_err(index_error)?)
     }
 
     pub(super) fn to_json(&self) -> Result<Value> {
@@ -62,11 +68,24 @@ impl FieldStatistics<'_> {
         if let Some(visible) = self.shard.visible_postings(self.field)? {
             tokens += visible.occurrences;
         } else {
-            for (segment, view) in self.shard.searcher.segment_readers().iter().zip(self.shard.views()) {
-                tokens += view.inverted_index(segment, self.field).map_err(index_error)?.total_num_tokens();
+            for (segment, view) in self
+                .shard
+                .searcher
+                .segment_readers()
+                .iter()
+                .zip(self.shard.views())
+            {
+                tokens += view
+                    .inverted_index(segment, self.field)
+                    .map_err(index_error)?
+                    .total_num_tokens();
             }
         }
-        let sum_ttf = if self.leaf.field_type.is_text() { tokens } else { postings };
+        let sum_ttf = if self.leaf.field_type.is_text() {
+            tokens
+        } else {
+            postings
+        };
         Ok(json!({"sum_doc_freq": postings, "doc_count": self.doc_count()?, "sum_ttf": sum_ttf}))
     }
 }
@@ -79,7 +98,11 @@ pub(crate) fn sum_doc_freq(shard: &ShardSearcher, field: Field) -> Result<u64> {
     let mut sum = 0;
     for (segment, view) in shard.searcher.segment_readers().iter().zip(shard.views()) {
         let index = segment.inverted_index(field).map_err(index_error)?;
-        sum += *view.derived.get(SumDocFreq(field), |_| size_of::<u64>(), || postings_of(&index).map_err(index_error))?;
+        sum += *view.derived.get(
+            SumDocFreq(field),
+            |_| size_of::<u64>(),
+            || postings_of(&index).map_err(index_error),
+        )?;
     }
     Ok(sum)
 }

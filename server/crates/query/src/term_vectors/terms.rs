@@ -29,7 +29,13 @@ pub(crate) struct DocumentTerms<'s> {
 impl<'s> DocumentTerms<'s> {
     pub(crate) fn new(shard: &'s ShardSearcher, source: &[u8]) -> Self {
         let mut texts: BTreeMap<u32, Vec<String>> = BTreeMap::new();
-        for (number, value) in shard.schema.mapping().parse_document("", source, ParseMode::Stored).unwrap_or_default().values {
+        for (number, value) in shard
+            .schema
+            .mapping()
+            .parse_document("", source, ParseMode::Stored)
+            .unwrap_or_default()
+            .values
+        {
             if let FieldValue::Text(text) = value {
                 texts.entry(number).or_default().push(text);
             }
@@ -39,20 +45,30 @@ impl<'s> DocumentTerms<'s> {
 
     /// A document with values in only one field.
     pub(crate) fn of_texts(shard: &'s ShardSearcher, number: u32, texts: Vec<String>) -> Self {
-        DocumentTerms { shard, texts: BTreeMap::from([(number, texts)]) }
+        DocumentTerms {
+            shard,
+            texts: BTreeMap::from([(number, texts)]),
+        }
     }
 
     /// The text and keyword fields that it has values in.
     pub(crate) fn fields(&self) -> impl Iterator<Item = (u32, &'s LeafField)> {
         let mapping = self.shard.schema.mapping();
-        self.texts.keys().filter_map(move |number| Some((*number, mapping.leaf(*number).filter(|leaf| has_terms(leaf))?)))
+        self.texts.keys().filter_map(move |number| {
+            Some((
+                *number,
+                mapping.leaf(*number).filter(|leaf| has_terms(leaf))?,
+            ))
+        })
     }
 
     /// Analyzes a field. An `analyzer` that exists replaces the field's own.
     pub(crate) fn terms(&self, number: u32, leaf: &LeafField, analyzer: Option<&str>) -> Terms {
         let analysis = &self.shard.analysis;
         let options = leaf.options();
-        let name = analyzer.filter(|name| analysis.analyzer(name).is_some()).or(leaf.field_type.is_text().then_some(&options.analyzer));
+        let name = analyzer
+            .filter(|name| analysis.analyzer(name).is_some())
+            .or(leaf.field_type.is_text().then_some(&options.analyzer));
         let mut terms = Terms::new();
         let mut position = 0;
         let mut offset = 0;
@@ -66,13 +82,22 @@ impl<'s> DocumentTerms<'s> {
             if let Some(name) = name {
                 let first = position;
                 for token in analysis.analyze(name, text).unwrap_or_default() {
-                    terms.entry(token.text).or_default().push(occurrence(first + token.position, token.start_offset, token.end_offset));
+                    terms.entry(token.text).or_default().push(occurrence(
+                        first + token.position,
+                        token.start_offset,
+                        token.end_offset,
+                    ));
                     position = first + token.position + 1;
                 }
-                position += options.position_increment_gap.unwrap_or_else(|| analysis.position_increment_gap(name));
+                position += options
+                    .position_increment_gap
+                    .unwrap_or_else(|| analysis.position_increment_gap(name));
             } else {
                 let keyword = normalized_by(self.shard.searcher.index().tokenizers(), leaf, text);
-                terms.entry(keyword).or_default().push(occurrence(position, 0, text.len()));
+                terms
+                    .entry(keyword)
+                    .or_default()
+                    .push(occurrence(position, 0, text.len()));
                 position += 1;
             }
             offset += units[text.len()] as usize + 1;

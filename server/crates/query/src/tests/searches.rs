@@ -1,7 +1,7 @@
 //! Searches over a small index, compared with the responses of OpenSearch 3.1, scores included.
 //!
-//! The scores follow from idf = ln(1 + (N - n + 0.5) / (n + 0.5)) and tf / (tf + 1.2 * (0.25 + 0.75 * length / average)), N being the
-//! documents that have the field.
+//! The scores follow from idf = ln(1 + (N - n + 0.5) / (n + 0.5)) and tf / (tf + 1.2 * (0.25 +
+//! 0.75 * length / average)), N being the documents that have the field.
 
 use super::recorded_searches::CASES;
 use crate::*;
@@ -44,7 +44,13 @@ fn build_without(mapping: &Value, documents: &[Value], deleted: &[&str]) -> Shar
         // The first segment is the smaller one, so that segment order differs from indexing order.
         let segments: [_; 2] = numbered.split_at(numbered.len().min(2)).into();
         for segment in segments.into_iter().filter(|segment| !segment.is_empty()) {
-            add_segment(writer, segment.iter().flat_map(|(number, document)| index_documents(schema, *number, document))).unwrap();
+            add_segment(
+                writer,
+                segment
+                    .iter()
+                    .flat_map(|(number, document)| index_documents(schema, *number, document)),
+            )
+            .unwrap();
         }
         writer.commit().unwrap();
         for id in deleted {
@@ -54,19 +60,29 @@ fn build_without(mapping: &Value, documents: &[Value], deleted: &[&str]) -> Shar
 }
 
 /// Returns a searcher over the documents that `fill` writes.
-pub(crate) fn open(mapping: Mapping, fill: impl FnOnce(&ShardSchema, &mut IndexWriter<IndexDocument>)) -> ShardSearcher {
+pub(crate) fn open(
+    mapping: Mapping,
+    fill: impl FnOnce(&ShardSchema, &mut IndexWriter<IndexDocument>),
+) -> ShardSearcher {
     let schema = Arc::new(ShardSchema::derive(Arc::new(mapping), None));
     let index = Index::create_in_ram(schema.tantivy().clone());
     let registry = AnalyzerRegistry::default();
     registry.register(index.tokenizers());
     registry.register(index.fast_field_tokenizer());
-    registry.register_for_mapping(schema.mapping(), index.tokenizers()).unwrap();
-    let mut writer: IndexWriter<IndexDocument> = index.writer_with_num_threads(1, 20_000_000).unwrap();
+    registry
+        .register_for_mapping(schema.mapping(), index.tokenizers())
+        .unwrap();
+    let mut writer: IndexWriter<IndexDocument> =
+        index.writer_with_num_threads(1, 20_000_000).unwrap();
     fill(&schema, &mut writer);
     writer.commit().unwrap();
     let searcher = index.reader().unwrap().searcher();
     let checkpoint = SeqNo(searcher.num_docs() as i64 - 1);
-    let shard = ShardId { index: "srch-s".to_owned(), index_uuid: IndexUuid("uuid".into()), shard: 0 };
+    let shard = ShardId {
+        index: "srch-s".to_owned(),
+        index_uuid: IndexUuid("uuid".into()),
+        shard: 0,
+    };
     let mut searcher = ShardSearcher::new(shard, searcher, schema, checkpoint, Default::default());
     searcher.thresholds = &LOW_THRESHOLDS;
     searcher
@@ -89,14 +105,28 @@ pub(crate) const LOW_THRESHOLDS: Thresholds = Thresholds {
 };
 
 /// Indexes a document, preceded by its nested documents.
-pub(crate) fn index_document(schema: &ShardSchema, writer: &mut IndexWriter<IndexDocument>, number: usize, document: &Value) {
-    writer.run(index_documents(schema, number, document).into_iter().map(tantivy::indexer::UserOperation::Add)).unwrap();
+pub(crate) fn index_document(
+    schema: &ShardSchema,
+    writer: &mut IndexWriter<IndexDocument>,
+    number: usize,
+    document: &Value,
+) {
+    writer
+        .run(
+            index_documents(schema, number, document)
+                .into_iter()
+                .map(tantivy::indexer::UserOperation::Add),
+        )
+        .unwrap();
 }
 
 fn index_documents(schema: &ShardSchema, number: usize, document: &Value) -> Vec<IndexDocument> {
     let source = serde_json::to_vec(document).unwrap();
     let id = (number + 1).to_string();
-    let parsed = schema.mapping().parse_document(&id, &source, ParseMode::Strict).unwrap();
+    let parsed = schema
+        .mapping()
+        .parse_document(&id, &source, ParseMode::Strict)
+        .unwrap();
     let meta = DocumentMeta {
         id: &id,
         routing: (number == 1).then_some("r"),
@@ -132,10 +162,18 @@ fn is_close(a: &Value, b: &Value) -> bool {
             let b = b.as_f64().unwrap();
             a == b || (a - b).abs() < 1e-5
         }
-        (Value::Array(a), Value::Array(b)) => a.len() == b.len() && a.iter().zip(b).all(|(a, b)| is_close(a, b)),
-        (Value::Object(a), Value::Object(b)) => a.len() == b.len() && a.iter().all(|(key, a)| b.get(key).is_some_and(|b| is_close(a, b))),
+        (Value::Array(a), Value::Array(b)) => {
+            a.len() == b.len() && a.iter().zip(b).all(|(a, b)| is_close(a, b))
+        }
+        (Value::Object(a), Value::Object(b)) => {
+            a.len() == b.len()
+                && a.iter()
+                    .all(|(key, a)| b.get(key).is_some_and(|b| is_close(a, b)))
+        }
         // Long strings are truncated in the table.
-        (Value::String(a), Value::String(b)) => a == b || (b.len() == 20 && a.starts_with(b.as_str())),
+        (Value::String(a), Value::String(b)) => {
+            a == b || (b.len() == 20 && a.starts_with(b.as_str()))
+        }
         _ => a == b,
     }
 }
@@ -147,7 +185,8 @@ fn hits_and_scores_match_opensearch() {
     for (body, expected) in CASES {
         let body: Value = serde_json::from_str(body).unwrap();
         let expected: Value = serde_json::from_str(expected).unwrap();
-        let found = run(&shard, &body).unwrap_or_else(|error| json!({"error": error.to_string(), "type": error.type_name()}));
+        let found = run(&shard, &body)
+            .unwrap_or_else(|error| json!({"error": error.to_string(), "type": error.type_name()}));
         if !is_close(&found, &expected) {
             wrong.push(format!("{body}\n  expected {expected}\n  found    {found}"));
         }
@@ -157,18 +196,40 @@ fn hits_and_scores_match_opensearch() {
 
 #[test]
 fn deleted_documents_are_neither_found_nor_counted() {
-    let shard = build_without(&json!({"properties": {"t": {"type": "text"}, "n": {"type": "long"}}}), &two_hundred(), &["3", "50", "199"]);
-    for query in [json!({"match_all": {}}), json!({"match": {"t": "word"}}), json!({"range": {"n": {"gte": 0}}})] {
-        for rest in
-            [json!({"size": 200}), json!({"size": 0}), json!({"size": 200, "sort": ["n"]}), json!({"size": 200, "track_total_hits": 50})]
-        {
+    let shard = build_without(
+        &json!({"properties": {"t": {"type": "text"}, "n": {"type": "long"}}}),
+        &two_hundred(),
+        &["3", "50", "199"],
+    );
+    for query in [
+        json!({"match_all": {}}),
+        json!({"match": {"t": "word"}}),
+        json!({"range": {"n": {"gte": 0}}}),
+    ] {
+        for rest in [
+            json!({"size": 200}),
+            json!({"size": 0}),
+            json!({"size": 200, "sort": ["n"]}),
+            json!({"size": 200, "track_total_hits": 50}),
+        ] {
             let mut body = rest.clone();
             body["query"] = query.clone();
             let found = run(&shard, &body).unwrap();
-            assert_eq!(found["total"], if rest["track_total_hits"] == 50 { 50 } else { 197 }, "{body}");
+            assert_eq!(
+                found["total"],
+                if rest["track_total_hits"] == 50 {
+                    50
+                } else {
+                    197
+                },
+                "{body}"
+            );
             let hits = found["hits"].as_array().unwrap();
             assert_eq!(hits.len(), if rest["size"] == 0 { 0 } else { 197 });
-            assert!(hits.iter().all(|hit| hit[0] != "3" && hit[0] != "50" && hit[0] != "199"));
+            assert!(
+                hits.iter()
+                    .all(|hit| hit[0] != "3" && hit[0] != "50" && hit[0] != "199")
+            );
         }
         let query = Query::parse(&query).unwrap();
         assert_eq!(count(&shard, Some(&query), NOW).unwrap(), 197);
@@ -189,7 +250,10 @@ fn two_hundred() -> Vec<Value> {
 
 #[test]
 fn pruning_finds_the_same_hits_as_a_full_scan() {
-    let shard = build(&json!({"properties": {"t": {"type": "text"}, "n": {"type": "long"}}}), &two_hundred());
+    let shard = build(
+        &json!({"properties": {"t": {"type": "text"}, "n": {"type": "long"}}}),
+        &two_hundred(),
+    );
     for query in [
         json!({"match": {"t": "word"}}),
         json!({"match": {"t": "word other"}}),
@@ -197,9 +261,21 @@ fn pruning_finds_the_same_hits_as_a_full_scan() {
         json!({"match_phrase": {"t": "word other"}}),
     ] {
         for size in [1, 7, 40] {
-            let all = run(&shard, &json!({"query": query, "size": size, "track_total_hits": true})).unwrap();
-            let skipped = run(&shard, &json!({"query": query, "size": size, "track_total_hits": 10})).unwrap();
-            assert_eq!((&all["hits"], &all["max"]), (&skipped["hits"], &skipped["max"]), "{query} {size}");
+            let all = run(
+                &shard,
+                &json!({"query": query, "size": size, "track_total_hits": true}),
+            )
+            .unwrap();
+            let skipped = run(
+                &shard,
+                &json!({"query": query, "size": size, "track_total_hits": 10}),
+            )
+            .unwrap();
+            assert_eq!(
+                (&all["hits"], &all["max"]),
+                (&skipped["hits"], &skipped["max"]),
+                "{query} {size}"
+            );
             assert_eq!(skipped["total"], 10);
         }
     }
@@ -208,20 +284,40 @@ fn pruning_finds_the_same_hits_as_a_full_scan() {
 #[test]
 fn phrases_can_be_excluded() {
     let mut documents = two_hundred();
-    documents.iter_mut().take(10).for_each(|document| document["t"] = json!("word alone"));
-    let shard = build(&json!({"properties": {"t": {"type": "text"}, "n": {"type": "long"}}}), &documents);
+    documents
+        .iter_mut()
+        .take(10)
+        .for_each(|document| document["t"] = json!("word alone"));
+    let shard = build(
+        &json!({"properties": {"t": {"type": "text"}, "n": {"type": "long"}}}),
+        &documents,
+    );
     let matching = |query: &Value| count(&shard, Some(&Query::parse(query).unwrap()), NOW).unwrap();
     let phrase = json!({"match_phrase": {"t": "word other"}});
-    for must in [json!({"match_all": {}}), json!({"match": {"t": "word"}}), json!({"range": {"n": {"gte": 0}}})] {
-        let without = matching(&json!({"bool": {"must": [must, {"bool": {"must": [must], "must_not": [phrase]}}]}}));
+    for must in [
+        json!({"match_all": {}}),
+        json!({"match": {"t": "word"}}),
+        json!({"range": {"n": {"gte": 0}}}),
+    ] {
+        let without = matching(
+            &json!({"bool": {"must": [must, {"bool": {"must": [must], "must_not": [phrase]}}]}}),
+        );
         assert_eq!(without, 200 - matching(&phrase), "{must}");
     }
-    assert_eq!(matching(&json!({"query_string": {"query": "word NOT \"word other\"", "default_field": "t"}})), 200 - matching(&phrase));
+    assert_eq!(
+        matching(
+            &json!({"query_string": {"query": "word NOT \"word other\"", "default_field": "t"}})
+        ),
+        200 - matching(&phrase)
+    );
 }
 
 #[test]
 fn pages_follow_one_another() {
-    let shard = build(&json!({"properties": {"t": {"type": "text"}, "n": {"type": "long"}}}), &two_hundred());
+    let shard = build(
+        &json!({"properties": {"t": {"type": "text"}, "n": {"type": "long"}}}),
+        &two_hundred(),
+    );
     let sort = json!([{"n": "desc"}, "_doc"]);
     let whole = run(&shard, &json!({"size": 200, "sort": sort})).unwrap();
     let mut paged: Vec<Value> = Vec::new();
@@ -244,21 +340,48 @@ fn hits_include_the_requested_parts() {
     let shard = shard();
     let show = |body: Value| {
         let source = SearchSource::parse(&body).unwrap();
-        let reduced = reduce(vec![query_phase(&shard, &source, NOW, &Settings::new()).unwrap()], &source);
-        serde_json::to_value(fetch_phase(&shard, &source, &reduced.top_docs, NOW, &Settings::new()).unwrap().remove(0)).unwrap()
+        let reduced = reduce(
+            vec![query_phase(&shard, &source, NOW, &Settings::new()).unwrap()],
+            &source,
+        );
+        serde_json::to_value(
+            fetch_phase(&shard, &source, &reduced.top_docs, NOW, &Settings::new())
+                .unwrap()
+                .remove(0),
+        )
+        .unwrap()
     };
-    let hit = show(json!({"query": {"ids": {"values": ["2"]}}, "version": true, "seq_no_primary_term": true, "_source": ["n", "tag"],
-        "docvalue_fields": ["tag", {"field": "d", "format": "yyyy-MM-dd"}, "i", "b", "nothing"]}));
-    assert_eq!((&hit["version"], &hit["seq_no"], &hit["primary_term"]), (&json!(1), &json!(1), &json!(1)));
+    let hit = show(
+        json!({"query": {"ids": {"values": ["2"]}}, "version": true, "seq_no_primary_term": true, "_source": ["n", "tag"],
+        "docvalue_fields": ["tag", {"field": "d", "format": "yyyy-MM-dd"}, "i", "b", "nothing"]}),
+    );
+    assert_eq!(
+        (&hit["version"], &hit["seq_no"], &hit["primary_term"]),
+        (&json!(1), &json!(1), &json!(1))
+    );
     assert_eq!((&hit["id"], &hit["routing"]), (&json!("2"), &json!("r")));
     assert_eq!(hit["source"], json!({"tag": "a", "n": 2}));
-    assert_eq!(hit["fields"], json!({"tag": ["a"], "d": ["2024-01-15"], "i": [1], "b": [false]}));
-    let hit = show(json!({"query": {"bool": {"should": [{"match": {"title": {"query": "lazy", "_name": "lazy"}}},
+    assert_eq!(
+        hit["fields"],
+        json!({"tag": ["a"], "d": ["2024-01-15"], "i": [1], "b": [false]})
+    );
+    let hit = show(
+        json!({"query": {"bool": {"should": [{"match": {"title": {"query": "lazy", "_name": "lazy"}}},
         {"match_phrase": {"title": {"query": "brown fox", "_name": "phrase"}}}, {"range": {"d": {"lt": "now", "_name": "past"}}},
-        {"constant_score": {"filter": {"term": {"tag": {"value": "a", "_name": "as"}}}}}], "must_not": [{"ids": {"values": ["2"], "_name": "not"}}]}}}));
-    assert_eq!((&hit["id"], &hit["matched_queries"]), (&json!("1"), &json!([["as", 0.0], ["phrase", 0.0], ["past", 0.0]])));
+        {"constant_score": {"filter": {"term": {"tag": {"value": "a", "_name": "as"}}}}}], "must_not": [{"ids": {"values": ["2"], "_name": "not"}}]}}}),
+    );
+    assert_eq!(
+        (&hit["id"], &hit["matched_queries"]),
+        (
+            &json!("1"),
+            &json!([["as", 0.0], ["phrase", 0.0], ["past", 0.0]])
+        )
+    );
     let hit = show(json!({"query": {"ids": {"values": ["1"]}}, "stored_fields": "_none_"}));
-    assert_eq!((&hit["id"], &hit["source"], &hit["version"]), (&json!(""), &json!(null), &json!(null)));
+    assert_eq!(
+        (&hit["id"], &hit["source"], &hit["version"]),
+        (&json!(""), &json!(null), &json!(null))
+    );
     let error = SearchSource::parse(&json!({"docvalue_fields": ["title"]})).and_then(|source| {
         let found = query_phase(&shard, &source, NOW, &Settings::new())?;
         fetch_phase(&shard, &source, &found.top_docs, NOW, &Settings::new())
@@ -268,13 +391,21 @@ fn hits_include_the_requested_parts() {
 
 #[test]
 fn a_shard_may_stop_early() {
-    let shard = build(&json!({"properties": {"t": {"type": "text"}, "n": {"type": "long"}}}), &two_hundred());
+    let shard = build(
+        &json!({"properties": {"t": {"type": "text"}, "n": {"type": "long"}}}),
+        &two_hundred(),
+    );
     let source = SearchSource::parse(&json!({"terminate_after": 5, "size": 3})).unwrap();
     let found = query_phase(&shard, &source, NOW, &Settings::new()).unwrap();
-    assert_eq!((found.terminated_early, found.total, found.top_docs.len()), (true, Some(5), 3));
+    assert_eq!(
+        (found.terminated_early, found.total, found.top_docs.len()),
+        (true, Some(5), 3)
+    );
     let mut settings = Settings::new();
     settings.set("index.max_result_window", "5");
     let source = SearchSource::parse(&json!({"from": 3, "size": 3})).unwrap();
-    let error = query_phase(&shard, &source, NOW, &settings).unwrap_err().to_string();
+    let error = query_phase(&shard, &source, NOW, &settings)
+        .unwrap_err()
+        .to_string();
     assert!(error.starts_with("Result window is too large, from + size must be less than or equal to: [5] but was [6]."), "{error}");
 }

@@ -35,7 +35,9 @@ impl PartialOrd for Candidate {
 
 impl Ord for Candidate {
     fn cmp(&self, other: &Self) -> Ordering {
-        self.keys.cmp(&other.keys).then_with(|| (self.seq_no, self.segment, self.doc).cmp(&(other.seq_no, other.segment, other.doc)))
+        self.keys.cmp(&other.keys).then_with(|| {
+            (self.seq_no, self.segment, self.doc).cmp(&(other.seq_no, other.segment, other.doc))
+        })
     }
 }
 
@@ -44,12 +46,14 @@ pub(crate) trait SegmentCollector {
     /// Returns the highest first key with which any document could be kept.
     fn worst_key(&self) -> u64;
 
-    /// Returns the highest first key with which `doc` could be kept. Must be called before `doc` is collected.
+    /// Returns the highest first key with which `doc` could be kept. Must be called before `doc` is
+    /// collected.
     fn worst_key_for(&mut self, _doc: DocId) -> Result<u64> {
         Ok(self.worst_key())
     }
 
-    /// Whether all candidates with this single sort key and a sequence number of at least `seq_no` are non-competitive.
+    /// Whether all candidates with this single sort key and a sequence number of at least `seq_no`
+    /// are non-competitive.
     fn refuses_from(&self, key: u64, seq_no: i64) -> bool;
 
     fn collect(&mut self, candidate: Candidate);
@@ -83,13 +87,21 @@ pub(crate) struct Best {
 
 impl Best {
     pub(crate) fn new(limit: usize) -> Self {
-        Best { limit, heap: BinaryHeap::new() }
+        Best {
+            limit,
+            heap: BinaryHeap::new(),
+        }
     }
 
     /// Whether a candidate with this first key is non-competitive, whatever its other keys are.
     pub(crate) fn refuses(&self, first_key: u64) -> bool {
         self.heap.len() >= self.limit
-            && self.heap.peek().is_none_or(|worst| worst.keys.first().is_some_and(|worst_key| first_key > *worst_key))
+            && self.heap.peek().is_none_or(|worst| {
+                worst
+                    .keys
+                    .first()
+                    .is_some_and(|worst_key| first_key > *worst_key)
+            })
     }
 
     /// The highest first key that is still competitive.
@@ -105,7 +117,8 @@ impl Best {
         self.heap.len() >= self.limit && self.worst_key() == key
     }
 
-    /// Whether all candidates with this single sort key and a sequence number of at least `seq_no` are non-competitive.
+    /// Whether all candidates with this single sort key and a sequence number of at least `seq_no`
+    /// are non-competitive.
     pub(crate) fn refuses_from(&self, key: u64, seq_no: i64) -> bool {
         self.equals_worst(key) && self.heap.peek().is_some_and(|worst| worst.seq_no < seq_no)
     }
@@ -122,10 +135,17 @@ impl Best {
 
     /// As [`Best::offer`], for a sort by score alone.
     pub(crate) fn offer_scored(&mut self, seq_no: i64, (segment, doc, score): (u32, DocId, Score)) {
-        self.offer(Candidate { keys: smallvec::smallvec![!key_of_score(score)], seq_no, segment, doc, score });
+        self.offer(Candidate {
+            keys: smallvec::smallvec![!key_of_score(score)],
+            seq_no,
+            segment,
+            doc,
+            score,
+        });
     }
 
-    /// Returns the minimum competitive score (exclusive) for candidates whose sequence numbers are at least `lowest`.
+    /// Returns the minimum competitive score (exclusive) for candidates whose sequence numbers are
+    /// at least `lowest`.
     pub(crate) fn score_wanted(&self, lowest: i64) -> Score {
         match self.heap.peek() {
             Some(worst) if self.heap.len() >= self.limit && worst.seq_no < lowest => worst.score,

@@ -14,7 +14,12 @@ use tantivy::{DocId, Score, TERMINATED, u64_to_i64};
 ///
 /// # Errors
 /// The index cannot be read, or a formula fails.
-pub(crate) fn top_by_score(plan: &ScorePlan<'_>, segments: &mut [Segment<'_>], limit: usize, deadline: &Deadline) -> Result<Best> {
+pub(crate) fn top_by_score(
+    plan: &ScorePlan<'_>,
+    segments: &mut [Segment<'_>],
+    limit: usize,
+    deadline: &Deadline,
+) -> Result<Best> {
     let mut best = Best::new(limit);
     let mut buffers = Buffers::new(plan);
     for segment in segments.iter_mut().take_while(|_| !deadline.was_over()) {
@@ -23,12 +28,23 @@ pub(crate) fn top_by_score(plan: &ScorePlan<'_>, segments: &mut [Segment<'_>], l
             let matches = segment.matches()?;
             let mut search = |docs: Range<DocId>, best: &mut Best, floor: Score| -> Result<()> {
                 let mut collector = ByScore::open(leaf, best, floor)?;
-                SegmentSearch::open(plan, leaf, matches)?.run(docs, matches, &mut collector, &mut buffers, deadline)
+                SegmentSearch::open(plan, leaf, matches)?.run(
+                    docs,
+                    matches,
+                    &mut collector,
+                    &mut buffers,
+                    deadline,
+                )
             };
-            // Without a sample of good scores, nothing would be pruned where they rise with the doc id, as recency scores do.
+            // Without a sample of good scores, nothing would be pruned where they rise with the doc
+            // id, as recency scores do.
             let mut sample = Best::new(limit);
             if let Some(first) = plan.best_block(leaf.segment)? {
-                search(first..first + BLOCK as DocId, &mut sample, best.score_wanted(i64::MIN))?;
+                search(
+                    first..first + BLOCK as DocId,
+                    &mut sample,
+                    best.score_wanted(i64::MIN),
+                )?;
             }
             search(0..TERMINATED, &mut best, sample.score_wanted(i64::MIN))
         })?;
@@ -47,22 +63,37 @@ struct ByScore<'b> {
 
 impl<'b> ByScore<'b> {
     fn open(leaf: SegmentContext<'_>, best: &'b mut Best, floor: Score) -> Result<Self> {
-        Ok(ByScore { segment: leaf.ord, seq_nos: leaf.view.numbers(leaf.segment, "_seq_no")?, best, floor })
+        Ok(ByScore {
+            segment: leaf.ord,
+            seq_nos: leaf.view.numbers(leaf.segment, "_seq_no")?,
+            best,
+            floor,
+        })
     }
 }
 
 impl ScoreCollector for ByScore<'_> {
-    /// The oldest document wins a tie, so ties count only in blocks with a document that is older than the worst top doc.
+    /// The oldest document wins a tie, so ties count only in blocks with a document that is older
+    /// than the worst top doc.
     fn threshold(&self, blocks: Range<usize>) -> Score {
-        let bounds = self.seq_nos.as_ref().and_then(|column| blocks.filter_map(|block| column.document_bounds(block).0).min());
-        self.best.score_wanted(bounds.map_or(i64::MIN, |(lowest, _)| u64_to_i64(lowest))).max(self.floor)
+        let bounds = self.seq_nos.as_ref().and_then(|column| {
+            blocks
+                .filter_map(|block| column.document_bounds(block).0)
+                .min()
+        });
+        self.best
+            .score_wanted(bounds.map_or(i64::MIN, |(lowest, _)| u64_to_i64(lowest)))
+            .max(self.floor)
     }
 
     fn collect(&mut self, doc: DocId, score: Score) -> Result<()> {
         if score <= self.best.score_wanted(i64::MIN) {
             return Ok(());
         }
-        self.best.offer_scored(seq_no_of(self.seq_nos.as_deref(), doc), (self.segment, doc, score));
+        self.best.offer_scored(
+            seq_no_of(self.seq_nos.as_deref(), doc),
+            (self.segment, doc, score),
+        );
         Ok(())
     }
 }

@@ -1,7 +1,8 @@
 //! Collects the top docs of a sorted search, skipping non-competitive blocks.
 //!
-//! The range of sort keys in a block is known without reading it. Blocks are visited in the order of their best key, and the search stops
-//! when no remaining block can beat the worst top doc. Blocks are queued in groups first, so most are never examined individually.
+//! The range of sort keys in a block is known without reading it. Blocks are visited in the order
+//! of their best key, and the search stops when no remaining block can beat the worst top doc.
+//! Blocks are queued in groups first, so most are never examined individually.
 
 use super::collect::{Best, Candidate, SegmentCollector};
 use crate::deadline::Deadline;
@@ -20,7 +21,8 @@ use tandem_common::Result;
 use tandem_index::columns::{BLOCK, BlockBits, NumberColumn, first_bits, group_blocks, set_bits};
 use tantivy::DocId;
 
-/// If fewer than one in this many documents match, nearly every block is competitive but has at most one match.
+/// If fewer than one in this many documents match, nearly every block is competitive but has at
+/// most one match.
 const RARE: u64 = 100;
 
 /// With fewer candidates than this in a block, their keys are read one by one.
@@ -46,11 +48,18 @@ impl Segment<'_, '_> {
 
     /// Returns how many blocks an entry of this level covers.
     fn blocks_of(&self, level: Level) -> usize {
-        if level == Level::Group { group_blocks(self.found.leaf.segment.max_doc()) } else { 1 }
+        if level == Level::Group {
+            group_blocks(self.found.leaf.segment.max_doc())
+        } else {
+            1
+        }
     }
 
     fn first_key_after(&self) -> u64 {
-        self.after.as_ref().and_then(|after| after.first().copied()).unwrap_or(0)
+        self.after
+            .as_ref()
+            .and_then(|after| after.first().copied())
+            .unwrap_or(0)
     }
 }
 
@@ -86,7 +95,8 @@ pub(crate) struct Sorting<'k, 's> {
 }
 
 impl Sorting<'_, '_> {
-    /// Returns the top docs, unordered. There may be more than `limit` if keys are not comparable across segments.
+    /// Returns the top docs, unordered. There may be more than `limit` if keys are not comparable
+    /// across segments.
     ///
     /// # Errors
     /// The index cannot be read, or a `search_after` value is not valid for its field.
@@ -98,10 +108,22 @@ impl Sorting<'_, '_> {
         deadline: &Deadline,
     ) -> Result<Vec<Candidate>> {
         let are_rare = filter::are_rare(segments, None, RARE)?;
-        let mut segments = segments.iter_mut().map(|segment| self.open(context, segment)).collect::<Result<Vec<_>>>()?;
-        let is_shared = segments.iter().all(|segment| self.keys.iter().zip(&segment.readers).all(|(key, reader)| key.is_shared(reader)));
+        let mut segments = segments
+            .iter_mut()
+            .map(|segment| self.open(context, segment))
+            .collect::<Result<Vec<_>>>()?;
+        let is_shared = segments.iter().all(|segment| {
+            self.keys
+                .iter()
+                .zip(&segment.readers)
+                .all(|(key, reader)| key.is_shared(reader))
+        });
         let mut found = Vec::new();
-        let groups: Vec<&mut [Segment<'_, '_>]> = if is_shared { vec![segments.as_mut_slice()] } else { segments.chunks_mut(1).collect() };
+        let groups: Vec<&mut [Segment<'_, '_>]> = if is_shared {
+            vec![segments.as_mut_slice()]
+        } else {
+            segments.chunks_mut(1).collect()
+        };
         for group in groups {
             found.extend(self.collect(group, are_rare, Best::new(limit), deadline)?);
         }
@@ -120,7 +142,12 @@ impl Sorting<'_, '_> {
         let mut found = Vec::new();
         for segment in segments {
             let collector = open(segment.leaf)?;
-            found.extend(self.collect(&mut [self.open(context, segment)?], are_rare, collector, deadline)?);
+            found.extend(self.collect(
+                &mut [self.open(context, segment)?],
+                are_rare,
+                collector,
+                deadline,
+            )?);
         }
         Ok(found)
     }
@@ -135,7 +162,11 @@ impl Sorting<'_, '_> {
         if deadline.was_over() {
             return Ok(Vec::new());
         }
-        if !are_rare && segments.iter().all(|segment| self.blocks(segment).is_some()) {
+        if !are_rare
+            && segments
+                .iter()
+                .all(|segment| self.blocks(segment).is_some())
+        {
             deadline.attempt(|| self.best_first(segments, &mut best, deadline))?;
         } else {
             deadline.attempt(|| self.each(segments, &mut best, deadline))?;
@@ -143,12 +174,25 @@ impl Sorting<'_, '_> {
         Ok(best.finish())
     }
 
-    fn open<'m, 's>(&self, context: &QueryContext<'_>, found: &'m mut filter::Segment<'s>) -> Result<Segment<'m, 's>> {
+    fn open<'m, 's>(
+        &self,
+        context: &QueryContext<'_>,
+        found: &'m mut filter::Segment<'s>,
+    ) -> Result<Segment<'m, 's>> {
         let leaf = found.leaf;
-        let readers = self.keys.iter().map(|key| key.reader(context, leaf.segment)).collect::<Result<Vec<_>>>()?;
+        let readers = self
+            .keys
+            .iter()
+            .map(|key| key.reader(context, leaf.segment))
+            .collect::<Result<Vec<_>>>()?;
         let after = keys_after(self.keys, &readers, self.after)?;
         let seq_nos = leaf.view.numbers(leaf.segment, "_seq_no")?;
-        Ok(Segment { found, readers, after, seq_nos })
+        Ok(Segment {
+            found,
+            readers,
+            after,
+            seq_nos,
+        })
     }
 
     fn blocks<'r>(&self, segment: &'r Segment<'_, '_>) -> Option<BlockKeys<'r>> {
@@ -156,13 +200,20 @@ impl Sorting<'_, '_> {
     }
 
     /// Visits every match.
-    fn each(&self, segments: &mut [Segment<'_, '_>], best: &mut impl SegmentCollector, deadline: &Deadline) -> Result<()> {
+    fn each(
+        &self,
+        segments: &mut [Segment<'_, '_>],
+        best: &mut impl SegmentCollector,
+        deadline: &Deadline,
+    ) -> Result<()> {
         let mut room = Box::new([0; BLOCK]);
         for segment in segments {
             let mut block = segment.found.matches()?.next(0);
             while block != NO_BLOCK && !deadline.ends() {
                 let mut bits = segment.found.matches()?.block(block)?;
-                if let (Some(key), Some(reader), false) = (self.keys.first(), segment.readers.first(), is_sparse(&bits)) {
+                if let (Some(key), Some(reader), false) =
+                    (self.keys.first(), segment.readers.first(), is_sparse(&bits))
+                {
                     key.drop_exceeding(reader, block, best.worst_key(), &mut room, &mut bits);
                 }
                 self.offer_each(segment, block, &bits, best)?;
@@ -172,7 +223,12 @@ impl Sorting<'_, '_> {
         Ok(())
     }
 
-    fn best_first(&self, segments: &mut [Segment<'_, '_>], best: &mut impl SegmentCollector, deadline: &Deadline) -> Result<()> {
+    fn best_first(
+        &self,
+        segments: &mut [Segment<'_, '_>],
+        best: &mut impl SegmentCollector,
+        deadline: &Deadline,
+    ) -> Result<()> {
         let mut groups = Vec::new();
         for (ord, segment) in (0..).zip(segments.iter()) {
             let firsts = (0..segment.block_count()).step_by(segment.blocks_of(Level::Group));
@@ -185,14 +241,17 @@ impl Sorting<'_, '_> {
             if promise.low > best.worst_key() || deadline.ends() {
                 break;
             }
-            let Some(segment) = segments.get_mut(promise.segment as usize) else { continue };
+            let Some(segment) = segments.get_mut(promise.segment as usize) else {
+                continue;
+            };
             let covered = promise.blocks(segment);
             match promise.level {
                 // A range on the sorted field often leaves out just the blocks with the best keys.
                 _ if segment.found.matches()?.rules_out(covered.clone()) => {}
                 Level::Group => {
                     let blocks = (promise.block..segment.block_count()).take(covered.len());
-                    let promises = self.pending_blocks(segment, promise.segment, Level::Block, blocks);
+                    let promises =
+                        self.pending_blocks(segment, promise.segment, Level::Block, blocks);
                     queue.extend(promises.filter(|Reverse(block)| block.low <= best.worst_key()));
                 }
                 Level::Block => {
@@ -218,13 +277,18 @@ impl Sorting<'_, '_> {
         queued.retain(|Reverse(promise)| promise.low <= best.worst_key());
         queued.sort_unstable_by_key(|Reverse(promise)| (promise.segment, promise.block));
         for Reverse(promise) in queued {
-            let Some(segment) = segments.get_mut(promise.segment as usize) else { continue };
+            let Some(segment) = segments.get_mut(promise.segment as usize) else {
+                continue;
+            };
             let covered = promise.blocks(segment);
             if segment.found.matches()?.rules_out(covered.clone()) {
                 continue;
             }
             let blocks = (promise.block..segment.block_count()).take(covered.len());
-            for Reverse(block) in self.pending_blocks(segment, promise.segment, Level::Block, blocks).collect::<Vec<_>>() {
+            for Reverse(block) in self
+                .pending_blocks(segment, promise.segment, Level::Block, blocks)
+                .collect::<Vec<_>>()
+            {
                 if deadline.ends() {
                     return Ok(());
                 }
@@ -236,7 +300,8 @@ impl Sorting<'_, '_> {
         Ok(())
     }
 
-    /// Returns the queue entries for `blocks`, or for the groups that start at them. Omits those that lie entirely before `search_after`.
+    /// Returns the queue entries for `blocks`, or for the groups that start at them. Omits those
+    /// that lie entirely before `search_after`.
     fn pending_blocks(
         &self,
         segment: &Segment<'_, '_>,
@@ -252,7 +317,12 @@ impl Sorting<'_, '_> {
                 Level::Group => keys.as_ref()?.group_bounds(block as usize / length),
                 Level::Block => keys.as_ref()?.bounds(block as usize),
             };
-            (high >= after).then_some(Reverse(PendingBlock { low: low.max(after), segment: ord, block, level }))
+            (high >= after).then_some(Reverse(PendingBlock {
+                low: low.max(after),
+                segment: ord,
+                block,
+                level,
+            }))
         })
     }
 
@@ -264,28 +334,44 @@ impl Sorting<'_, '_> {
         best: &mut impl SegmentCollector,
     ) -> Result<()> {
         let block = promise.block as usize;
-        // Ties go to the lower sequence number, so a block whose best key equals that of the worst top doc can be skipped if it has only
-        // later documents.
+        // Ties go to the lower sequence number, so a block whose best key equals that of the worst
+        // top doc can be skipped if it has only later documents.
         if self.keys.len() == 1 && promise.low == best.worst_key() {
-            let bounds = segment.seq_nos.as_ref().and_then(|numbers| numbers.document_bounds(block).0);
+            let bounds = segment
+                .seq_nos
+                .as_ref()
+                .and_then(|numbers| numbers.document_bounds(block).0);
             let first = bounds.map_or(i64::MIN, |(low, _)| tantivy::u64_to_i64(low));
             if best.refuses_from(promise.low, first) {
                 return Ok(());
             }
         }
-        if segment.found.matches()?.counted_in(block..block + 1).is_some_and(|matches| matches < SINGLE_MAX) {
+        if segment
+            .found
+            .matches()?
+            .counted_in(block..block + 1)
+            .is_some_and(|matches| matches < SINGLE_MAX)
+        {
             let bits = segment.found.matches()?.block(block)?;
             return self.offer_each(segment, block, &bits, best);
         }
-        let Some(blocks) = self.blocks(segment) else { return Ok(()) };
+        let Some(blocks) = self.blocks(segment) else {
+            return Ok(());
+        };
         let after = segment.first_key_after();
         let worst = best.worst_key();
-        let mut bits = first_bits((segment.found.leaf.segment.max_doc() as usize).saturating_sub(block * BLOCK).min(BLOCK));
+        let mut bits = first_bits(
+            (segment.found.leaf.segment.max_doc() as usize)
+                .saturating_sub(block * BLOCK)
+                .min(BLOCK),
+        );
         let lacks_keys = blocks.keep_between(block, (after, worst), &mut bits);
         if !lacks_keys {
             blocks.read(block, keys);
             for (word, part) in bits.iter_mut().zip(keys.chunks(64)) {
-                *word &= part.iter().enumerate().fold(0, |word, (at, key)| word | u64::from(*key <= worst && *key >= after) << at);
+                *word &= part.iter().enumerate().fold(0, |word, (at, key)| {
+                    word | u64::from(*key <= worst && *key >= after) << at
+                });
             }
         }
         if bits.iter().any(|word| *word != 0) {
@@ -299,14 +385,27 @@ impl Sorting<'_, '_> {
         }
         for at in set_bits(&bits) {
             let key = keys.get(at).copied().unwrap_or(u64::MAX);
-            self.offer(segment, u32::try_from(block * BLOCK + at).unwrap_or(DocId::MAX), key, best)?;
+            self.offer(
+                segment,
+                u32::try_from(block * BLOCK + at).unwrap_or(DocId::MAX),
+                key,
+                best,
+            )?;
         }
         Ok(())
     }
 
     /// Offers some documents of a block, without decoding the keys of the others.
-    fn offer_each(&self, segment: &Segment<'_, '_>, block: usize, bits: &BlockBits, best: &mut impl SegmentCollector) -> Result<()> {
-        let (Some(key), Some(reader)) = (self.keys.first(), segment.readers.first()) else { return Ok(()) };
+    fn offer_each(
+        &self,
+        segment: &Segment<'_, '_>,
+        block: usize,
+        bits: &BlockBits,
+        best: &mut impl SegmentCollector,
+    ) -> Result<()> {
+        let (Some(key), Some(reader)) = (self.keys.first(), segment.readers.first()) else {
+            return Ok(());
+        };
         let doc_at = |at: usize| (block * BLOCK + at) as DocId;
         if is_sparse(bits) {
             reader.prefetch(set_bits(bits).map(doc_at));
@@ -324,7 +423,13 @@ impl Sorting<'_, '_> {
         Ok(())
     }
 
-    fn offer(&self, segment: &Segment<'_, '_>, doc: DocId, first_key: u64, best: &mut impl SegmentCollector) -> Result<()> {
+    fn offer(
+        &self,
+        segment: &Segment<'_, '_>,
+        doc: DocId,
+        first_key: u64,
+        best: &mut impl SegmentCollector,
+    ) -> Result<()> {
         if first_key > best.worst_key() || first_key > best.worst_key_for(doc)? {
             return Ok(());
         }
@@ -333,8 +438,18 @@ impl Sorting<'_, '_> {
         if segment.after.as_ref().is_some_and(|after| keys <= *after) {
             return Ok(());
         }
-        let seq_no = segment.seq_nos.as_ref().and_then(|numbers| numbers.first(doc)).map_or(i64::MAX, tantivy::u64_to_i64);
-        best.collect(Candidate { keys, seq_no, segment: segment.found.leaf.ord, doc, score: 0.0 });
+        let seq_no = segment
+            .seq_nos
+            .as_ref()
+            .and_then(|numbers| numbers.first(doc))
+            .map_or(i64::MAX, tantivy::u64_to_i64);
+        best.collect(Candidate {
+            keys,
+            seq_no,
+            segment: segment.found.leaf.ord,
+            doc,
+            score: 0.0,
+        });
         Ok(())
     }
 }

@@ -1,4 +1,5 @@
-//! Reads objects from a web server, with bounded retries and bounded responses. Errors never hold the URL.
+//! Reads objects from a web server, with bounded retries and bounded responses. Errors never hold
+//! the URL.
 
 use super::RECORD_BYTES_MAX;
 use bytes::{Bytes, BytesMut};
@@ -33,7 +34,9 @@ pub(super) struct Request<'a> {
 
 /// Builds a client that follows no redirect and uses no proxy. Blocking.
 pub(super) fn client() -> Result<Client> {
-    http::client(None)?.build().map_err(|error| Error::internal(described(error)))
+    http::client(None)?
+        .build()
+        .map_err(|error| Error::internal(described(error)))
 }
 
 /// The timeout of a request that moves this many bytes.
@@ -44,7 +47,9 @@ pub(super) fn time_limit(bytes: u64) -> Duration {
 impl Request<'_> {
     /// Sends the request, and fails unless there is such an object.
     pub(super) async fn succeed(&self, client: &Client) -> Result<Bytes> {
-        self.find(client).await?.ok_or_else(|| self.failure("status [404]"))
+        self.find(client)
+            .await?
+            .ok_or_else(|| self.failure("status [404]"))
     }
 
     /// Sends the request; `None` if there is no such object.
@@ -56,14 +61,24 @@ impl Request<'_> {
             let (detail, may_pass) = match clock::timeout(limit, self.attempt(client)).await {
                 Some(Ok((status, body))) if status.is_success() => return Ok(Some(body)),
                 Some(Ok((StatusCode::NOT_FOUND, _))) => return Ok(None),
-                Some(Ok((status, _))) => (format!("status [{}]", status.as_u16()), is_retryable(status)),
+                Some(Ok((status, _))) => (
+                    format!("status [{}]", status.as_u16()),
+                    is_retryable(status),
+                ),
                 Some(Err(detail)) => (detail, true),
-                None => (format!("no response within [{}] seconds", limit.as_secs()), true),
+                None => (
+                    format!("no response within [{}] seconds", limit.as_secs()),
+                    true,
+                ),
             };
             if !may_pass || attempts == ATTEMPTS_MAX {
                 return Err(self.failure(&detail));
             }
-            log::debug!(key = self.key, detail, "a request to a repository is sent again");
+            log::debug!(
+                key = self.key,
+                detail,
+                "a request to a repository is sent again"
+            );
             attempts += 1;
             clock::sleep(backoff.step()).await;
         }
@@ -102,7 +117,8 @@ impl Request<'_> {
 }
 
 fn is_retryable(status: StatusCode) -> bool {
-    status.is_server_error() || [StatusCode::TOO_MANY_REQUESTS, StatusCode::REQUEST_TIMEOUT].contains(&status)
+    status.is_server_error()
+        || [StatusCode::TOO_MANY_REQUESTS, StatusCode::REQUEST_TIMEOUT].contains(&status)
 }
 
 /// Describes an error by its innermost cause.

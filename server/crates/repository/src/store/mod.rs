@@ -1,6 +1,8 @@
-//! The object stores of repositories: a shared folder, a bucket, or a web server that serves one of these.
+//! The object stores of repositories: a shared folder, a bucket, or a web server that serves one of
+//! these.
 //!
-//! A store must be strongly consistent: a finished write or removal is visible to every later read and listing, from any node.
+//! A store must be strongly consistent: a finished write or removal is visible to every later read
+//! and listing, from any node.
 
 mod cloud;
 mod folder;
@@ -27,12 +29,14 @@ type Child = (String, Option<u64>);
 
 /// A store of objects, addressed by key. The caller has validated the keys.
 pub(crate) trait Store: Send + Sync {
-    /// Prepares the store for a repository that may be new, unless it is at the `former` location. Only a file system needs that.
+    /// Prepares the store for a repository that may be new, unless it is at the `former` location.
+    /// Only a file system needs that.
     fn create(&self, _former: Option<String>) -> BoxFuture<'_, Result<()>> {
         Box::pin(async { Ok(()) })
     }
 
-    /// Tells the store which locations have held a snapshot, or may have. Only a file system can be missing without an error.
+    /// Tells the store which locations have held a snapshot, or may have. Only a file system can be
+    /// missing without an error.
     fn set_used(&self, _locations: UsedLocations) {}
 
     /// Reads a whole object; `None` if there is none.
@@ -49,7 +53,8 @@ pub(crate) trait Store: Send + Sync {
         Box::pin(async { Ok(Vec::new()) })
     }
 
-    /// Returns a store whose reads and listings ignore all that was written after a time; `None` if it cannot tell.
+    /// Returns a store whose reads and listings ignore all that was written after a time; `None` if
+    /// it cannot tell.
     fn as_of(&self, _millis: i64) -> Option<Box<dyn Store>> {
         None
     }
@@ -70,7 +75,12 @@ pub(crate) trait Store: Send + Sync {
     }
 
     /// Writes a new object of any size, durably.
-    fn upload<'a>(&'a self, _key: &'a str, _length: u64, _source: &'a dyn Source) -> BoxFuture<'a, Result<()>> {
+    fn upload<'a>(
+        &'a self,
+        _key: &'a str,
+        _length: u64,
+        _source: &'a dyn Source,
+    ) -> BoxFuture<'a, Result<()>> {
         read_only()
     }
 
@@ -100,13 +110,25 @@ pub(crate) trait Source: Send + Sync {
 }
 
 /// Opens the store of a repository, if the settings of this node allow it.
-pub(crate) async fn open(metadata: &RepositoryMetadata, options: Options, node: &Arc<Settings>) -> Result<Box<dyn Store>> {
+pub(crate) async fn open(
+    metadata: &RepositoryMetadata,
+    options: Options,
+    node: &Arc<Settings>,
+) -> Result<Box<dyn Store>> {
     let given = metadata.clone();
     let node = Arc::clone(node);
     let open = move || open_blocking(&given, options, &node);
     // Resolving the links in a location already touches its mount.
-    match metadata.settings.text(if metadata.kind == "url" { "url" } else { "location" }) {
-        Some(location) => folder::MOUNTS.run(location, http::time_limit(0), open).await?,
+    match metadata.settings.text(if metadata.kind == "url" {
+        "url"
+    } else {
+        "location"
+    }) {
+        Some(location) => {
+            folder::MOUNTS
+                .run(location, http::time_limit(0), open)
+                .await?
+        }
         None => {
             let client = metadata.settings.text("client").unwrap_or("default");
             let target = format!("the files of {}.client.{client}", metadata.kind);
@@ -115,20 +137,31 @@ pub(crate) async fn open(metadata: &RepositoryMetadata, options: Options, node: 
     }
 }
 
-fn open_blocking(metadata: &RepositoryMetadata, options: Options, node: &Settings) -> Result<Box<dyn Store>> {
+fn open_blocking(
+    metadata: &RepositoryMetadata,
+    options: Options,
+    node: &Settings,
+) -> Result<Box<dyn Store>> {
     let settings = &metadata.settings;
     match metadata.kind.as_str() {
         kind @ ("azure" | "gcs" | "s3") => Ok(Box::new(cloud::Cloud::open(kind, settings, node)?)),
         "url" => url::open(required(settings, "url")?, node),
         _ => {
             let folder = folder::Folder::open(required(settings, "location")?.as_ref(), node)?;
-            Ok(Box::new(if options.readonly { folder } else { folder.that_must_stay(node) }))
+            Ok(Box::new(if options.readonly {
+                folder
+            } else {
+                folder.that_must_stay(node)
+            }))
         }
     }
 }
 
 fn required<'a>(settings: &'a Settings, key: &str) -> Result<&'a str> {
-    settings.text(key).filter(|text| !text.is_empty()).ok_or_else(|| Error::illegal_argument(format!("missing {key}")))
+    settings
+        .text(key)
+        .filter(|text| !text.is_empty())
+        .ok_or_else(|| Error::illegal_argument(format!("missing {key}")))
 }
 
 fn read_only<'a, T: 'a>() -> BoxFuture<'a, Result<T>> {

@@ -1,9 +1,10 @@
-//! The responses about an archive in a repository, and about restores from it. Times are epoch milliseconds, some also as text.
+//! The responses about an archive in a repository, and about restores from it. Times are epoch
+//! milliseconds, some also as text.
 
 use tandem_api::archive::{
-    ArchiveEventJson, ArchiveParentJson, ArchiveTimelineJson, EventsJson, NotRestoredJson, OffJson, PlannedIndexJson, ProgressJson,
-    RestoreFailureJson, RestoreJson, RestorePlanJson, RestoreState, RestoredDefinitionJson, RestoredDocumentsJson,
-    RestoredDocumentsOfIndexJson, TimelinesJson,
+    ArchiveEventJson, ArchiveParentJson, ArchiveTimelineJson, EventsJson, NotRestoredJson, OffJson,
+    PlannedIndexJson, ProgressJson, RestoreFailureJson, RestoreJson, RestorePlanJson, RestoreState,
+    RestoredDefinitionJson, RestoredDocumentsJson, RestoredDocumentsOfIndexJson, TimelinesJson,
 };
 use tandem_archive::format::{Event, EventKind};
 use tandem_archive::read::events::Events;
@@ -16,7 +17,12 @@ use tandem_state::archive::Succession;
 use tandem_state::archive_restores::Switch;
 
 pub(super) fn timelines_json(survey: &Survey, own: Option<&str>) -> TimelinesJson {
-    let timeline = |Line { record, extent, is_live, .. }: &Line| ArchiveTimelineJson {
+    let timeline = |Line {
+                        record,
+                        extent,
+                        is_live,
+                        ..
+                    }: &Line| ArchiveTimelineJson {
         id: record.id.clone(),
         cluster_name: record.cluster_name.clone(),
         cluster_uuid: record.cluster_uuid.clone(),
@@ -37,8 +43,15 @@ pub(super) fn timelines_json(survey: &Survey, own: Option<&str>) -> TimelinesJso
         restorable_from_millis: survey.restorable_range(&record.id).map(|(from, _)| from),
         restorable_to_millis: survey.restorable_range(&record.id).map(|(_, to)| to),
     };
-    let chosen = survey.choose(None, own).ok().map(|line| line.record.id.clone());
-    TimelinesJson { timelines: survey.lines.iter().map(timeline).collect(), chosen, problems: survey.problems.clone() }
+    let chosen = survey
+        .choose(None, own)
+        .ok()
+        .map(|line| line.record.id.clone());
+    TimelinesJson {
+        timelines: survey.lines.iter().map(timeline).collect(),
+        chosen,
+        problems: survey.problems.clone(),
+    }
 }
 
 pub(super) fn events_json(
@@ -48,7 +61,11 @@ pub(super) fn events_json(
     warning: Option<String>,
     other_timelines: Vec<String>,
 ) -> EventsJson {
-    let event = |Event { before, at_millis, kind }: Event| {
+    let event = |Event {
+                     before,
+                     at_millis,
+                     kind,
+                 }: Event| {
         let mut may_lack_writes = None;
         let mut before_millis = before.at_millis;
         let mut task = None;
@@ -60,15 +77,31 @@ pub(super) fn events_json(
             }
             EventKind::MayLackWrites { .. } => return None,
             EventKind::DefinitionDeleted { kind, name } => (kind, Some(name), None, None),
-            EventKind::DocumentsDeleted { name, count, by_query: Some(by_query), .. } => {
+            EventKind::DocumentsDeleted {
+                name,
+                count,
+                by_query: Some(by_query),
+                ..
+            } => {
                 may_lack_writes = Some(!by_query.has_restore_point);
                 before_millis = by_query.before_millis(before);
                 started_millis = Some(by_query.started_millis(before));
                 task = Some(by_query.task);
-                let r#type = if by_query.deletes { "documents" } else { "updated_documents" };
-                (r#type.to_owned(), Some(name), by_query.has_end.then_some(count), None)
+                let r#type = if by_query.deletes {
+                    "documents"
+                } else {
+                    "updated_documents"
+                };
+                (
+                    r#type.to_owned(),
+                    Some(name),
+                    by_query.has_end.then_some(count),
+                    None,
+                )
             }
-            EventKind::DocumentsDeleted { name, count, .. } => ("documents".to_owned(), Some(name), Some(count), None),
+            EventKind::DocumentsDeleted { name, count, .. } => {
+                ("documents".to_owned(), Some(name), Some(count), None)
+            }
             EventKind::Gap(gap) => ("gap".to_owned(), None, None, Some(gap.reason)),
         };
         Some(ArchiveEventJson {
@@ -87,13 +120,36 @@ pub(super) fn events_json(
         })
     };
     let events = found.events.iter().cloned().filter_map(event).collect();
-    let omitted = (found.omitted > 0).then(|| format!("{} earlier by-query requests are left out; give an earlier [to]", found.omitted));
-    let warning = warning.into_iter().chain(omitted).reduce(|first, second| format!("{first}; {second}"));
-    EventsJson { timeline, from_millis, to_millis, events, problems: found.problems, warning, other_timelines }
+    let omitted = (found.omitted > 0).then(|| {
+        format!(
+            "{} earlier by-query requests are left out; give an earlier [to]",
+            found.omitted
+        )
+    });
+    let warning = warning
+        .into_iter()
+        .chain(omitted)
+        .reduce(|first, second| format!("{first}; {second}"));
+    EventsJson {
+        timeline,
+        from_millis,
+        to_millis,
+        events,
+        problems: found.problems,
+        warning,
+        other_timelines,
+    }
 }
 
 pub(super) fn restore_json(plan: Plan, progress: Option<Progress>) -> RestoreJson {
-    let index = |PlannedIndex { name, source, at_millis, shards, bytes, operations }| PlannedIndexJson {
+    let index = |PlannedIndex {
+                     name,
+                     source,
+                     at_millis,
+                     shards,
+                     bytes,
+                     operations,
+                 }| PlannedIndexJson {
         name,
         source,
         at_millis,
@@ -101,8 +157,11 @@ pub(super) fn restore_json(plan: Plan, progress: Option<Progress>) -> RestoreJso
         bytes,
         operations,
     };
-    let definition =
-        |PlannedDefinition { kind, name, action }| RestoredDefinitionJson { r#type: kind, name, action: action.name().to_owned() };
+    let definition = |PlannedDefinition { kind, name, action }| RestoredDefinitionJson {
+        r#type: kind,
+        name,
+        action: action.name().to_owned(),
+    };
     let plan = RestorePlanJson {
         timeline: plan.point.timeline,
         mark: plan.point.mark,
@@ -117,18 +176,41 @@ pub(super) fn restore_json(plan: Plan, progress: Option<Progress>) -> RestoreJso
         operations: plan.indices.iter().map(|index| index.operations).sum(),
         indices: plan.indices.into_iter().map(index).collect(),
         definitions: plan.definitions.into_iter().map(definition).collect(),
-        left_out: plan.left_out.into_iter().map(|(name, reason)| NotRestoredJson { name, reason }).collect(),
+        left_out: plan
+            .left_out
+            .into_iter()
+            .map(|(name, reason)| NotRestoredJson { name, reason })
+            .collect(),
         estimated_millis: u64::try_from(plan.estimate.as_millis()).unwrap_or(u64::MAX),
-        stays_off: if plan.is_whole { Switch::ALL.map(|switch| switch.name().to_owned()).into() } else { Vec::new() },
+        stays_off: if plan.is_whole {
+            Switch::ALL.map(|switch| switch.name().to_owned()).into()
+        } else {
+            Vec::new()
+        },
         warnings: plan.warnings,
     };
     let progress = progress.map(progress_json);
-    RestoreJson { id: progress.as_ref().map(|progress| progress.id.clone()), plan, progress }
+    RestoreJson {
+        id: progress.as_ref().map(|progress| progress.id.clone()),
+        plan,
+        progress,
+    }
 }
 
 pub(super) fn documents_json(report: DocumentsReport, dry_run: bool) -> RestoredDocumentsJson {
-    let DocumentsReport { task, at_millis, from_millis, to_millis, indices, warnings } = report;
-    let index = |IndexReport { name, counts, error }| RestoredDocumentsOfIndexJson {
+    let DocumentsReport {
+        task,
+        at_millis,
+        from_millis,
+        to_millis,
+        indices,
+        warnings,
+    } = report;
+    let index = |IndexReport {
+                     name,
+                     counts,
+                     error,
+                 }| RestoredDocumentsOfIndexJson {
         name,
         restored: counts.restored,
         skipped: counts.skipped,
@@ -153,7 +235,16 @@ pub(super) fn documents_json(report: DocumentsReport, dry_run: bool) -> Restored
 }
 
 pub(super) fn progress_json(progress: Progress) -> ProgressJson {
-    let Progress { restore, stage, shards_done, failures, usable, pending, time_left, is_archive_on } = progress;
+    let Progress {
+        restore,
+        stage,
+        shards_done,
+        failures,
+        usable,
+        pending,
+        time_left,
+        is_archive_on,
+    } = progress;
     let is_open = stage != Stage::Done;
     ProgressJson {
         id: restore.id,
@@ -169,7 +260,20 @@ pub(super) fn progress_json(progress: Progress) -> ProgressJson {
         },
         shards: restore.shards,
         shards_done,
-        failures: failures.into_iter().map(|Failure { index, shard, reason }| RestoreFailureJson { index, shard, reason }).collect(),
+        failures: failures
+            .into_iter()
+            .map(
+                |Failure {
+                     index,
+                     shard,
+                     reason,
+                 }| RestoreFailureJson {
+                    index,
+                    shard,
+                    reason,
+                },
+            )
+            .collect(),
         usable_indices: is_open.then_some(usable),
         pending_indices: is_open.then_some(pending),
         time_left_millis: time_left.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX)),
@@ -179,5 +283,13 @@ pub(super) fn progress_json(progress: Progress) -> ProgressJson {
 }
 
 pub(super) fn off_json(state: &ClusterState) -> OffJson {
-    OffJson { off: state.snapshots.archive_restores.off.iter().map(|switch| switch.name().to_owned()).collect() }
+    OffJson {
+        off: state
+            .snapshots
+            .archive_restores
+            .off
+            .iter()
+            .map(|switch| switch.name().to_owned())
+            .collect(),
+    }
 }

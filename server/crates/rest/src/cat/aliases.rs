@@ -22,14 +22,23 @@ const COLUMNS: &[Column] = &[
 pub(super) fn routes() -> Vec<Route> {
     let action = Action("indices:admin/aliases/get");
     let params: &[&[&str]] = &[TABLE, &["expand_wildcards"]];
-    ["/_cat/aliases", "/_cat/aliases/{name}"].into_iter().map(|path| Route::new(&[Method::GET], path, action, params, table)).collect()
+    ["/_cat/aliases", "/_cat/aliases/{name}"]
+        .into_iter()
+        .map(|path| Route::new(&[Method::GET], path, action, params, table))
+        .collect()
 }
 
 async fn table(app: App, call: Call) -> Result<Response> {
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }
-    let found = aliases::get(&app.services, call.indices(WITH_HIDDEN)?, &split_list(call.value("name")), call.view()?).await?;
+    let found = aliases::get(
+        &app.services,
+        call.indices(WITH_HIDDEN)?,
+        &split_list(call.value("name")),
+        call.view()?,
+    )
+    .await?;
     let shown = |text: Option<String>| Cell::Text(text.unwrap_or_else(|| "-".to_owned()));
     let mut rows = Vec::new();
     for (index, aliases) in found.indices {

@@ -20,8 +20,18 @@ const COLUMNS: &[Column] = &[
 
 /// The routes of this table.
 pub(super) fn routes() -> Vec<Route> {
-    let route = |path| Route::new(&[Method::GET], path, Action("cluster:monitor/nodes/stats"), &[TABLE, &["fields"]], table);
-    ["/_cat/fielddata", "/_cat/fielddata/{fields}"].map(route).into()
+    let route = |path| {
+        Route::new(
+            &[Method::GET],
+            path,
+            Action("cluster:monitor/nodes/stats"),
+            &[TABLE, &["fields"]],
+            table,
+        )
+    };
+    ["/_cat/fielddata", "/_cat/fielddata/{fields}"]
+        .map(route)
+        .into()
 }
 
 async fn table(app: App, call: Call) -> Result<Response> {

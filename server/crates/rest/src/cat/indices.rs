@@ -16,13 +16,33 @@ const OF_INDEX: &[Column] = &[
     text("status", &["s"], "open/close status"),
     text("index", &["i", "idx"], "index name"),
     text("uuid", &["id", "uuid"], "index uuid"),
-    number("pri", &["p", "shards.primary", "shardsPrimary"], "number of primary shards"),
-    number("rep", &["r", "shards.replica", "shardsReplica"], "number of replica shards"),
+    number(
+        "pri",
+        &["p", "shards.primary", "shardsPrimary"],
+        "number of primary shards",
+    ),
+    number(
+        "rep",
+        &["r", "shards.replica", "shardsReplica"],
+        "number of replica shards",
+    ),
     number("docs.count", &["dc", "docsCount"], "available docs"),
     number("docs.deleted", &["dd", "docsDeleted"], "deleted docs"),
-    on_demand(text("creation.date", &["cd"], "index creation date (millisecond value)")),
-    on_demand(text("creation.date.string", &["cds"], "index creation date (as string)")),
-    number("store.size", &["ss", "storeSize"], "store size of primaries & replicas"),
+    on_demand(text(
+        "creation.date",
+        &["cd"],
+        "index creation date (millisecond value)",
+    )),
+    on_demand(text(
+        "creation.date.string",
+        &["cds"],
+        "index creation date (as string)",
+    )),
+    number(
+        "store.size",
+        &["ss", "storeSize"],
+        "store size of primaries & replicas",
+    ),
     number("pri.store.size", &[], "store size of primaries"),
 ];
 
@@ -39,14 +59,37 @@ const STATISTICS: [&[Statistic]; 9] = [
     &statistics::MEMORY,
 ];
 
-static PRIMARY_NAMES: LazyLock<Vec<String>> =
-    LazyLock::new(|| STATISTICS.into_iter().flatten().map(|stat| format!("pri.{}", stat.column.name)).collect());
+static PRIMARY_NAMES: LazyLock<Vec<String>> = LazyLock::new(|| {
+    STATISTICS
+        .into_iter()
+        .flatten()
+        .map(|stat| format!("pri.{}", stat.column.name))
+        .collect()
+});
 
 pub(super) static COLUMNS: LazyLock<Vec<Column>> = LazyLock::new(|| {
     let named = STATISTICS.into_iter().flatten().zip(&*PRIMARY_NAMES);
-    let pairs = named.flat_map(|(stat, name)| [stat.column, Column { name, aliases: &[], ..stat.column }]);
-    let throttled = on_demand(text("search.throttled", &["sth"], "whether searches of the index are throttled"));
-    OF_INDEX.iter().copied().chain(pairs).chain([throttled]).collect()
+    let pairs = named.flat_map(|(stat, name)| {
+        [
+            stat.column,
+            Column {
+                name,
+                aliases: &[],
+                ..stat.column
+            },
+        ]
+    });
+    let throttled = on_demand(text(
+        "search.throttled",
+        &["sth"],
+        "whether searches of the index are throttled",
+    ));
+    OF_INDEX
+        .iter()
+        .copied()
+        .chain(pairs)
+        .chain([throttled])
+        .collect()
 });
 
 pub(super) const PARAMETERS: &[&str] = &["health", "pri", "include_unloaded_segments"];
@@ -55,7 +98,10 @@ pub(super) const PARAMETERS: &[&str] = &["health", "pri", "include_unloaded_segm
 pub(super) fn routes() -> Vec<Route> {
     let action = Action("indices:monitor/stats");
     let params: &[&[&str]] = &[TABLE, INDICES, PARAMETERS];
-    ["/_cat/indices", "/_cat/indices/{index}"].into_iter().map(|path| Route::new(&[Method::GET], path, action, params, table)).collect()
+    ["/_cat/indices", "/_cat/indices/{index}"]
+        .into_iter()
+        .map(|path| Route::new(&[Method::GET], path, action, params, table))
+        .collect()
 }
 
 async fn table(app: App, call: Call) -> Result<Response> {
@@ -73,10 +119,19 @@ async fn table(app: App, call: Call) -> Result<Response> {
 /// Returns the rows of the indices that match the `health` filter.
 pub(super) fn table_of(call: &Call, indices: &[IndexStats]) -> Result<Table> {
     let health = call.params.text("health").map(str::to_ascii_lowercase);
-    if let Some(unknown) = health.as_deref().filter(|word| !["green", "yellow", "red"].contains(word)) {
-        return Err(Error::illegal_argument(format!("unknown cluster health status [{unknown}]")));
+    if let Some(unknown) = health
+        .as_deref()
+        .filter(|word| !["green", "yellow", "red"].contains(word))
+    {
+        return Err(Error::illegal_argument(format!(
+            "unknown cluster health status [{unknown}]"
+        )));
     }
-    let wanted = |index: &&IndexStats| health.as_deref().is_none_or(|word| word == index.health.as_str());
+    let wanted = |index: &&IndexStats| {
+        health
+            .as_deref()
+            .is_none_or(|word| word == index.health.as_str())
+    };
     let rows = indices.iter().filter(wanted).map(row).collect();
     Ok(Table::new(&COLUMNS, rows))
 }
@@ -89,19 +144,32 @@ fn row(index: &IndexStats) -> Vec<Cell> {
     let count = |number: u32| Cell::Number(i64::from(number));
     let mut row = vec![
         index.health.as_str().into(),
-        if index.open { "open".into() } else { "close".into() },
+        if index.open {
+            "open".into()
+        } else {
+            "close".into()
+        },
         index.index.as_str().into(),
         index.uuid.as_str().into(),
         count(index.number_of_shards),
         count(index.number_of_replicas),
         primaries.map(|stats| statistics::count(stats.docs)).into(),
-        primaries.map(|stats| statistics::count(stats.deleted_docs)).into(),
+        primaries
+            .map(|stats| statistics::count(stats.deleted_docs))
+            .into(),
         Cell::Number(index.creation_date),
         Cell::Text(iso_time(index.creation_date)),
         total.map(|stats| Cell::Bytes(stats.index_bytes())).into(),
-        primaries.map(|stats| Cell::Bytes(stats.index_bytes())).into(),
+        primaries
+            .map(|stats| Cell::Bytes(stats.index_bytes()))
+            .into(),
     ];
-    row.extend(STATISTICS.into_iter().flatten().flat_map(|stat| [total, primaries].map(|stats| stats.map_or(Cell::None, stat.value))));
+    row.extend(
+        STATISTICS
+            .into_iter()
+            .flatten()
+            .flat_map(|stat| [total, primaries].map(|stats| stats.map_or(Cell::None, stat.value))),
+    );
     row.push("false".into());
     row
 }

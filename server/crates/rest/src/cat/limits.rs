@@ -11,9 +11,18 @@ use tandem_state::resolve::IndexNames;
 /// The limit of one table.
 pub(super) struct Limit(Setting<i64>, Unit, &'static str);
 
-pub(super) const OF_INDICES: Limit = Limit(CAT_INDICES_LIMIT, Unit::Index, "Too many indices requested.");
-pub(super) const OF_SEGMENTS: Limit = Limit(CAT_SEGMENTS_LIMIT, Unit::Index, "Segments from too many indices requested.");
-pub(super) const OF_SHARDS: Limit = Limit(CAT_SHARDS_LIMIT, Unit::Shard, "Too many shards requested.");
+pub(super) const OF_INDICES: Limit = Limit(
+    CAT_INDICES_LIMIT,
+    Unit::Index,
+    "Too many indices requested.",
+);
+pub(super) const OF_SEGMENTS: Limit = Limit(
+    CAT_SEGMENTS_LIMIT,
+    Unit::Index,
+    "Segments from too many indices requested.",
+);
+pub(super) const OF_SHARDS: Limit =
+    Limit(CAT_SHARDS_LIMIT, Unit::Shard, "Too many shards requested.");
 
 impl Limit {
     /// Returns the refusal if the indices exceed the limit.
@@ -23,7 +32,11 @@ impl Limit {
         if limit == 0 || listing::count(&app.services, indices, *unit)? <= limit {
             return Ok(None);
         }
-        let entity = if *unit == Unit::Shard { "SHARDS" } else { "INDICES" };
+        let entity = if *unit == Unit::Shard {
+            "SHARDS"
+        } else {
+            "INDICES"
+        };
         let cause = json!({"type": "response_limit_breached_exception", "reason": reason, "response_limit": limit, "limit_entity": entity});
         let mut error = json!({"root_cause": [cause]});
         for (name, value) in cause.as_object().into_iter().flatten() {

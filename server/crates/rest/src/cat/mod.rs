@@ -43,7 +43,13 @@ use tandem_common::{Action, NodeId, Result};
 
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
-    let mut routes = vec![Route::new(&[Method::GET], "/_cat", Action("cluster:monitor/main"), &[], overview)];
+    let mut routes = vec![Route::new(
+        &[Method::GET],
+        "/_cat",
+        Action("cluster:monitor/main"),
+        &[],
+        overview,
+    )];
     routes.extend(indices::routes());
     routes.extend(health::routes());
     routes.extend(count::routes());
@@ -77,7 +83,11 @@ async fn overview(_app: App, _call: Call) -> Result<Response> {
 
 /// Lists the endpoints below `prefix`. The first line is `face`, an emoticon as in OpenSearch.
 fn overview_of(face: &str, prefix: &str) -> Response {
-    let mut paths: Vec<&str> = crate::routes().iter().map(|route| route.path).filter(|path| path.starts_with(prefix)).collect();
+    let mut paths: Vec<&str> = crate::routes()
+        .iter()
+        .map(|route| route.path)
+        .filter(|path| path.starts_with(prefix))
+        .collect();
     paths.sort_unstable();
     Response::text(format!("{face}\n{}\n", paths.join("\n")))
 }
@@ -85,13 +95,20 @@ fn overview_of(face: &str, prefix: &str) -> Response {
 /// Returns the host of each node.
 async fn hosts(app: &App, call: &Call) -> Result<HashMap<NodeId, String>> {
     let nodes = nodes_action::execute(&app.services, &call.context).await?;
-    Ok(nodes.into_iter().map(|node| (node.id, host_of(&node.transport_address))).collect())
+    Ok(nodes
+        .into_iter()
+        .map(|node| (node.id, host_of(&node.transport_address)))
+        .collect())
 }
 
 /// The id of a node: short unless `full_id` asks for all of it.
 fn id_cell(call: &Call, id: &str) -> Result<Cell> {
     let full = call.params.bool("full_id", false)?;
-    Ok(if full { id.into() } else { id.get(..4).unwrap_or(id).into() })
+    Ok(if full {
+        id.into()
+    } else {
+        id.get(..4).unwrap_or(id).into()
+    })
 }
 
 /// Whether the help page is asked for.
@@ -112,25 +129,58 @@ pub(crate) fn clock_text(seconds: i64) -> String {
 }
 
 /// The first of the two columns that `now_cells` fills.
-const EPOCH: Column =
-    Column { name: "epoch", aliases: &["t", "time"], doc: "seconds since 1970-01-01 00:00:00", shown: true, right: false };
+const EPOCH: Column = Column {
+    name: "epoch",
+    aliases: &["t", "time"],
+    doc: "seconds since 1970-01-01 00:00:00",
+    shown: true,
+    right: false,
+};
 /// See [`EPOCH`].
-const TIMESTAMP: Column =
-    Column { name: "timestamp", aliases: &["ts", "hms", "hhmmss"], doc: "time in HH:MM:SS", shown: true, right: false };
+const TIMESTAMP: Column = Column {
+    name: "timestamp",
+    aliases: &["ts", "hms", "hhmmss"],
+    doc: "time in HH:MM:SS",
+    shown: true,
+    right: false,
+};
 
 /// A column of text.
-pub(crate) const fn text(name: &'static str, aliases: &'static [&'static str], doc: &'static str) -> Column {
-    Column { name, aliases, doc, shown: true, right: false }
+pub(crate) const fn text(
+    name: &'static str,
+    aliases: &'static [&'static str],
+    doc: &'static str,
+) -> Column {
+    Column {
+        name,
+        aliases,
+        doc,
+        shown: true,
+        right: false,
+    }
 }
 
 /// A column of numbers.
-pub(crate) const fn number(name: &'static str, aliases: &'static [&'static str], doc: &'static str) -> Column {
-    Column { name, aliases, doc, shown: true, right: true }
+pub(crate) const fn number(
+    name: &'static str,
+    aliases: &'static [&'static str],
+    doc: &'static str,
+) -> Column {
+    Column {
+        name,
+        aliases,
+        doc,
+        shown: true,
+        right: true,
+    }
 }
 
 /// A column that is shown only when it is asked for.
 pub(crate) const fn on_demand(column: Column) -> Column {
-    Column { shown: false, ..column }
+    Column {
+        shown: false,
+        ..column
+    }
 }
 
 /// A node for the tests of tables.

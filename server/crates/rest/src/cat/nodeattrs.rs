@@ -21,7 +21,13 @@ const COLUMNS: &[Column] = &[
 
 /// The routes of this table.
 pub(super) fn routes() -> Vec<Route> {
-    vec![Route::new(&[Method::GET], "/_cat/nodeattrs", Action("cluster:monitor/nodes/info"), &[TABLE, &["full_id"]], table)]
+    vec![Route::new(
+        &[Method::GET],
+        "/_cat/nodeattrs",
+        Action("cluster:monitor/nodes/info"),
+        &[TABLE, &["full_id"]],
+        table,
+    )]
 }
 
 async fn table(app: App, call: Call) -> Result<Response> {
@@ -31,12 +37,17 @@ async fn table(app: App, call: Call) -> Result<Response> {
     let mut rows = Vec::new();
     for (node, stats) in node_stats::execute(&app.services, &call.context, "").await? {
         let host = host_of(&node.transport_address);
-        let port = node.transport_address.rsplit_once(':').map(|(_, port)| port);
+        let port = node
+            .transport_address
+            .rsplit_once(':')
+            .map(|(_, port)| port);
         for (name, value) in &node.attributes {
             rows.push(vec![
                 node.name.as_str().into(),
                 super::id_cell(&call, node.id.as_str())?,
-                stats.as_ref().map_or(Cell::None, |stats| Cell::Number(i64::from(stats.process_id))),
+                stats.as_ref().map_or(Cell::None, |stats| {
+                    Cell::Number(i64::from(stats.process_id))
+                }),
                 Cell::Text(host.clone()),
                 Cell::Text(host.clone()),
                 port.into(),

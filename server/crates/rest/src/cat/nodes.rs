@@ -23,27 +23,75 @@ const OF_NODE: &[Column] = &[
     on_demand(text("type", &["t"], "os distribution type")),
     on_demand(text("build", &["b"], "os build hash")),
     on_demand(text("jdk", &["j"], "jdk version")),
-    on_demand(number("disk.total", &["dt", "diskTotal"], "total disk space")),
+    on_demand(number(
+        "disk.total",
+        &["dt", "diskTotal"],
+        "total disk space",
+    )),
     on_demand(number("disk.used", &["du", "diskUsed"], "used disk space")),
-    on_demand(number("disk.avail", &["d", "da", "disk", "diskAvail"], "available disk space")),
-    on_demand(number("disk.used_percent", &["dup", "diskUsedPercent"], "used disk space percentage")),
+    on_demand(number(
+        "disk.avail",
+        &["d", "da", "disk", "diskAvail"],
+        "available disk space",
+    )),
+    on_demand(number(
+        "disk.used_percent",
+        &["dup", "diskUsedPercent"],
+        "used disk space percentage",
+    )),
     on_demand(number("heap.current", &["hc", "heapCurrent"], "used heap")),
     number("heap.percent", &["hp", "heapPercent"], "used heap ratio"),
-    on_demand(number("heap.max", &["hm", "heapMax"], "max configured heap")),
-    on_demand(number("ram.current", &["rc", "ramCurrent"], "used machine memory")),
-    number("ram.percent", &["rp", "ramPercent"], "used machine memory ratio"),
+    on_demand(number(
+        "heap.max",
+        &["hm", "heapMax"],
+        "max configured heap",
+    )),
+    on_demand(number(
+        "ram.current",
+        &["rc", "ramCurrent"],
+        "used machine memory",
+    )),
+    number(
+        "ram.percent",
+        &["rp", "ramPercent"],
+        "used machine memory ratio",
+    ),
     on_demand(number("ram.max", &["rm", "ramMax"], "total machine memory")),
-    on_demand(number("file_desc.current", &["fdc", "fileDescriptorCurrent"], "used file descriptors")),
-    on_demand(number("file_desc.percent", &["fdp", "fileDescriptorPercent"], "used file descriptor ratio")),
-    on_demand(number("file_desc.max", &["fdm", "fileDescriptorMax"], "max file descriptors")),
+    on_demand(number(
+        "file_desc.current",
+        &["fdc", "fileDescriptorCurrent"],
+        "used file descriptors",
+    )),
+    on_demand(number(
+        "file_desc.percent",
+        &["fdp", "fileDescriptorPercent"],
+        "used file descriptor ratio",
+    )),
+    on_demand(number(
+        "file_desc.max",
+        &["fdm", "fileDescriptorMax"],
+        "max file descriptors",
+    )),
     number("cpu", &["cpu"], "recent cpu usage"),
     number("load_1m", &["l"], "1m load avg"),
     number("load_5m", &["l"], "5m load avg"),
     number("load_15m", &["l"], "15m load avg"),
     on_demand(number("uptime", &["u"], "node uptime")),
-    text("node.role", &["r", "role", "nodeRole"], "m:master eligible node, d:data node, i:ingest node, -:coordinating node only"),
-    text("node.roles", &["rs", "all roles"], " -:coordinating node only"),
-    text("cluster_manager", &["cm", "m", "master"], "*:current cluster manager"),
+    text(
+        "node.role",
+        &["r", "role", "nodeRole"],
+        "m:master eligible node, d:data node, i:ingest node, -:coordinating node only",
+    ),
+    text(
+        "node.roles",
+        &["rs", "all roles"],
+        " -:coordinating node only",
+    ),
+    text(
+        "cluster_manager",
+        &["cm", "m", "master"],
+        "*:current cluster manager",
+    ),
     text("name", &["n"], "node name"),
 ];
 
@@ -60,13 +108,24 @@ const STATISTICS: [&[Statistic]; 9] = [
     &statistics::SUGGESTIONS,
 ];
 
-static COLUMNS: LazyLock<Vec<Column>> =
-    LazyLock::new(|| OF_NODE.iter().copied().chain(STATISTICS.into_iter().flat_map(statistics::columns)).collect());
+static COLUMNS: LazyLock<Vec<Column>> = LazyLock::new(|| {
+    OF_NODE
+        .iter()
+        .copied()
+        .chain(STATISTICS.into_iter().flat_map(statistics::columns))
+        .collect()
+});
 
 /// The routes of this table.
 pub(super) fn routes() -> Vec<Route> {
     let params: &[&[&str]] = &[TABLE, &["full_id"]];
-    vec![Route::new(&[Method::GET], "/_cat/nodes", Action("cluster:monitor/nodes/info"), params, table)]
+    vec![Route::new(
+        &[Method::GET],
+        "/_cat/nodes",
+        Action("cluster:monitor/nodes/info"),
+        params,
+        table,
+    )]
 }
 
 async fn table(app: App, call: Call) -> Result<Response> {
@@ -80,8 +139,14 @@ async fn table(app: App, call: Call) -> Result<Response> {
         let mut row = described(&call, &node, stats)?;
         row.extend(measured(stats));
         row.extend(named(&node));
-        let done = stats.map(|stats| stats.shard_sums(&node.id, &indices)).unwrap_or_default();
-        row.extend(STATISTICS.into_iter().flat_map(|list| statistics::cells(list, Some(&done))));
+        let done = stats
+            .map(|stats| stats.shard_sums(&node.id, &indices))
+            .unwrap_or_default();
+        row.extend(
+            STATISTICS
+                .into_iter()
+                .flat_map(|list| statistics::cells(list, Some(&done))),
+        );
         let (compilations, evictions) = stats.map(|stats| stats.scripts).unwrap_or_default();
         for (column, cell) in COLUMNS.iter().zip(&mut row) {
             match column.name {
@@ -97,10 +162,15 @@ async fn table(app: App, call: Call) -> Result<Response> {
 
 /// The columns from `id` to `jdk`.
 fn described(call: &Call, node: &NodeDescription, stats: Option<&NodeStats>) -> Result<Vec<Cell>> {
-    let port = node.transport_address.rsplit_once(':').map(|(_, port)| port);
+    let port = node
+        .transport_address
+        .rsplit_once(':')
+        .map(|(_, port)| port);
     Ok(vec![
         id_cell(call, node.id.as_str())?,
-        stats.map_or(Cell::None, |stats| Cell::Number(i64::from(stats.process_id))),
+        stats.map_or(Cell::None, |stats| {
+            Cell::Number(i64::from(stats.process_id))
+        }),
         Cell::Text(host_of(&node.transport_address)),
         port.into(),
         node.http_address.as_str().into(),
@@ -112,19 +182,31 @@ fn described(call: &Call, node: &NodeDescription, stats: Option<&NodeStats>) -> 
 }
 
 fn percent(part: u64, whole: u64) -> Cell {
-    Cell::Number(i64::try_from(part.saturating_mul(100).checked_div(whole).unwrap_or(0)).unwrap_or(100))
+    Cell::Number(
+        i64::try_from(part.saturating_mul(100).checked_div(whole).unwrap_or(0)).unwrap_or(100),
+    )
 }
 
 /// The columns from `disk.total` to `uptime`.
 fn measured(stats: Option<&NodeStats>) -> Vec<Cell> {
     const COUNT: usize = 18;
-    let Some(stats) = stats else { return std::iter::repeat_n(Cell::None, COUNT).collect() };
+    let Some(stats) = stats else {
+        return std::iter::repeat_n(Cell::None, COUNT).collect();
+    };
     let machine = &stats.machine;
     let disk = &stats.disk;
     let disk_used = disk.total.saturating_sub(disk.available);
-    let ram_used = machine.memory_total.saturating_sub(machine.memory_available);
-    let [one, five, fifteen] = machine.load_average.map(|load| Cell::Text(format!("{load:.2}")));
-    let share = if disk.total == 0 { 0.0 } else { disk_used as f64 * 100.0 / disk.total as f64 };
+    let ram_used = machine
+        .memory_total
+        .saturating_sub(machine.memory_available);
+    let [one, five, fifteen] = machine
+        .load_average
+        .map(|load| Cell::Text(format!("{load:.2}")));
+    let share = if disk.total == 0 {
+        0.0
+    } else {
+        disk_used as f64 * 100.0 / disk.total as f64
+    };
     let cells = vec![
         Cell::Bytes(disk.total),
         Cell::Bytes(disk_used),
@@ -153,8 +235,16 @@ fn measured(stats: Option<&NodeStats>) -> Vec<Cell> {
 fn named(node: &NodeDescription) -> Vec<Cell> {
     vec![
         Cell::Text(abbreviated(&node.roles)),
-        Cell::Text(if node.roles.is_empty() { "-".to_owned() } else { node.roles.join(",") }),
-        if node.is_cluster_manager { "*".into() } else { "-".into() },
+        Cell::Text(if node.roles.is_empty() {
+            "-".to_owned()
+        } else {
+            node.roles.join(",")
+        }),
+        if node.is_cluster_manager {
+            "*".into()
+        } else {
+            "-".into()
+        },
         node.name.as_str().into(),
     ]
 }
@@ -176,7 +266,11 @@ pub(crate) fn abbreviated(roles: &[String]) -> String {
         })
         .collect();
     letters.sort_unstable();
-    if letters.is_empty() { "-".to_owned() } else { letters.into_iter().collect() }
+    if letters.is_empty() {
+        "-".to_owned()
+    } else {
+        letters.into_iter().collect()
+    }
 }
 
 #[cfg(test)]
@@ -186,7 +280,8 @@ mod tests {
 
     #[test]
     fn roles_are_abbreviated_to_sorted_letters() {
-        let roles = ["cluster_manager", "data", "ingest", "remote_cluster_client"].map(str::to_owned);
+        let roles =
+            ["cluster_manager", "data", "ingest", "remote_cluster_client"].map(str::to_owned);
         assert_eq!(abbreviated(&roles), "dimr");
         assert_eq!(abbreviated(&[]), "-");
     }
@@ -199,7 +294,10 @@ mod tests {
                 described(&Call::of("", ""), &node, stats).unwrap(),
                 measured(stats),
                 named(&node),
-                STATISTICS.into_iter().flat_map(|list| statistics::cells(list, None)).collect(),
+                STATISTICS
+                    .into_iter()
+                    .flat_map(|list| statistics::cells(list, None))
+                    .collect(),
             ];
             assert_eq!(parts.concat().len(), COLUMNS.len());
         }

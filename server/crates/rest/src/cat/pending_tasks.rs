@@ -18,7 +18,13 @@ const COLUMNS: &[Column] = &[
 
 /// The routes of this table.
 pub(super) fn routes() -> Vec<Route> {
-    vec![Route::new(&[Method::GET], "/_cat/pending_tasks", Action("cluster:monitor/task"), &[TABLE], table)]
+    vec![Route::new(
+        &[Method::GET],
+        "/_cat/pending_tasks",
+        Action("cluster:monitor/task"),
+        &[TABLE],
+        table,
+    )]
 }
 
 async fn table(app: App, call: Call) -> Result<Response> {

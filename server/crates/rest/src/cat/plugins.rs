@@ -19,7 +19,13 @@ const COLUMNS: &[Column] = &[
 
 /// The routes of this table.
 pub(super) fn routes() -> Vec<Route> {
-    vec![Route::new(&[Method::GET], "/_cat/plugins", Action("cluster:monitor/nodes/info"), &[TABLE], table)]
+    vec![Route::new(
+        &[Method::GET],
+        "/_cat/plugins",
+        Action("cluster:monitor/nodes/info"),
+        &[TABLE],
+        table,
+    )]
 }
 
 async fn table(app: App, call: Call) -> Result<Response> {
@@ -30,7 +36,13 @@ async fn table(app: App, call: Call) -> Result<Response> {
     for node in nodes::pick(&app.services.cluster, "") {
         for (name, description, _) in plugins() {
             let version = Cell::Text(format!("{VERSION}.0"));
-            rows.push(vec![node.id.as_str().into(), node.name.as_str().into(), name.into(), version, description.into()]);
+            rows.push(vec![
+                node.id.as_str().into(),
+                node.name.as_str().into(),
+                name.into(),
+                version,
+                description.into(),
+            ]);
         }
     }
     Table::new(COLUMNS, rows).answer(&call, &[])

@@ -17,9 +17,17 @@ const COLUMNS: &[Column] = &[
     text("index", &["i", "idx"], "index name"),
     text("shard", &["s", "sh"], "shard name"),
     on_demand(text("start_time", &["start"], "recovery start time")),
-    on_demand(text("start_time_millis", &["start_millis"], "recovery start time in epoch milliseconds")),
+    on_demand(text(
+        "start_time_millis",
+        &["start_millis"],
+        "recovery start time in epoch milliseconds",
+    )),
     on_demand(text("stop_time", &["stop"], "recovery stop time")),
-    on_demand(text("stop_time_millis", &["stop_millis"], "recovery stop time in epoch milliseconds")),
+    on_demand(text(
+        "stop_time_millis",
+        &["stop_millis"],
+        "recovery stop time in epoch milliseconds",
+    )),
     text("time", &["t", "ti"], "recovery time"),
     text("type", &["ty"], "recovery type"),
     text("stage", &["st"], "recovery stage"),
@@ -39,27 +47,52 @@ const COLUMNS: &[Column] = &[
     text("bytes_total", &["tb"], "total number of bytes"),
     text("translog_ops", &["to"], "number of translog ops to recover"),
     text("translog_ops_recovered", &["tor"], "translog ops recovered"),
-    text("translog_ops_percent", &["top"], "percent of translog ops recovered"),
-    on_demand(text("bytes_per_second", &["bps"], "how many bytes came in a second, on average")),
-    on_demand(text("time_left", &["tl"], "how long the rest takes at that rate")),
+    text(
+        "translog_ops_percent",
+        &["top"],
+        "percent of translog ops recovered",
+    ),
+    on_demand(text(
+        "bytes_per_second",
+        &["bps"],
+        "how many bytes came in a second, on average",
+    )),
+    on_demand(text(
+        "time_left",
+        &["tl"],
+        "how long the rest takes at that rate",
+    )),
 ];
 
 /// The routes of this table.
 pub(super) fn routes() -> Vec<Route> {
     let action = Action("indices:monitor/recovery");
     let params: &[&[&str]] = &[TABLE, INDICES, &["active_only", "detailed", "index"]];
-    ["/_cat/recovery", "/_cat/recovery/{index}"].into_iter().map(|path| Route::new(&[Method::GET], path, action, params, table)).collect()
+    ["/_cat/recovery", "/_cat/recovery/{index}"]
+        .into_iter()
+        .map(|path| Route::new(&[Method::GET], path, action, params, table))
+        .collect()
 }
 
 async fn table(app: App, call: Call) -> Result<Response> {
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }
-    let options = IndicesOptions { expand_closed: true, ..IndicesOptions::default() };
+    let options = IndicesOptions {
+        expand_closed: true,
+        ..IndicesOptions::default()
+    };
     let active_only = call.params.bool("active_only", false)?;
     let mut rows = Vec::new();
-    for (index, shards) in recovery::execute(&app.services, &call.context, call.indices(options)?).await? {
-        rows.extend(shards.iter().filter(|shard| !active_only || !shard.done).map(|shard| row(&index, shard)));
+    for (index, shards) in
+        recovery::execute(&app.services, &call.context, call.indices(options)?).await?
+    {
+        rows.extend(
+            shards
+                .iter()
+                .filter(|shard| !active_only || !shard.done)
+                .map(|shard| row(&index, shard)),
+        );
     }
     Table::new(COLUMNS, rows).answer(&call, &[])
 }
@@ -67,8 +100,14 @@ async fn table(app: App, call: Call) -> Result<Response> {
 fn row(index: &str, recovery: &ShardRecovery) -> Vec<Cell> {
     let numbers = &recovery.numbers;
     let count = |number: u64| Cell::Number(i64::try_from(number).unwrap_or(i64::MAX));
-    let host = |node: Option<&NodeDescription>| node.map_or("n/a".into(), |node| Cell::Text(host_of(&node.transport_address)));
-    let name = |node: Option<&NodeDescription>| node.map_or("n/a".into(), |node| node.name.as_str().into());
+    let host = |node: Option<&NodeDescription>| {
+        node.map_or("n/a".into(), |node| {
+            Cell::Text(host_of(&node.transport_address))
+        })
+    };
+    let name = |node: Option<&NodeDescription>| {
+        node.map_or("n/a".into(), |node| node.name.as_str().into())
+    };
     let repository = recovery.source.repository();
     let snapshot = recovery.source.snapshot().unwrap_or("n/a").into();
     let stopped = (numbers.end_time > 0).then_some(numbers.end_time);
@@ -79,7 +118,9 @@ fn row(index: &str, recovery: &ShardRecovery) -> Vec<Cell> {
         Cell::Number(numbers.start_time),
         stopped.map_or(Cell::None, |at| Cell::Text(iso_time(at))),
         stopped.map_or(Cell::None, Cell::Number),
-        Cell::Time(Duration::from_millis(u64::try_from(took(recovery)).unwrap_or(0))),
+        Cell::Time(Duration::from_millis(
+            u64::try_from(took(recovery)).unwrap_or(0),
+        )),
         Cell::Text(recovery.source.as_str().to_lowercase()),
         Cell::Text(stage(recovery).to_lowercase()),
         host(recovery.from.as_ref()),

@@ -1,6 +1,9 @@
-//! `_cat/segments` and `_cat/pit_segments`: the segments of each shard copy, now or at a point in time.
+//! `_cat/segments` and `_cat/pit_segments`: the segments of each shard copy, now or at a point in
+//! time.
 
-use super::{App, Call, Cell, Column, TABLE, Table, hosts, limits, number, on_demand, text, wants_help};
+use super::{
+    App, Call, Cell, Column, TABLE, Table, hosts, limits, number, on_demand, text, wants_help,
+};
 use crate::framework::call::INDICES;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
@@ -18,15 +21,31 @@ use tandem_state::resolve::IndicesOptions;
 const COLUMNS: &[Column] = &[
     text("index", &["i", "idx"], "index name"),
     text("shard", &["s", "sh"], "shard name"),
-    text("prirep", &["p", "pr", "primaryOrReplica"], "primary or replica"),
+    text(
+        "prirep",
+        &["p", "pr", "primaryOrReplica"],
+        "primary or replica",
+    ),
     text("ip", &[], "ip of node where it lives"),
     on_demand(text("id", &[], "unique id of node where it lives")),
     text("segment", &["seg"], "segment name"),
     number("generation", &["g", "gen"], "segment generation"),
-    number("docs.count", &["dc", "docsCount"], "number of docs in segment"),
-    number("docs.deleted", &["dd", "docsDeleted"], "number of deleted docs in segment"),
+    number(
+        "docs.count",
+        &["dc", "docsCount"],
+        "number of docs in segment",
+    ),
+    number(
+        "docs.deleted",
+        &["dd", "docsDeleted"],
+        "number of deleted docs in segment",
+    ),
     number("size", &["si"], "segment size in bytes"),
-    number("size.memory", &["sm", "sizeMemory"], "segment memory in bytes"),
+    number(
+        "size.memory",
+        &["sm", "sizeMemory"],
+        "segment memory in bytes",
+    ),
     text("committed", &["ic", "isCommitted"], "is segment committed"),
     text("searchable", &["is", "isSearchable"], "is segment searched"),
     text("version", &["v", "ver"], "version"),
@@ -40,9 +59,27 @@ pub(super) fn routes() -> Vec<Route> {
     let of_pits = Action("indices:monitor/point_in_time/segments");
     vec![
         Route::new(&[Method::GET], "/_cat/segments", action, params, table),
-        Route::new(&[Method::GET], "/_cat/segments/{index}", action, params, table),
-        Route::new(&[Method::GET], "/_cat/pit_segments", of_pits, &[TABLE], |app, call| pit_table(app, call, None)),
-        Route::new(&[Method::GET], "/_cat/pit_segments/_all", of_pits, &[TABLE], |app, call| pit_table(app, call, Some("_all"))),
+        Route::new(
+            &[Method::GET],
+            "/_cat/segments/{index}",
+            action,
+            params,
+            table,
+        ),
+        Route::new(
+            &[Method::GET],
+            "/_cat/pit_segments",
+            of_pits,
+            &[TABLE],
+            |app, call| pit_table(app, call, None),
+        ),
+        Route::new(
+            &[Method::GET],
+            "/_cat/pit_segments/_all",
+            of_pits,
+            &[TABLE],
+            |app, call| pit_table(app, call, Some("_all")),
+        ),
     ]
 }
 
@@ -62,23 +99,40 @@ async fn pit_table(app: App, call: Call, in_path: Option<&str>) -> Result<Respon
     if wants_help(&call)? {
         return Ok(Table::help(COLUMNS));
     }
-    let found = point_in_time::segments(&app.services, &call.context, pit_ids(&call, in_path)?).await?;
+    let found =
+        point_in_time::segments(&app.services, &call.context, pit_ids(&call, in_path)?).await?;
     render(&app, &call, &found).await
 }
 
 async fn render(app: &App, call: &Call, found: &[ShardSegments]) -> Result<Response> {
     let hosts = hosts(app, call).await?;
-    let rows = found.iter().flat_map(|shard| shard.segments.iter().map(|segment| row(shard, segment, &hosts))).collect();
+    let rows = found
+        .iter()
+        .flat_map(|shard| {
+            shard
+                .segments
+                .iter()
+                .map(|segment| row(shard, segment, &hosts))
+        })
+        .collect();
     Table::new(COLUMNS, rows).answer(call, &[])
 }
 
-fn row(shard: &ShardSegments, segment: &SegmentStats, hosts: &HashMap<NodeId, String>) -> Vec<Cell> {
+fn row(
+    shard: &ShardSegments,
+    segment: &SegmentStats,
+    hosts: &HashMap<NodeId, String>,
+) -> Vec<Cell> {
     let count = |number: u64| Cell::Number(i64::try_from(number).unwrap_or(i64::MAX));
     let flag = |flag: bool| Cell::from(if flag { "true" } else { "false" });
     vec![
         shard.index.as_str().into(),
         Cell::Number(i64::from(shard.shard)),
-        if shard.primary { "p".into() } else { "r".into() },
+        if shard.primary {
+            "p".into()
+        } else {
+            "r".into()
+        },
         hosts.get(&shard.node).map(String::as_str).into(),
         shard.node.as_str().into(),
         Cell::Text(name_of(segment)),

@@ -54,8 +54,19 @@ impl<T: Into<Cell>> From<Option<T>> for Cell {
 }
 
 /// The parameters of every table.
-pub(crate) const TABLE: &[&str] =
-    &["v", "h", "s", "help", "bytes", "time", "size", "local", "cluster_manager_timeout", "master_timeout", "ts"];
+pub(crate) const TABLE: &[&str] = &[
+    "v",
+    "h",
+    "s",
+    "help",
+    "bytes",
+    "time",
+    "size",
+    "local",
+    "cluster_manager_timeout",
+    "master_timeout",
+    "ts",
+];
 
 /// A table.
 #[derive(Debug)]
@@ -76,19 +87,41 @@ type Shown = (usize, String);
 impl Table {
     /// A table with a value in each row for each column.
     pub(crate) fn new(columns: &'static [Column], rows: Vec<Vec<Cell>>) -> Self {
-        assert!(rows.iter().all(|row| row.len() == columns.len()), "every row has a value for each column");
+        assert!(
+            rows.iter().all(|row| row.len() == columns.len()),
+            "every row has a value for each column"
+        );
         Self { columns, rows }
     }
 
     /// The help page of a table: name, aliases, description.
     pub(crate) fn help(columns: &[Column]) -> Response {
-        let lines: Vec<[String; 3]> =
-            columns.iter().map(|column| [column.name.to_owned(), column.aliases.join(","), column.doc.to_owned()]).collect();
-        let width = |part: usize| lines.iter().map(|line| line[part].chars().count()).max().unwrap_or(0);
+        let lines: Vec<[String; 3]> = columns
+            .iter()
+            .map(|column| {
+                [
+                    column.name.to_owned(),
+                    column.aliases.join(","),
+                    column.doc.to_owned(),
+                ]
+            })
+            .collect();
+        let width = |part: usize| {
+            lines
+                .iter()
+                .map(|line| line[part].chars().count())
+                .max()
+                .unwrap_or(0)
+        };
         let widths = [width(0), width(1), width(2)];
         let mut text = String::new();
         for [name, aliases, doc] in &lines {
-            text.push_str(&format!("{name:a$} | {aliases:b$} | {doc:c$}\n", a = widths[0], b = widths[1], c = widths[2]));
+            text.push_str(&format!(
+                "{name:a$} | {aliases:b$} | {doc:c$}\n",
+                a = widths[0],
+                b = widths[1],
+                c = widths[2]
+            ));
         }
         Response::text(text)
     }
@@ -108,10 +141,20 @@ impl Table {
     ///
     /// # Errors
     /// As [`Self::answer`].
-    pub(super) fn page(self, call: &Call, entities: &str, next_token: Option<String>) -> Result<Response> {
+    pub(super) fn page(
+        self,
+        call: &Call,
+        entities: &str,
+        next_token: Option<String>,
+    ) -> Result<Response> {
         match self.render(call, &[])? {
-            Rendered::Rows(rows) => Response::ok(&json!({"next_token": next_token, entities: rows})),
-            Rendered::Text(text) => Ok(Response::text(format!("{text}next_token {}\n", next_token.as_deref().unwrap_or("null")))),
+            Rendered::Rows(rows) => {
+                Response::ok(&json!({"next_token": next_token, entities: rows}))
+            }
+            Rendered::Text(text) => Ok(Response::text(format!(
+                "{text}next_token {}\n",
+                next_token.as_deref().unwrap_or("null")
+            ))),
         }
     }
 
@@ -126,12 +169,25 @@ impl Table {
         let as_json = match format.as_deref() {
             Some(name) => Format::of_name(name).is_some(),
             // A list of types in Accept selects none: the client wants text.
-            None => exact.is_some_and(|kind| !kind.contains(',') && Format::of_type(kind).is_some()),
+            None => {
+                exact.is_some_and(|kind| !kind.contains(',') && Format::of_type(kind).is_some())
+            }
         };
-        let unit = Units { bytes: call.params.owned("bytes"), time: call.params.owned("time") };
+        let unit = Units {
+            bytes: call.params.owned("bytes"),
+            time: call.params.owned("time"),
+        };
         if as_json {
             let row = |row: &Vec<Cell>| -> Map<String, Value> {
-                shown.iter().map(|(at, name)| (name.clone(), unit.text(&row[*at]).map_or(Value::Null, Value::from))).collect()
+                shown
+                    .iter()
+                    .map(|(at, name)| {
+                        (
+                            name.clone(),
+                            unit.text(&row[*at]).map_or(Value::Null, Value::from),
+                        )
+                    })
+                    .collect()
             };
             return Ok(Rendered::Rows(self.rows.iter().map(row).collect()));
         }
@@ -142,14 +198,26 @@ impl Table {
     fn position(&self, name: &str) -> Option<usize> {
         let named = self.columns.iter().position(|column| column.name == name);
         // If two columns have the same alias, the last one wins.
-        named.or_else(|| self.columns.iter().rposition(|column| column.aliases.contains(&name)))
+        named.or_else(|| {
+            self.columns
+                .iter()
+                .rposition(|column| column.aliases.contains(&name))
+        })
     }
 
-    /// Returns the columns that `h` selects. A column appears once for each name that selects it. Unknown names are left out.
+    /// Returns the columns that `h` selects. A column appears once for each name that selects it.
+    /// Unknown names are left out.
     fn chosen(&self, wanted: Option<&str>, hidden: &[&str]) -> Vec<Shown> {
         let Some(wanted) = wanted else {
-            let default = |(_, column): &(usize, &Column)| column.shown && !hidden.contains(&column.name);
-            return self.columns.iter().enumerate().filter(default).map(|(at, column)| (at, column.name.to_owned())).collect();
+            let default =
+                |(_, column): &(usize, &Column)| column.shown && !hidden.contains(&column.name);
+            return self
+                .columns
+                .iter()
+                .enumerate()
+                .filter(default)
+                .map(|(at, column)| (at, column.name.to_owned()))
+                .collect();
         };
         let mut chosen: Vec<Shown> = Vec::new();
         let mut choose = |at: usize, name: &str| {
@@ -159,8 +227,16 @@ impl Table {
         };
         for name in wanted.split(',').map(str::trim) {
             if name.contains('*') {
-                let fits = |column: &Column| matches(name, column.name) || column.aliases.iter().any(|alias| matches(name, alias));
-                for (at, column) in self.columns.iter().enumerate().filter(|(_, column)| fits(column)) {
+                let fits = |column: &Column| {
+                    matches(name, column.name)
+                        || column.aliases.iter().any(|alias| matches(name, alias))
+                };
+                for (at, column) in self
+                    .columns
+                    .iter()
+                    .enumerate()
+                    .filter(|(_, column)| fits(column))
+                {
                     choose(at, column.name);
                 }
             } else if let Some(at) = self.position(name) {
@@ -174,9 +250,16 @@ impl Table {
     fn with_primaries(&self, shown: &[Shown]) -> Vec<Shown> {
         let twin = |(at, name): &Shown| {
             let twin = self.position(&format!("pri.{}", self.columns[*at].name))?;
-            shown.iter().all(|(other, _)| *other != twin).then(|| (twin, format!("pri.{name}")))
+            shown
+                .iter()
+                .all(|(other, _)| *other != twin)
+                .then(|| (twin, format!("pri.{name}")))
         };
-        shown.iter().flat_map(|column| [Some(column.clone()), twin(column)]).flatten().collect()
+        shown
+            .iter()
+            .flat_map(|column| [Some(column.clone()), twin(column)])
+            .flatten()
+            .collect()
     }
 
     fn sort(&mut self, keys: &[String]) -> Result<()> {
@@ -187,16 +270,25 @@ impl Table {
                 None => (key.as_str(), false),
             };
             // OpenSearch returns 500 here, but this is a client error.
-            let unknown = || Error::illegal_argument(format!("Unable to sort by unknown sort key `{name}`"));
+            let unknown =
+                || Error::illegal_argument(format!("Unable to sort by unknown sort key `{name}`"));
             let at = self.position(name).ok_or_else(unknown)?;
             order.push((at, descending));
         }
         self.rows.sort_by(|a, b| {
             let by = |(at, descending): &(usize, bool)| {
                 let ordering = compare(&a[*at], &b[*at]);
-                if *descending { ordering.reverse() } else { ordering }
+                if *descending {
+                    ordering.reverse()
+                } else {
+                    ordering
+                }
             };
-            order.iter().map(by).find(|ordering| ordering.is_ne()).unwrap_or(Ordering::Equal)
+            order
+                .iter()
+                .map(by)
+                .find(|ordering| ordering.is_ne())
+                .unwrap_or(Ordering::Equal)
         });
         Ok(())
     }
@@ -207,8 +299,18 @@ impl Table {
             lines.push(shown.iter().map(|(_, name)| name.clone()).collect());
         }
         let cell = |cell: &Cell| escaped(&unit.text(cell).unwrap_or_default(), &[]);
-        lines.extend(self.rows.iter().map(|row| shown.iter().map(|(at, _)| cell(&row[*at])).collect()));
-        let width = |column: usize| lines.iter().map(|line: &Vec<String>| line[column].chars().count()).max().unwrap_or(0);
+        lines.extend(
+            self.rows
+                .iter()
+                .map(|row| shown.iter().map(|(at, _)| cell(&row[*at])).collect()),
+        );
+        let width = |column: usize| {
+            lines
+                .iter()
+                .map(|line: &Vec<String>| line[column].chars().count())
+                .max()
+                .unwrap_or(0)
+        };
         let widths: Vec<usize> = (0..shown.len()).map(width).collect();
         // One long cell widens every line.
         budget::reserve(2 * lines.len() * widths.iter().sum::<usize>());
@@ -299,8 +401,19 @@ impl Units {
 mod tests {
     use super::*;
 
-    const fn column(name: &'static str, aliases: &'static [&'static str], shown: bool, right: bool) -> Column {
-        Column { name, aliases, doc: "doc", shown, right }
+    const fn column(
+        name: &'static str,
+        aliases: &'static [&'static str],
+        shown: bool,
+        right: bool,
+    ) -> Column {
+        Column {
+            name,
+            aliases,
+            doc: "doc",
+            shown,
+            right,
+        }
     }
 
     const COLUMNS: &[Column] = &[
@@ -312,14 +425,26 @@ mod tests {
     ];
 
     fn call(query: &str, accept: Option<&str>) -> Call {
-        Call { accept: accept.map(str::to_owned), ..Call::of(query, "") }
+        Call {
+            accept: accept.map(str::to_owned),
+            ..Call::of(query, "")
+        }
     }
 
     fn table() -> Table {
         let row = |health: &str, index: &str, docs: i64, size: u64| {
-            vec![health.into(), index.into(), Cell::Number(docs), Cell::Number(0), Cell::Bytes(size)]
+            vec![
+                health.into(),
+                index.into(),
+                Cell::Number(docs),
+                Cell::Number(0),
+                Cell::Bytes(size),
+            ]
         };
-        Table::new(COLUMNS, vec![row("green", "b", 10, 2048), row("yellow", "a", 9, 208)])
+        Table::new(
+            COLUMNS,
+            vec![row("green", "b", 10, 2048), row("yellow", "a", 9, 208)],
+        )
     }
 
     fn shown(query: &str, accept: Option<&str>) -> String {
@@ -334,15 +459,30 @@ mod tests {
             text.text(&shown, &Units::default(), true),
             "health index docs.count store.size\ngreen  b             10        2kb\nyellow a              9       208b\n"
         );
-        assert_eq!(Table::new(COLUMNS, Vec::new()).text(&shown, &Units::default(), false), "");
-        assert_eq!(text.text(&text.chosen(Some("nosuch"), &[]), &Units::default(), true), "\n\n\n");
+        assert_eq!(
+            Table::new(COLUMNS, Vec::new()).text(&shown, &Units::default(), false),
+            ""
+        );
+        assert_eq!(
+            text.text(&text.chosen(Some("nosuch"), &[]), &Units::default(), true),
+            "\n\n\n"
+        );
     }
 
     #[tokio::test]
     async fn columns_are_chosen_by_name_alias_and_wildcard() {
-        let names = |wanted: &str| table().chosen(Some(wanted), &[]).into_iter().map(|(_, name)| name).collect::<Vec<_>>();
+        let names = |wanted: &str| {
+            table()
+                .chosen(Some(wanted), &[])
+                .into_iter()
+                .map(|(_, name)| name)
+                .collect::<Vec<_>>()
+        };
         assert_eq!(names("i,h,nosuch,index,i"), ["i", "h", "index"]);
-        assert_eq!(names("index,docs*"), ["index", "docs.count", "docs.deleted"]);
+        assert_eq!(
+            names("index,docs*"),
+            ["index", "docs.count", "docs.deleted"]
+        );
         assert_eq!(table().chosen(None, &["health"]).len(), 3);
     }
 
@@ -350,21 +490,28 @@ mod tests {
     async fn rows_are_sorted_by_value_not_by_text() {
         let sorted = |keys: &[&str]| {
             let mut table = table();
-            table.sort(&keys.iter().map(|key| (*key).to_owned()).collect::<Vec<_>>()).unwrap();
+            table
+                .sort(&keys.iter().map(|key| (*key).to_owned()).collect::<Vec<_>>())
+                .unwrap();
             table.rows[0][1].clone()
         };
         assert_eq!(sorted(&["docs.count"]), "a".into());
         assert_eq!(sorted(&["store.size:desc"]), "b".into());
-        assert_eq!(table().sort(&["nosuch".into()]).unwrap_err().to_string(), "Unable to sort by unknown sort key `nosuch`");
+        assert_eq!(
+            table().sort(&["nosuch".into()]).unwrap_err().to_string(),
+            "Unable to sort by unknown sort key `nosuch`"
+        );
     }
 
     #[tokio::test]
     async fn json_is_returned_only_when_explicitly_requested() {
         assert!(shown("format=json&h=i,ss", None).contains("Json("));
         assert!(shown("", Some("application/json")).contains("Json("));
-        for (query, accept) in
-            [("", Some("application/json, text/plain, */*")), ("format=foo", None), ("format=text", Some("application/json"))]
-        {
+        for (query, accept) in [
+            ("", Some("application/json, text/plain, */*")),
+            ("format=foo", None),
+            ("format=text", Some("application/json")),
+        ] {
             assert!(shown(query, accept).contains("Text("), "{query} {accept:?}");
         }
         assert!(shown("bytes=b&h=ss", None).contains("2048"));

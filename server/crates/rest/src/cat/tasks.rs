@@ -1,6 +1,8 @@
 //! `_cat/tasks`: the running tasks.
 
-use super::{App, Call, Cell, Column, TABLE, Table, clock_text, id_cell, on_demand, text, wants_help};
+use super::{
+    App, Call, Cell, Column, TABLE, Table, clock_text, id_cell, on_demand, text, wants_help,
+};
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use crate::monitor::absent::TaskResourcesJson;
@@ -18,7 +20,11 @@ const COLUMNS: [Column; 17] = [
     text("parent_task_id", &["pti"], "parent task id"),
     text("type", &["ty"], "task type"),
     text("start_time", &["start"], "start time in ms"),
-    text("timestamp", &["ts", "hms", "hhmmss"], "start time in HH:MM:SS"),
+    text(
+        "timestamp",
+        &["ts", "hms", "hhmmss"],
+        "start time in HH:MM:SS",
+    ),
     on_demand(text("running_time_ns", &["time"], "running time ns")),
     text("running_time", &["time"], "running time"),
     on_demand(text("node_id", &["ni"], "unique node id")),
@@ -28,19 +34,36 @@ const COLUMNS: [Column; 17] = [
     on_demand(text("version", &["v"], "es version")),
     on_demand(text("x_opaque_id", &["x"], "X-Opaque-ID header")),
     text("description", &["desc"], "task action"),
-    on_demand(text("resource_stats", &[], "resource consumption info of the task")),
+    on_demand(text(
+        "resource_stats",
+        &[],
+        "resource consumption info of the task",
+    )),
 ];
 /// The number of columns without `detailed`.
 const BRIEF: usize = 15;
 
 /// The routes of this table.
 pub(super) fn routes() -> Vec<Route> {
-    let params: &[&[&str]] = &[TABLE, &["nodes", "actions", "detailed", "parent_task_id", "full_id"]];
-    vec![Route::new(&[Method::GET], "/_cat/tasks", Action("cluster:monitor/tasks/lists"), params, table)]
+    let params: &[&[&str]] = &[
+        TABLE,
+        &["nodes", "actions", "detailed", "parent_task_id", "full_id"],
+    ];
+    vec![Route::new(
+        &[Method::GET],
+        "/_cat/tasks",
+        Action("cluster:monitor/tasks/lists"),
+        params,
+        table,
+    )]
 }
 
 async fn table(app: App, call: Call) -> Result<Response> {
-    let shown = if call.params.bool("detailed", false)? { COLUMNS.len() } else { BRIEF };
+    let shown = if call.params.bool("detailed", false)? {
+        COLUMNS.len()
+    } else {
+        BRIEF
+    };
     let columns = &COLUMNS[..shown];
     if wants_help(&call)? {
         return Ok(Table::help(columns));
@@ -70,7 +93,10 @@ fn row(node_id: Cell, node: &NodeDescription, task: &TaskInfo) -> Vec<Cell> {
         Cell::Time(task.running),
         node_id,
         Cell::Text(host_of(&node.transport_address)),
-        node.transport_address.rsplit_once(':').map(|(_, port)| port).into(),
+        node.transport_address
+            .rsplit_once(':')
+            .map(|(_, port)| port)
+            .into(),
         node.name.as_str().into(),
         VERSION.into(),
         task.opaque_id.as_deref().unwrap_or("-").into(),
@@ -102,6 +128,9 @@ mod tests {
         };
         let row = row("node".into(), &some_node(), &task);
         assert_eq!(row.len(), COLUMNS.len());
-        assert_eq!((&row[2], &row[6]), (&Cell::Text("node:7".into()), &Cell::Text("01:02:03".into())));
+        assert_eq!(
+            (&row[2], &row[6]),
+            (&Cell::Text("node:7".into()), &Cell::Text("01:02:03".into()))
+        );
     }
 }

@@ -25,14 +25,38 @@ const COLUMNS: &[Column] = &[
     number("active", &["a"], "number of active threads"),
     on_demand(number("pool_size", &["psz"], "number of threads")),
     number("queue", &["q"], "number of tasks currently in queue"),
-    on_demand(number("queue_size", &["qs"], "maximum number of tasks permitted in queue")),
+    on_demand(number(
+        "queue_size",
+        &["qs"],
+        "maximum number of tasks permitted in queue",
+    )),
     number("rejected", &["r"], "number of rejected tasks"),
-    on_demand(number("largest", &["l"], "highest number of seen active threads")),
+    on_demand(number(
+        "largest",
+        &["l"],
+        "highest number of seen active threads",
+    )),
     on_demand(number("completed", &["c"], "number of completed tasks")),
-    on_demand(number("total_wait_time", &["twt"], "total time tasks spent waiting in thread_pool queue")),
-    on_demand(number("core", &["cr"], "core number of threads in a scaling thread pool")),
-    on_demand(number("max", &["mx"], "maximum number of threads in a scaling thread pool")),
-    on_demand(number("size", &["sz"], "number of threads in a fixed thread pool")),
+    on_demand(number(
+        "total_wait_time",
+        &["twt"],
+        "total time tasks spent waiting in thread_pool queue",
+    )),
+    on_demand(number(
+        "core",
+        &["cr"],
+        "core number of threads in a scaling thread pool",
+    )),
+    on_demand(number(
+        "max",
+        &["mx"],
+        "maximum number of threads in a scaling thread pool",
+    )),
+    on_demand(number(
+        "size",
+        &["sz"],
+        "number of threads in a fixed thread pool",
+    )),
     on_demand(text("keep_alive", &["ka"], "thread keep alive time")),
 ];
 
@@ -41,7 +65,15 @@ pub(super) fn routes() -> Vec<Route> {
     let action = Action("cluster:monitor/nodes/stats");
     ["/_cat/thread_pool", "/_cat/thread_pool/{patterns}"]
         .into_iter()
-        .map(|path| Route::new(&[Method::GET], path, action, &[TABLE, &["thread_pool_patterns"]], table))
+        .map(|path| {
+            Route::new(
+                &[Method::GET],
+                path,
+                action,
+                &[TABLE, &["thread_pool_patterns"]],
+                table,
+            )
+        })
         .collect()
 }
 
@@ -51,11 +83,18 @@ async fn table(app: App, call: Call) -> Result<Response> {
     }
     let mut patterns = split_list(call.value("patterns"));
     patterns.extend(call.params.list("thread_pool_patterns"));
-    let wanted = |pool: &&Pool| patterns.is_empty() || patterns.iter().any(|pattern| matches(pattern, pool.name));
+    let wanted = |pool: &&Pool| {
+        patterns.is_empty() || patterns.iter().any(|pattern| matches(pattern, pool.name))
+    };
     let mut rows = Vec::new();
     for (node, stats) in node_stats::execute(&app.services, &call.context, "").await? {
         let stats = stats.unwrap_or_default();
-        rows.extend(POOLS.iter().filter(wanted).map(|pool| row(&node, &stats, pool)));
+        rows.extend(
+            POOLS
+                .iter()
+                .filter(wanted)
+                .map(|pool| row(&node, &stats, pool)),
+        );
     }
     Table::new(COLUMNS, rows).answer(&call, &[])
 }
@@ -72,7 +111,10 @@ fn row(node: &NodeDescription, stats: &NodeStats, pool: &Pool) -> Vec<Cell> {
         Cell::Number(i64::from(stats.process_id)),
         Cell::Text(host.clone()),
         Cell::Text(host),
-        node.transport_address.rsplit_once(':').map(|(_, port)| port).into(),
+        node.transport_address
+            .rsplit_once(':')
+            .map(|(_, port)| port)
+            .into(),
         pool.name.into(),
         pool.kind.into(),
         count(used.active),
@@ -82,11 +124,19 @@ fn row(node: &NodeDescription, stats: &NodeStats, pool: &Pool) -> Vec<Cell> {
         count(used.rejected),
         count(used.threads),
         count(used.completed),
-        if pool.counts_waiting { "0s".into() } else { "-1".into() },
+        if pool.counts_waiting {
+            "0s".into()
+        } else {
+            "-1".into()
+        },
         size(!pool.has_size(), 1),
         size(!pool.has_size(), stats.processors.into()),
         size(pool.has_size(), used.threads),
-        if pool.has_size() { Cell::None } else { "5m".into() },
+        if pool.has_size() {
+            Cell::None
+        } else {
+            "5m".into()
+        },
     ]
 }
 

@@ -28,13 +28,55 @@ pub(crate) fn routes() -> Vec<Route> {
     let info = Action("security:api/ssl/certs/info");
     let reloading = Action("security:api/ssl/certs/reload");
     let own = vec![
-        Route::new(&[Method::GET], "/_plugins/_security/api/certificates", info, FILTER, list),
-        Route::new(&[Method::GET], "/_plugins/_security/api/certificates/{node}", info, FILTER, list),
-        Route::new(&[Method::GET], "/_plugins/_security/api/ssl/certs", info, &[], own_list),
-        Route::new(&[Method::GET], "/_opendistro/_security/api/ssl/certs", info, &[], own_list),
-        Route::new(&[Method::PUT], "/_plugins/_security/api/ssl/{port}/reloadcerts", reloading, &[], reload),
-        Route::new(&[Method::PUT], "/_opendistro/_security/api/ssl/{port}/reloadcerts", reloading, &[], reload),
-        Route::new(&[Method::POST], "/_plugins/_security/api/ssl/_rotate_ca", Action("security:api/ssl/ca/rotate"), &[], rotate_ca),
+        Route::new(
+            &[Method::GET],
+            "/_plugins/_security/api/certificates",
+            info,
+            FILTER,
+            list,
+        ),
+        Route::new(
+            &[Method::GET],
+            "/_plugins/_security/api/certificates/{node}",
+            info,
+            FILTER,
+            list,
+        ),
+        Route::new(
+            &[Method::GET],
+            "/_plugins/_security/api/ssl/certs",
+            info,
+            &[],
+            own_list,
+        ),
+        Route::new(
+            &[Method::GET],
+            "/_opendistro/_security/api/ssl/certs",
+            info,
+            &[],
+            own_list,
+        ),
+        Route::new(
+            &[Method::PUT],
+            "/_plugins/_security/api/ssl/{port}/reloadcerts",
+            reloading,
+            &[],
+            reload,
+        ),
+        Route::new(
+            &[Method::PUT],
+            "/_opendistro/_security/api/ssl/{port}/reloadcerts",
+            reloading,
+            &[],
+            reload,
+        ),
+        Route::new(
+            &[Method::POST],
+            "/_plugins/_security/api/ssl/_rotate_ca",
+            Action("security:api/ssl/ca/rotate"),
+            &[],
+            rotate_ca,
+        ),
     ];
     [own, remotes::routes()].concat()
 }
@@ -43,24 +85,45 @@ async fn list(app: App, call: Call) -> Result<Response> {
     if let Some(refusal) = refuse_unless_admin(&app, &call, "SSL", "GET", "ssl/certs/info")? {
         return Ok(refusal);
     }
-    let ports = match call.params.text("cert_type").map(str::to_lowercase).as_deref() {
-        None | Some("all") => PORTS.to_vec(),
-        Some(name) => vec![port_named(name).ok_or_else(|| Error::illegal_argument(format!("Invalid certificate type: {name}")))?],
-    };
+    let ports =
+        match call
+            .params
+            .text("cert_type")
+            .map(str::to_lowercase)
+            .as_deref()
+        {
+            None | Some("all") => PORTS.to_vec(),
+            Some(name) => vec![port_named(name).ok_or_else(|| {
+                Error::illegal_argument(format!("Invalid certificate type: {name}"))
+            })?],
+        };
     let picked = nodes::pick(&app.services.cluster, call.value("node"));
     let ids: Vec<NodeId> = picked.iter().map(|node| node.id.clone()).collect();
     let outcomes = certificates::list(&app.services, &call.context, &ids).await?;
     let mut answered = Map::new();
-    for (node, found) in picked.iter().zip(&outcomes).filter_map(|(node, outcome)| Some((node, outcome.as_ref().ok()?))) {
+    for (node, found) in picked
+        .iter()
+        .zip(&outcomes)
+        .filter_map(|(node, outcome)| Some((node, outcome.as_ref().ok()?)))
+    {
         let of_port = |port: &Port| {
-            let all: Vec<Value> = of(found, *port).iter().enumerate().map(|(position, one)| certificate_json(one, position)).collect();
+            let all: Vec<Value> = of(found, *port)
+                .iter()
+                .enumerate()
+                .map(|(position, one)| certificate_json(one, position))
+                .collect();
             (port.as_str().to_owned(), Value::Array(all))
         };
         let by_port: Map<String, Value> = ports.iter().map(of_port).collect();
-        answered.insert(node.id.to_string(), json!({"name": node.name, "certificates": by_port}));
+        answered.insert(
+            node.id.to_string(),
+            json!({"name": node.name, "certificates": by_port}),
+        );
     }
     let counts = json!({"total": ids.len(), "successful": answered.len(), "failed": ids.len() - answered.len()});
-    Response::ok(&json!({"_nodes": counts, "cluster_name": app.services.cluster.state().cluster_name, "nodes": answered}))
+    Response::ok(
+        &json!({"_nodes": counts, "cluster_name": app.services.cluster.state().cluster_name, "nodes": answered}),
+    )
 }
 
 async fn own_list(app: App, call: Call) -> Result<Response> {
@@ -83,7 +146,10 @@ async fn reload(app: App, call: Call) -> Result<Response> {
     }
     let Some(port) = port_named(&call.value("port").to_lowercase()) else {
         let paths = "/_plugins/_security/api/ssl/http/reload or /_plugins/_security/api/ssl/transport/reload";
-        return Response::json(403, &json!({"status": "FORBIDDEN", "message": format!("invalid uri path, please use {paths}")}));
+        return Response::json(
+            403,
+            &json!({"status": "FORBIDDEN", "message": format!("invalid uri path, please use {paths}")}),
+        );
     };
     certificates::reload(&app.services, port).await?;
     Response::ok(&json!({"message": format!("updated {} certs", port.as_str())}))
@@ -104,7 +170,10 @@ async fn rotate_ca(app: App, call: Call) -> Result<Response> {
     require_full_admin(&app.services, &call.context, "rotating the CA")?;
     let request: RotationRequest = remotes::body(call.required_json()?)?;
     let trusted_cas = election::rotate_ca(&app.services, request).await?;
-    Response::ok(&RotationJson { step: request.step.as_str().to_owned(), trusted_cas })
+    Response::ok(&RotationJson {
+        step: request.step.as_str().to_owned(),
+        trusted_cas,
+    })
 }
 
 fn port_named(name: &str) -> Option<Port> {
@@ -135,8 +204,16 @@ fn certificate_json(one: &Description, position: usize) -> Value {
 
 /// Formats the subject alternative names as Java does: `[[2, localhost], [7, 127.0.0.1]]`.
 fn names_of(one: &Description) -> String {
-    let names: Vec<String> = one.alternative_names.iter().map(|(kind, name)| format!("[{kind}, {name}]")).collect();
-    if names.is_empty() { String::new() } else { format!("[{}]", names.join(", ")) }
+    let names: Vec<String> = one
+        .alternative_names
+        .iter()
+        .map(|(kind, name)| format!("[{kind}, {name}]"))
+        .collect();
+    if names.is_empty() {
+        String::new()
+    } else {
+        format!("[{}]", names.join(", "))
+    }
 }
 
 /// The certificates of the node that answers.
@@ -155,10 +232,15 @@ struct OwnTlsHealthJson {
     expiry_warnings: Vec<String>,
 }
 
-/// Returns `tls` of the health response of a secured node. It covers only this node, so that a hanging node cannot delay the response.
+/// Returns `tls` of the health response of a secured node. It covers only this node, so that a
+/// hanging node cannot delay the response.
 pub(crate) fn health(app: &App) -> Option<TlsHealthJson> {
     let tls = app.services.cluster.tls()?;
-    let expires = PORTS.into_iter().filter_map(|port| tls.expires_millis(port)).min().unwrap_or_default();
+    let expires = PORTS
+        .into_iter()
+        .filter_map(|port| tls.expires_millis(port))
+        .min()
+        .unwrap_or_default();
     let expiry_warnings = tls.expiry_warnings();
     let mut warnings = expiry_warnings.clone();
     if tls.is_dual_mode() {
@@ -166,7 +248,13 @@ pub(crate) fn health(app: &App) -> Option<TlsHealthJson> {
     }
     let expires_in_days = (expires - clock::wall_millis()).div_euclid(24 * 3_600_000);
     let tandem = OwnTlsHealthJson { expiry_warnings };
-    Some(TlsHealthJson { dual_mode: tls.is_dual_mode(), expires_at: iso_time(expires), expires_in_days, warnings, tandem })
+    Some(TlsHealthJson {
+        dual_mode: tls.is_dual_mode(),
+        expires_at: iso_time(expires),
+        expires_in_days,
+        warnings,
+        tandem,
+    })
 }
 
 /// Returns the Prometheus metrics of the certificates of all nodes; nothing on an open node.
@@ -176,17 +264,39 @@ pub(crate) async fn metrics(app: &App, call: &Call) -> String {
     }
     let state = app.services.cluster.state();
     let ids: Vec<NodeId> = state.nodes.keys().cloned().collect();
-    let outcomes = certificates::list(&app.services, &call.context, &ids).await.unwrap_or_default();
+    let outcomes = certificates::list(&app.services, &call.context, &ids)
+        .await
+        .unwrap_or_default();
     let mut expiry = Vec::new();
     let mut plain = Vec::new();
-    for (node, found) in state.nodes.values().zip(&outcomes).filter_map(|(node, outcome)| Some((node, outcome.as_ref().ok()?))) {
-        for (port, own) in PORTS.into_iter().filter_map(|port| Some((port.as_str(), of(found, port).first()?))) {
-            expiry.push((labels(&[("node", &node.name), ("port", port)]), own.not_after_millis / 1_000));
+    for (node, found) in state
+        .nodes
+        .values()
+        .zip(&outcomes)
+        .filter_map(|(node, outcome)| Some((node, outcome.as_ref().ok()?)))
+    {
+        for (port, own) in PORTS
+            .into_iter()
+            .filter_map(|port| Some((port.as_str(), of(found, port).first()?)))
+        {
+            expiry.push((
+                labels(&[("node", &node.name), ("port", port)]),
+                own.not_after_millis / 1_000,
+            ));
         }
-        plain.push((labels(&[("node", &node.name)]), u8::from(found.is_dual_mode || found.transport.is_empty())));
+        plain.push((
+            labels(&[("node", &node.name)]),
+            u8::from(found.is_dual_mode || found.transport.is_empty()),
+        ));
     }
     let mut text = String::new();
-    write_series(&mut text, "tandem_tls_certificate_expiry_timestamp_seconds", "gauge", "When the certificate of a port expires.", expiry);
+    write_series(
+        &mut text,
+        "tandem_tls_certificate_expiry_timestamp_seconds",
+        "gauge",
+        "When the certificate of a port expires.",
+        expiry,
+    );
     write_series(
         &mut text,
         "tandem_tls_plain_transport",

@@ -19,22 +19,42 @@ pub(super) fn routes() -> Vec<Route> {
     const ONE: &str = "/_plugins/_security/api/remote_clusters/{id}";
     let action = Action("security:api/remote_clusters");
     vec![
-        Route::new(&[Method::GET], "/_plugins/_security/api/remote_clusters", action, &[], get),
+        Route::new(
+            &[Method::GET],
+            "/_plugins/_security/api/remote_clusters",
+            action,
+            &[],
+            get,
+        ),
         Route::new(&[Method::GET], ONE, action, &[], get),
         Route::new(&[Method::PUT], ONE, action, &[], put),
         Route::new(&[Method::DELETE], ONE, action, &[], delete),
-        Route::new(&[Method::POST], "/_plugins/_security/api/remote_clusters/_invite", action, &[], invite),
-        Route::new(&[Method::POST], "/_remote/_add", Action("cluster:admin/settings/update"), &[], add),
+        Route::new(
+            &[Method::POST],
+            "/_plugins/_security/api/remote_clusters/_invite",
+            action,
+            &[],
+            invite,
+        ),
+        Route::new(
+            &[Method::POST],
+            "/_remote/_add",
+            Action("cluster:admin/settings/update"),
+            &[],
+            add,
+        ),
     ]
 }
 
-/// Requires the `nodesdn` permission: a user who may manage node certificates may also manage those of remote clusters.
+/// Requires the `nodesdn` permission: a user who may manage node certificates may also manage those
+/// of remote clusters.
 fn refusal(app: &App, call: &Call, method: &'static str) -> Result<Option<Response>> {
     refuse_unless_admin(app, call, "NODESDN", method, "nodesdn")
 }
 
 pub(super) fn body<T: DeserializeOwned>(value: Value) -> Result<T> {
-    serde_json::from_value(value).map_err(|error| Error::illegal_argument(format!("the body is not valid: {error}")))
+    serde_json::from_value(value)
+        .map_err(|error| Error::illegal_argument(format!("the body is not valid: {error}")))
 }
 
 fn status_message(status: u16, word: &str, message: &str) -> Result<Response> {
@@ -42,7 +62,11 @@ fn status_message(status: u16, word: &str, message: &str) -> Result<Response> {
 }
 
 fn not_found(id: &str) -> Result<Response> {
-    status_message(404, "NOT_FOUND", &format!("remote cluster '{id}' not found."))
+    status_message(
+        404,
+        "NOT_FOUND",
+        &format!("remote cluster '{id}' not found."),
+    )
 }
 
 async fn get(app: App, call: Call) -> Result<Response> {
@@ -51,12 +75,19 @@ async fn get(app: App, call: Call) -> Result<Response> {
     }
     let state = app.services.cluster.state();
     let id = call.value("id");
-    let wanted = if id.is_empty() { None } else { trusted::find(&state, id)? };
+    let wanted = if id.is_empty() {
+        None
+    } else {
+        trusted::find(&state, id)?
+    };
     if wanted.is_none() && !id.is_empty() {
         return not_found(id);
     }
     let mut shown = Map::new();
-    for (uuid, cluster) in trusted_clusters(&state).iter().filter(|(uuid, _)| wanted.as_ref().is_none_or(|wanted| wanted == *uuid)) {
+    for (uuid, cluster) in trusted_clusters(&state)
+        .iter()
+        .filter(|(uuid, _)| wanted.as_ref().is_none_or(|wanted| wanted == *uuid))
+    {
         let certificates = &cluster.certificates;
         let fingerprints = trusted::fingerprints(&cluster.certificates);
         let entry = json!({
@@ -106,8 +137,13 @@ async fn invite(app: App, call: Call) -> Result<Response> {
         return Ok(refusal);
     }
     let request: Invite = body(call.json()?.unwrap_or_else(|| json!({})))?;
-    let lifetime = request.valid_for.map(|text| units::parse_time(&text, "valid_for")).transpose()?.flatten();
-    let (code, expires) = pairing::invite(&app.services, &call.context, lifetime, request.roles).await?;
+    let lifetime = request
+        .valid_for
+        .map(|text| units::parse_time(&text, "valid_for"))
+        .transpose()?
+        .flatten();
+    let (code, expires) =
+        pairing::invite(&app.services, &call.context, lifetime, request.roles).await?;
     Response::ok(&json!({"code": code, "expires_at": units::iso_time(expires)}))
 }
 
@@ -115,12 +151,16 @@ async fn add(app: App, call: Call) -> Result<Response> {
     let request: AddRemote = body(call.required_json()?)?;
     if request.code.is_some() {
         if app.services.cluster.state().security.is_none() {
-            return Err(Error::illegal_argument("only a cluster with users and roles is paired by a code; leave the code out"));
+            return Err(Error::illegal_argument(
+                "only a cluster with users and roles is paired by a code; leave the code out",
+            ));
         }
         if let Some(refusal) = refusal(&app, &call, "PUT")? {
             return Ok(refusal);
         }
     }
     let added = remotes::add(&app.services, &call.context, request).await?;
-    Response::ok(&json!({"acknowledged": true, "cluster_name": added.cluster_name, "cluster_uuid": added.cluster_uuid}))
+    Response::ok(
+        &json!({"acknowledged": true, "cluster_name": added.cluster_name, "cluster_uuid": added.cluster_uuid}),
+    )
 }

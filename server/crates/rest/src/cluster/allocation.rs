@@ -22,25 +22,47 @@ use tandem_state::allocation::explain::{Explanation, NodeDecision, Outlook};
 use tandem_state::command::RerouteExplanation;
 
 const EXPLAIN: &[&[&str]] = &[&["include_yes_decisions", "include_disk_info"]];
-const REROUTE: &[&[&str]] = &[CLUSTER_MANAGER, &["dry_run", "explain", "retry_failed", "metric"]];
+const REROUTE: &[&[&str]] = &[
+    CLUSTER_MANAGER,
+    &["dry_run", "explain", "retry_failed", "metric"],
+];
 
 /// The routes of this family.
 pub(crate) fn routes() -> Vec<Route> {
     let explain_action = Action("cluster:monitor/allocation/explain");
     vec![
-        Route::new(&[Method::GET, Method::POST], "/_cluster/allocation/explain", explain_action, EXPLAIN, explain),
-        Route::new(&[Method::POST], "/_cluster/reroute", Action("cluster:admin/reroute"), REROUTE, reroute),
+        Route::new(
+            &[Method::GET, Method::POST],
+            "/_cluster/allocation/explain",
+            explain_action,
+            EXPLAIN,
+            explain,
+        ),
+        Route::new(
+            &[Method::POST],
+            "/_cluster/reroute",
+            Action("cluster:admin/reroute"),
+            REROUTE,
+            reroute,
+        ),
     ]
 }
 
 async fn explain(app: App, call: Call) -> Result<Response> {
     let request = ExplainRequest {
-        meant: if call.body.is_empty() { None } else { reroute_body::meant(&call.body)? },
+        meant: if call.body.is_empty() {
+            None
+        } else {
+            reroute_body::meant(&call.body)?
+        },
         include_yes_decisions: call.params.bool("include_yes_decisions", false)?,
         include_disk_info: call.params.bool("include_disk_info", false)?,
     };
     let found = allocation_explain::execute(&app.services, &call.context, request).await?;
-    Response::ok(&explanation_json(&found.explanation, found.disks.as_deref()))
+    Response::ok(&explanation_json(
+        &found.explanation,
+        found.disks.as_deref(),
+    ))
 }
 
 fn explanation_json(found: &Explanation, disks: Option<&[(NodeDescription, Disk)]>) -> Value {
@@ -57,7 +79,8 @@ fn explanation_json(found: &Explanation, disks: Option<&[(NodeDescription, Disk)
         body["unassigned_info"] = info;
     }
     if let Some((node, rank)) = &found.current {
-        let mut current = json!({"id": node.id, "name": node.name, "transport_address": node.transport_address});
+        let mut current =
+            json!({"id": node.id, "name": node.name, "transport_address": node.transport_address});
         if !node.attributes.is_empty() {
             current["attributes"] = json!(node.attributes);
         }
@@ -71,7 +94,12 @@ fn explanation_json(found: &Explanation, disks: Option<&[(NodeDescription, Disk)
     }
     match &found.outlook {
         Outlook::Settling { sentence } => body["explanation"] = sentence.as_str().into(),
-        Outlook::Unassigned { can_allocate, sentence, delay, nodes } => {
+        Outlook::Unassigned {
+            can_allocate,
+            sentence,
+            delay,
+            nodes,
+        } => {
             body["can_allocate"] = (*can_allocate).into();
             body["allocate_explanation"] = sentence.as_str().into();
             if let Some((configured, remaining)) = delay {
@@ -80,7 +108,13 @@ fn explanation_json(found: &Explanation, disks: Option<&[(NodeDescription, Disk)
             }
             body["node_allocation_decisions"] = nodes_json(nodes);
         }
-        Outlook::Remains { can_rebalance_cluster, cluster_decisions, can_rebalance, sentence, nodes } => {
+        Outlook::Remains {
+            can_rebalance_cluster,
+            cluster_decisions,
+            can_rebalance,
+            sentence,
+            nodes,
+        } => {
             body["can_remain_on_current_node"] = "yes".into();
             body["can_rebalance_cluster"] = can_rebalance_cluster.as_str().to_lowercase().into();
             if !cluster_decisions.is_empty() {
@@ -90,7 +124,12 @@ fn explanation_json(found: &Explanation, disks: Option<&[(NodeDescription, Disk)
             body["rebalance_explanation"] = (*sentence).into();
             body["node_allocation_decisions"] = nodes_json(nodes);
         }
-        Outlook::HasToMove { remain_decisions, can_move, sentence, nodes } => {
+        Outlook::HasToMove {
+            remain_decisions,
+            can_move,
+            sentence,
+            nodes,
+        } => {
             body["can_remain_on_current_node"] = "no".into();
             body["can_remain_decisions"] = decisions_json(remain_decisions);
             body["can_move_to_other_node"] = (*can_move).into();
@@ -99,7 +138,9 @@ fn explanation_json(found: &Explanation, disks: Option<&[(NodeDescription, Disk)
         }
     }
     // The list is omitted if there are no other nodes.
-    if body["node_allocation_decisions"].as_array().is_some_and(Vec::is_empty)
+    if body["node_allocation_decisions"]
+        .as_array()
+        .is_some_and(Vec::is_empty)
         && let Value::Object(fields) = &mut body
     {
         fields.shift_remove("node_allocation_decisions");
@@ -135,7 +176,13 @@ fn decisions_json(decisions: &[Decision]) -> Value {
 }
 
 fn cluster_info_json(disks: &[(NodeDescription, Disk)]) -> Value {
-    let percent = |part: u64, whole: u64| if whole == 0 { 0.0 } else { (part as f64 * 1000.0 / whole as f64).round() / 10.0 };
+    let percent = |part: u64, whole: u64| {
+        if whole == 0 {
+            0.0
+        } else {
+            (part as f64 * 1000.0 / whole as f64).round() / 10.0
+        }
+    };
     let nodes: Map<String, Value> = disks
         .iter()
         .map(|(node, disk)| {
@@ -153,7 +200,11 @@ fn cluster_info_json(disks: &[(NodeDescription, Disk)]) -> Value {
 async fn reroute(app: App, call: Call) -> Result<Response> {
     let explain = call.params.bool("explain", false)?;
     let request = RerouteRequest {
-        commands: if call.body.is_empty() { Vec::new() } else { reroute_body::commands(&call.body)? },
+        commands: if call.body.is_empty() {
+            Vec::new()
+        } else {
+            reroute_body::commands(&call.body)?
+        },
         dry_run: call.params.bool("dry_run", false)?,
         explain,
         retry_failed: call.params.bool("retry_failed", false)?,
@@ -166,7 +217,11 @@ async fn reroute(app: App, call: Call) -> Result<Response> {
         true => metric != "metadata",
         false => all || metrics.iter().any(|named| named == metric),
     };
-    let mut state = view_json(&cluster_state::whole(&app.services, &call.context, Arc::clone(&done.state)), &wanted, false);
+    let mut state = view_json(
+        &cluster_state::whole(&app.services, &call.context, Arc::clone(&done.state)),
+        &wanted,
+        false,
+    );
     if let Value::Object(fields) = &mut state {
         fields.shift_remove("cluster_name");
     }
@@ -191,9 +246,21 @@ mod tests {
     #[test]
     fn an_explanation_has_opensearchs_fields() {
         let why = Unassigned::new(UnassignedReason::IndexCreated, 0);
-        let outlook = Outlook::Unassigned { can_allocate: "no", sentence: "s".into(), delay: Some((60, 10)), nodes: Vec::new() };
-        let found =
-            Explanation { index: "i".into(), shard: 1, primary: false, state: "unassigned", unassigned: Some(why), current: None, outlook };
+        let outlook = Outlook::Unassigned {
+            can_allocate: "no",
+            sentence: "s".into(),
+            delay: Some((60, 10)),
+            nodes: Vec::new(),
+        };
+        let found = Explanation {
+            index: "i".into(),
+            shard: 1,
+            primary: false,
+            state: "unassigned",
+            unassigned: Some(why),
+            current: None,
+            outlook,
+        };
         assert_eq!(
             explanation_json(&found, None),
             json!({
@@ -202,7 +269,14 @@ mod tests {
                 "can_allocate": "no", "allocate_explanation": "s", "configured_delay_in_millis": 60, "remaining_delay_in_millis": 10,
             })
         );
-        let decision = Decision { decider: "enable", verdict: Verdict::Throttle, explanation: "e".into() };
-        assert_eq!(decisions_json(&[decision]), json!([{"decider": "enable", "decision": "THROTTLE", "explanation": "e"}]));
+        let decision = Decision {
+            decider: "enable",
+            verdict: Verdict::Throttle,
+            explanation: "e".into(),
+        };
+        assert_eq!(
+            decisions_json(&[decision]),
+            json!([{"decider": "enable", "decision": "THROTTLE", "explanation": "e"}])
+        );
     }
 }

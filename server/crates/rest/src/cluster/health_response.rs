@@ -32,11 +32,20 @@ pub(super) struct HealthJson {
 
 impl HealthJson {
     pub(super) fn of(health: &HealthResponse, level: Level, tls: Option<TlsHealthJson>) -> Self {
-        let indices = health.indices.iter().map(|(name, index)| (name.clone(), IndexHealthJson::of(index, level)));
+        let indices = health
+            .indices
+            .iter()
+            .map(|(name, index)| (name.clone(), IndexHealthJson::of(index, level)));
         let values = |values: &BTreeMap<String, NodesOfValue>| -> Named<AttributeHealthJson> {
-            values.iter().map(|(value, nodes)| (value.clone(), AttributeHealthJson::of(nodes))).collect()
+            values
+                .iter()
+                .map(|(value, nodes)| (value.clone(), AttributeHealthJson::of(nodes)))
+                .collect()
         };
-        let attributes = health.attributes.iter().map(|(name, of)| (name.clone(), values(of)));
+        let attributes = health
+            .attributes
+            .iter()
+            .map(|(name, of)| (name.clone(), values(of)));
         Self {
             cluster_name: health.cluster_name.clone(),
             status: health.status.as_str(),
@@ -78,7 +87,8 @@ impl CopyCountsJson {
     }
 }
 
-/// An unassigned copy belongs to no attribute value, which OpenSearch shows as -1. All values have the same search weight.
+/// An unassigned copy belongs to no attribute value, which OpenSearch shows as -1. All values have
+/// the same search weight.
 #[response]
 struct AttributeHealthJson {
     active_shards: u32,
@@ -134,7 +144,13 @@ impl IndexHealthJson {
             number_of_replicas: index.number_of_replicas,
             active_primary_shards: index.counts.active_primary,
             copies: CopyCountsJson::of(&index.counts),
-            shards: (level == Level::Shards).then(|| index.shards.iter().map(|(number, one)| (number.to_string(), shard(one))).collect()),
+            shards: (level == Level::Shards).then(|| {
+                index
+                    .shards
+                    .iter()
+                    .map(|(number, one)| (number.to_string(), shard(one)))
+                    .collect()
+            }),
         }
     }
 }
@@ -146,7 +162,12 @@ mod tests {
 
     #[test]
     fn health_has_opensearchs_fields_in_its_order() {
-        let counts = ShardCounts { active_primary: 3, active: 3, unassigned: 1, ..ShardCounts::default() };
+        let counts = ShardCounts {
+            active_primary: 3,
+            active: 3,
+            unassigned: 1,
+            ..ShardCounts::default()
+        };
         let index = IndexHealth {
             status: HealthStatus::Yellow,
             number_of_shards: 3,
@@ -173,8 +194,18 @@ mod tests {
             text.starts_with(r#"{"cluster_name":"c","status":"yellow","timed_out":false,"number_of_nodes":1,"number_of_data_nodes":1,"#),
             "{text}"
         );
-        assert!(text.ends_with(r#""active_shards_percent_as_number":75.0}"#), "{text}");
-        assert_eq!(shown(Level::Shards)["indices"]["i"]["shards"]["0"]["primary_active"], true);
-        assert!(shown(Level::Indices)["indices"]["i"].get("shards").is_none());
+        assert!(
+            text.ends_with(r#""active_shards_percent_as_number":75.0}"#),
+            "{text}"
+        );
+        assert_eq!(
+            shown(Level::Shards)["indices"]["i"]["shards"]["0"]["primary_active"],
+            true
+        );
+        assert!(
+            shown(Level::Indices)["indices"]["i"]
+                .get("shards")
+                .is_none()
+        );
     }
 }

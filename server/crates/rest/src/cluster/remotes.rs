@@ -12,8 +12,15 @@ use tandem_common::Result;
 pub(super) async fn info(app: App, call: Call) -> Result<Json<Named<RemoteJson>>> {
     let clusters = remote_info::execute(&app.services, &call.context).await?;
     let connections = tandem_bridge::connection_info(&app.services).await;
-    let mut all: Named<RemoteJson> = clusters.iter().map(|cluster| (cluster.alias.clone(), RemoteJson::of_cluster(cluster))).collect();
-    all.extend(connections.iter().map(|connection| (connection.alias.clone(), RemoteJson::of_rest(connection))));
+    let mut all: Named<RemoteJson> = clusters
+        .iter()
+        .map(|cluster| (cluster.alias.clone(), RemoteJson::of_cluster(cluster)))
+        .collect();
+    all.extend(
+        connections
+            .iter()
+            .map(|connection| (connection.alias.clone(), RemoteJson::of_rest(connection))),
+    );
     Json::ok(&all)
 }
 
@@ -32,9 +39,20 @@ pub(super) struct RemoteJson {
 #[derive(Serialize, JsonSchema)]
 #[serde(untagged)]
 enum AddressesJson {
-    Sniff { seeds: Vec<String>, num_nodes_connected: u32, max_connections_per_cluster: u32 },
-    Proxy { proxy_address: Nullable<String>, server_name: String, num_proxy_sockets_connected: u32, max_proxy_socket_connections: u32 },
-    Rest { url: Vec<String> },
+    Sniff {
+        seeds: Vec<String>,
+        num_nodes_connected: u32,
+        max_connections_per_cluster: u32,
+    },
+    Proxy {
+        proxy_address: Nullable<String>,
+        server_name: String,
+        num_proxy_sockets_connected: u32,
+        max_proxy_socket_connections: u32,
+    },
+    Rest {
+        url: Vec<String>,
+    },
 }
 
 /// Figures that OpenSearch does not report.
@@ -53,9 +71,11 @@ impl RemoteJson {
         let made = u32::from(contact.is_connected);
         let most = settings.connections_max;
         let addresses = match settings.mode {
-            RemoteMode::Sniff => {
-                AddressesJson::Sniff { seeds: settings.addresses.clone(), num_nodes_connected: made, max_connections_per_cluster: most }
-            }
+            RemoteMode::Sniff => AddressesJson::Sniff {
+                seeds: settings.addresses.clone(),
+                num_nodes_connected: made,
+                max_connections_per_cluster: most,
+            },
             RemoteMode::Proxy => AddressesJson::Proxy {
                 proxy_address: settings.addresses.first().cloned(),
                 server_name: settings.server_name.clone(),
@@ -73,7 +93,10 @@ impl RemoteJson {
                 connections_made: Some(contact.connects),
                 round_trip_millis: contact.round_trip.map(|took| took.as_secs_f64() * 1_000.0),
                 version: None,
-                last_error: contact.failure.as_ref().map(|(error, at_millis)| failure_json(error, Some(*at_millis))),
+                last_error: contact
+                    .failure
+                    .as_ref()
+                    .map(|(error, at_millis)| failure_json(error, Some(*at_millis))),
             },
         }
     }
@@ -82,14 +105,20 @@ impl RemoteJson {
         Self {
             connected: connection.version.is_ok(),
             mode: "rest",
-            addresses: AddressesJson::Rest { url: connection.urls.clone() },
+            addresses: AddressesJson::Rest {
+                url: connection.urls.clone(),
+            },
             initial_connect_timeout: None,
             skip_unavailable: false,
             tandem: OwnRemoteJson {
                 connections_made: None,
                 round_trip_millis: None,
                 version: connection.version.as_ref().ok().map(ToString::to_string),
-                last_error: connection.version.as_ref().err().map(|error| failure_json(error, None)),
+                last_error: connection
+                    .version
+                    .as_ref()
+                    .err()
+                    .map(|error| failure_json(error, None)),
             },
         }
     }

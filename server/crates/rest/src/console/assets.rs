@@ -1,4 +1,5 @@
-//! The console's files, embedded from `server/web`. Their names carry a hash of their content, so browsers may cache them for ever.
+//! The console's files, embedded from `server/web`. Their names carry a hash of their content, so
+//! browsers may cache them for ever.
 
 use crate::framework::respond::Response;
 use http::header::{CACHE_CONTROL, ETAG, VARY, X_CONTENT_TYPE_OPTIONS};
@@ -20,9 +21,21 @@ struct Asset {
 
 static ASSETS: LazyLock<[Asset; 3]> = LazyLock::new(|| {
     [
-        Asset::new("console.js", SCRIPT, Response::gzipped(SCRIPT, "text/javascript; charset=UTF-8")),
-        Asset::new("console.css", STYLE, Response::gzipped(STYLE, "text/css; charset=UTF-8")),
-        Asset::new("icon.svg", ICON.as_bytes(), Response::typed(ICON, "image/svg+xml")),
+        Asset::new(
+            "console.js",
+            SCRIPT,
+            Response::gzipped(SCRIPT, "text/javascript; charset=UTF-8"),
+        ),
+        Asset::new(
+            "console.css",
+            STYLE,
+            Response::gzipped(STYLE, "text/css; charset=UTF-8"),
+        ),
+        Asset::new(
+            "icon.svg",
+            ICON.as_bytes(),
+            Response::typed(ICON, "image/svg+xml"),
+        ),
     ]
 });
 
@@ -30,20 +43,34 @@ impl Asset {
     fn new(source_name: &'static str, bytes: &[u8], response: Response) -> Self {
         let hash = digest(&[bytes]);
         let name = source_name.replace('.', &format!("-{hash}."));
-        Self { source_name, name, answer: cached(response, &hash, "public, max-age=31536000, immutable") }
+        Self {
+            source_name,
+            name,
+            answer: cached(response, &hash, "public, max-age=31536000, immutable"),
+        }
     }
 }
 
-/// Returns the page. `policy` is part of its `ETag`, so that browsers do not keep using an old policy.
+/// Returns the page. `policy` is part of its `ETag`, so that browsers do not keep using an old
+/// policy.
 pub(super) fn page(policy: &str) -> Response {
-    let html = ASSETS.iter().fold(HTML.to_owned(), |html, asset| html.replace(asset.source_name, &asset.name));
+    let html = ASSETS.iter().fold(HTML.to_owned(), |html, asset| {
+        html.replace(asset.source_name, &asset.name)
+    });
     let hash = digest(&[html.as_bytes(), policy.as_bytes()]);
-    cached(Response::typed(html, "text/html; charset=UTF-8"), &hash, "no-cache")
+    cached(
+        Response::typed(html, "text/html; charset=UTF-8"),
+        &hash,
+        "no-cache",
+    )
 }
 
 /// Returns the file that is served as `name`.
 pub(super) fn file(name: &str) -> Option<Response> {
-    ASSETS.iter().find(|asset| asset.name == name).map(|asset| asset.answer.clone())
+    ASSETS
+        .iter()
+        .find(|asset| asset.name == name)
+        .map(|asset| asset.answer.clone())
 }
 
 /// Whether a file is served as `name`.
@@ -57,7 +84,12 @@ pub(super) fn digest(parts: &[&[u8]]) -> String {
     for part in parts {
         context.update(part);
     }
-    let first = context.finish().as_ref().iter().take(8).fold(0_u64, |first, byte| (first << 8) | u64::from(*byte));
+    let first = context
+        .finish()
+        .as_ref()
+        .iter()
+        .take(8)
+        .fold(0_u64, |first, byte| (first << 8) | u64::from(*byte));
     format!("{first:016x}")
 }
 

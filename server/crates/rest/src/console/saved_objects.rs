@@ -15,10 +15,28 @@ const TIMEOUT: &[&str] = &["timeout"];
 pub(crate) fn routes() -> Vec<Route> {
     let read = Action("console:saved_objects/get");
     vec![
-        Route::new(&[Method::GET], "/_saved_objects/{kind}", read, &[TIMEOUT], list),
+        Route::new(
+            &[Method::GET],
+            "/_saved_objects/{kind}",
+            read,
+            &[TIMEOUT],
+            list,
+        ),
         Route::new(&[Method::GET], ONE, read, &[TIMEOUT], get),
-        Route::new(&[Method::PUT], ONE, Action("console:saved_objects/put"), &[TIMEOUT, &["create"]], put),
-        Route::new(&[Method::DELETE], ONE, Action("console:saved_objects/delete"), &[TIMEOUT], delete),
+        Route::new(
+            &[Method::PUT],
+            ONE,
+            Action("console:saved_objects/put"),
+            &[TIMEOUT, &["create"]],
+            put,
+        ),
+        Route::new(
+            &[Method::DELETE],
+            ONE,
+            Action("console:saved_objects/delete"),
+            &[TIMEOUT],
+            delete,
+        ),
     ]
 }
 
@@ -28,22 +46,54 @@ async fn list(app: App, call: Call) -> Result<Response> {
 }
 
 async fn get(app: App, call: Call) -> Result<Response> {
-    Response::ok(&saved_objects::get(&app.services, &call.context, call.value("kind"), call.value("name")).await?)
+    Response::ok(
+        &saved_objects::get(
+            &app.services,
+            &call.context,
+            call.value("kind"),
+            call.value("name"),
+        )
+        .await?,
+    )
 }
 
 async fn put(app: App, call: Call) -> Result<Response> {
     if call.body.len() > OBJECT_BYTES_MAX {
-        return Err(Error::illegal_argument(format!("a saved object may have at most {OBJECT_BYTES_MAX} bytes")));
+        return Err(Error::illegal_argument(format!(
+            "a saved object may have at most {OBJECT_BYTES_MAX} bytes"
+        )));
     }
-    let if_exists = if call.params.bool("create", false)? { IfExists::Refuse } else { IfExists::Replace };
+    let if_exists = if call.params.bool("create", false)? {
+        IfExists::Refuse
+    } else {
+        IfExists::Replace
+    };
     let name = call.value("name");
     let content = call.required_json()?;
-    let is_new = saved_objects::put(&app.services, &call.context, call.value("kind"), name, content, if_exists).await?;
-    let (status, result) = if is_new { (201, "created") } else { (200, "updated") };
+    let is_new = saved_objects::put(
+        &app.services,
+        &call.context,
+        call.value("kind"),
+        name,
+        content,
+        if_exists,
+    )
+    .await?;
+    let (status, result) = if is_new {
+        (201, "created")
+    } else {
+        (200, "updated")
+    };
     Response::json(status, &json!({"name": name, "result": result}))
 }
 
 async fn delete(app: App, call: Call) -> Result<Response> {
-    saved_objects::delete(&app.services, &call.context, call.value("kind"), call.value("name")).await?;
+    saved_objects::delete(
+        &app.services,
+        &call.context,
+        call.value("kind"),
+        call.value("name"),
+    )
+    .await?;
     Response::acknowledged(true)
 }

@@ -38,27 +38,58 @@ pub(crate) fn routes() -> Vec<Route> {
     let index = Action("indices:data/write/index");
     vec![
         Route::new(&[Method::POST], "/{index}/_doc", index, WRITE, write),
-        Route::new(&[Method::PUT, Method::POST], "/{index}/_doc/{id}", index, WRITE, write),
-        Route::new(&[Method::PUT, Method::POST], "/{index}/_create/{id}", index, WRITE, create),
-        Route::new(&[Method::DELETE], "/{index}/_doc/{id}", Action("indices:data/write/delete"), DELETE, delete),
+        Route::new(
+            &[Method::PUT, Method::POST],
+            "/{index}/_doc/{id}",
+            index,
+            WRITE,
+            write,
+        ),
+        Route::new(
+            &[Method::PUT, Method::POST],
+            "/{index}/_create/{id}",
+            index,
+            WRITE,
+            create,
+        ),
+        Route::new(
+            &[Method::DELETE],
+            "/{index}/_doc/{id}",
+            Action("indices:data/write/delete"),
+            DELETE,
+            delete,
+        ),
     ]
 }
 
 async fn write(app: App, call: Call) -> Result<Response> {
-    let creates = match call.params.get("op_type").map(str::to_ascii_lowercase).as_deref() {
+    let creates = match call
+        .params
+        .get("op_type")
+        .map(str::to_ascii_lowercase)
+        .as_deref()
+    {
         None | Some("index") => false,
         Some("create") => true,
         Some(_) => {
             let found = call.params.get("op_type").unwrap_or_default();
-            return Err(Error::illegal_argument(format!("opType must be 'create' or 'index', found: [{found}]")));
+            return Err(Error::illegal_argument(format!(
+                "opType must be 'create' or 'index', found: [{found}]"
+            )));
         }
     };
     index(app, call, creates).await
 }
 
 async fn create(app: App, call: Call) -> Result<Response> {
-    if let Some(found) = call.params.get("op_type").filter(|kind| !kind.eq_ignore_ascii_case("create")) {
-        return Err(Error::illegal_argument(format!("opType must be 'create', found: [{found}]")));
+    if let Some(found) = call
+        .params
+        .get("op_type")
+        .filter(|kind| !kind.eq_ignore_ascii_case("create"))
+    {
+        return Err(Error::illegal_argument(format!(
+            "opType must be 'create', found: [{found}]"
+        )));
     }
     index(app, call, true).await
 }
@@ -66,8 +97,18 @@ async fn create(app: App, call: Call) -> Result<Response> {
 async fn index(app: App, call: Call, creates: bool) -> Result<Response> {
     let source = call.required_body()?;
     // Without an id, `op_type` defaults to `create`.
-    let creates = creates || (!call.values.contains_key("id") && call.params.get("op_type").is_none());
-    send(app, call, if creates { DocumentAction::Create { source } } else { DocumentAction::Index { source } }).await
+    let creates =
+        creates || (!call.values.contains_key("id") && call.params.get("op_type").is_none());
+    send(
+        app,
+        call,
+        if creates {
+            DocumentAction::Create { source }
+        } else {
+            DocumentAction::Index { source }
+        },
+    )
+    .await
 }
 
 async fn delete(app: App, call: Call) -> Result<Response> {
@@ -86,16 +127,26 @@ pub(crate) async fn send(app: App, call: Call, action: DocumentAction) -> Result
         pipeline: call.params.owned("pipeline"),
     };
     let routing = write.routing.clone();
-    let request = SingleWriteRequest { write, refresh: call.refresh()?, wait_for_active_shards: call.active_shards()? };
+    let request = SingleWriteRequest {
+        write,
+        refresh: call.refresh()?,
+        wait_for_active_shards: call.active_shards()?,
+    };
     let written = match single::execute(&app.services, &call.context, request).await {
-        // Return the error as a `Response`, because only that carries headers. A conflict that was decided without a synchronous follower
-        // needs its warning header.
+        // Return the error as a `Response`, because only that carries headers. A conflict that was
+        // decided without a synchronous follower needs its warning header.
         Err(error) if error.status() < 500 && !call.context.warnings.is_empty() => {
-            return Response::json(error.status(), &errors::body(&error, call.params.bool("error_trace", false)?));
+            return Response::json(
+                error.status(),
+                &errors::body(&error, call.params.bool("error_trace", false)?),
+            );
         }
         outcome => outcome?,
     };
-    let response = with_checkpoints(Response::json(written.result.status(), &WrittenJson::of(&written)?)?, [&written]);
+    let response = with_checkpoints(
+        Response::json(written.result.status(), &WrittenJson::of(&written)?)?,
+        [&written],
+    );
     Ok(if written.result == WriteResult::Created {
         response.with_header(LOCATION, &location(&written, routing.as_deref()))
     } else {
@@ -103,11 +154,15 @@ pub(crate) async fn send(app: App, call: Call, action: DocumentAction) -> Result
     })
 }
 
-/// The response header with a write's checkpoint token: one checkpoint per shard, for searches to wait for.
+/// The response header with a write's checkpoint token: one checkpoint per shard, for searches to
+/// wait for.
 const CHECKPOINT: HeaderName = HeaderName::from_static("x-tandem-checkpoint");
 
 /// Adds the checkpoint token to a response: the highest sequence number written to each history.
-pub(crate) fn with_checkpoints<'a>(answer: Response, written: impl IntoIterator<Item = &'a WriteResponse>) -> Response {
+pub(crate) fn with_checkpoints<'a>(
+    answer: Response,
+    written: impl IntoIterator<Item = &'a WriteResponse>,
+) -> Response {
     let mut last: BTreeMap<&HistoryId, SeqNo> = BTreeMap::new();
     for response in written {
         if let Some(history) = &response.history {
@@ -115,9 +170,19 @@ pub(crate) fn with_checkpoints<'a>(answer: Response, written: impl IntoIterator<
             *seq_no = response.seq_no.max(*seq_no);
         }
     }
-    let each = last.into_iter().map(|(history, seq_no)| Checkpoint { history: history.clone(), seq_no }.to_string());
+    let each = last.into_iter().map(|(history, seq_no)| {
+        Checkpoint {
+            history: history.clone(),
+            seq_no,
+        }
+        .to_string()
+    });
     let each = each.collect::<Vec<_>>().join(",");
-    if each.is_empty() { answer } else { answer.with_header(CHECKPOINT, &each) }
+    if each.is_empty() {
+        answer
+    } else {
+        answer.with_header(CHECKPOINT, &each)
+    }
 }
 
 fn versioning(call: &Call) -> Result<Versioning> {
@@ -131,12 +196,26 @@ fn versioning(call: &Call) -> Result<Versioning> {
 }
 
 /// The characters that Java's form encoding escapes. `location` also turns spaces into `+`.
-const FORM: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'*');
+const FORM: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'-')
+    .remove(b'_')
+    .remove(b'.')
+    .remove(b'*');
 
 fn location(written: &WriteResponse, routing: Option<&str>) -> String {
-    let escape = |text: &str| utf8_percent_encode(text, FORM).to_string().replace("%20", "+");
-    let routing = routing.map(|routing| format!("?routing={}", escape(routing))).unwrap_or_default();
-    format!("/{}/_doc/{}{routing}", escape(&written.index), escape(&written.id))
+    let escape = |text: &str| {
+        utf8_percent_encode(text, FORM)
+            .to_string()
+            .replace("%20", "+")
+    };
+    let routing = routing
+        .map(|routing| format!("?routing={}", escape(routing)))
+        .unwrap_or_default();
+    format!(
+        "/{}/_doc/{}{routing}",
+        escape(&written.index),
+        escape(&written.id)
+    )
 }
 
 /// The response to a single write or a bulk item.
@@ -179,7 +258,12 @@ impl<'a> WrittenJson<'a> {
         let get = match found {
             Some(found) => {
                 let source = found.source.as_ref().map(super::get::raw).transpose()?;
-                Some(UpdatedJson { _seq_no: Some(found.seq_no.0), _primary_term: Some(found.primary_term.0), found: true, _source: source })
+                Some(UpdatedJson {
+                    _seq_no: Some(found.seq_no.0),
+                    _primary_term: Some(found.primary_term.0),
+                    found: true,
+                    _source: source,
+                })
             }
             None => (!is_sequenced && !written.is_dropped()).then(UpdatedJson::default),
         };
@@ -209,7 +293,12 @@ pub(crate) struct CopiesJson {
 impl CopiesJson {
     pub(crate) fn of(shards: &ShardsHeader) -> Self {
         let failures = non_empty(shards.failures.iter().map(errors::shard_failure));
-        Self { total: shards.total, successful: shards.successful, failed: shards.failed, failures }
+        Self {
+            total: shards.total,
+            successful: shards.successful,
+            failed: shards.failed,
+            failures,
+        }
     }
 }
 
@@ -225,7 +314,11 @@ mod tests {
             version: 3,
             result,
             forced_refresh,
-            shards: ShardsHeader { total: 2, successful: 1, ..ShardsHeader::default() },
+            shards: ShardsHeader {
+                total: 2,
+                successful: 1,
+                ..ShardsHeader::default()
+            },
             seq_no: SeqNo(7),
             primary_term: PrimaryTerm(1),
             get: None,
@@ -235,7 +328,9 @@ mod tests {
 
     #[test]
     fn a_written_document_is_shown_in_opensearchs_order() {
-        let text = serde_json::to_string(&WrittenJson::of(&written(WriteResult::Updated, true)).unwrap()).unwrap();
+        let text =
+            serde_json::to_string(&WrittenJson::of(&written(WriteResult::Updated, true)).unwrap())
+                .unwrap();
         assert_eq!(
             text,
             r#"{"_index":"i","_id":"a/b","_version":3,"result":"updated","forced_refresh":true,"_shards":{"total":2,"successful":1,"failed":0},"_seq_no":7,"_primary_term":1}"#
@@ -244,8 +339,14 @@ mod tests {
 
     #[test]
     fn the_location_of_a_new_document_is_escaped() {
-        let written = WriteResponse { id: "a/b c".into(), ..written(WriteResult::Created, false) };
+        let written = WriteResponse {
+            id: "a/b c".into(),
+            ..written(WriteResult::Created, false)
+        };
         assert_eq!(location(&written, None), "/i/_doc/a%2Fb+c");
-        assert_eq!(location(&written, Some("x/y")), "/i/_doc/a%2Fb+c?routing=x%2Fy");
+        assert_eq!(
+            location(&written, Some("x/y")),
+            "/i/_doc/a%2Fb+c?routing=x%2Fy"
+        );
     }
 }

@@ -22,10 +22,43 @@ use tandem_mapping::field_types::{date_math_names, plain_integer};
 use tandem_query::SourceFilter;
 
 const READ: &[Method] = &[Method::GET, Method::HEAD];
-const SOURCE_ALONE: &[&[&str]] = &[SOURCE, &["realtime", "refresh", "routing", "preference", "timeout", "consistency"]];
-const MANY: &[&[&str]] = &[SOURCE, &["realtime", "refresh", "routing", "preference", "stored_fields", "timeout", "consistency"]];
-const GET: &[&[&str]] =
-    &[SOURCE, &["realtime", "refresh", "routing", "preference", "stored_fields", "version", "version_type", "timeout", "consistency"]];
+const SOURCE_ALONE: &[&[&str]] = &[
+    SOURCE,
+    &[
+        "realtime",
+        "refresh",
+        "routing",
+        "preference",
+        "timeout",
+        "consistency",
+    ],
+];
+const MANY: &[&[&str]] = &[
+    SOURCE,
+    &[
+        "realtime",
+        "refresh",
+        "routing",
+        "preference",
+        "stored_fields",
+        "timeout",
+        "consistency",
+    ],
+];
+const GET: &[&[&str]] = &[
+    SOURCE,
+    &[
+        "realtime",
+        "refresh",
+        "routing",
+        "preference",
+        "stored_fields",
+        "version",
+        "version_type",
+        "timeout",
+        "consistency",
+    ],
+];
 
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
@@ -34,8 +67,20 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![
         Route::new(READ, "/{index}/_doc/{id}", one, GET, document),
         Route::new(READ, "/{index}/_source/{id}", one, SOURCE_ALONE, source),
-        Route::new(&[Method::GET, Method::POST], "/_mget", many, MANY, multi_get),
-        Route::new(&[Method::GET, Method::POST], "/{index}/_mget", many, MANY, multi_get),
+        Route::new(
+            &[Method::GET, Method::POST],
+            "/_mget",
+            many,
+            MANY,
+            multi_get,
+        ),
+        Route::new(
+            &[Method::GET, Method::POST],
+            "/{index}/_mget",
+            many,
+            MANY,
+            multi_get,
+        ),
     ]
 }
 
@@ -73,7 +118,10 @@ impl<'a> Shown<'a> {
             _routing: found.and_then(|found| found.routing.as_deref()),
             _ignored: &got.ignored,
             found: found.is_some(),
-            _source: found.and_then(|found| found.source.as_ref()).map(raw).transpose()?,
+            _source: found
+                .and_then(|found| found.source.as_ref())
+                .map(raw)
+                .transpose()?,
             fields: &got.fields,
         })
     }
@@ -81,7 +129,9 @@ impl<'a> Shown<'a> {
 
 /// Wraps a stored source so that it is serialized unchanged.
 pub(crate) fn raw(source: &Bytes) -> Result<&RawValue> {
-    serde_json::from_slice(source).map_err(|error| Error::Corrupt { reason: format!("a stored source is not JSON: {error}") })
+    serde_json::from_slice(source).map_err(|error| Error::Corrupt {
+        reason: format!("a stored source is not JSON: {error}"),
+    })
 }
 
 pub(crate) fn request(call: &Call, id: &str) -> Result<GetRequest> {
@@ -97,19 +147,27 @@ pub(crate) fn request(call: &Call, id: &str) -> Result<GetRequest> {
         version: call.params.long("version")?,
         preference: call.params.owned("preference"),
         source_filter: call.source_filter()?,
-        stored_fields: call.params.text("stored_fields").map(|_| call.params.list("stored_fields")),
+        stored_fields: call
+            .params
+            .text("stored_fields")
+            .map(|_| call.params.list("stored_fields")),
     })
 }
 
 async fn document(app: App, call: Call) -> Result<Response> {
     let request = request(&call, call.value("id"))?;
     let got = get::execute(&app.services, &call.context, request).await?;
-    Response::json(if got.found.is_some() { 200 } else { 404 }, &Shown::of(&got)?)
+    Response::json(
+        if got.found.is_some() { 200 } else { 404 },
+        &Shown::of(&got)?,
+    )
 }
 
 async fn source(app: App, call: Call) -> Result<Response> {
     if call.params.get("_source") == Some("false") {
-        return Err(Error::invalid_request("fetching source can not be disabled"));
+        return Err(Error::invalid_request(
+            "fetching source can not be disabled",
+        ));
     }
     let index = call.value("index").to_owned();
     let id = call.value("id").to_owned();
@@ -117,22 +175,46 @@ async fn source(app: App, call: Call) -> Result<Response> {
     let got = get::execute(&app.services, &call.context, request).await?;
     match got.found.as_ref().map(|found| found.source.as_ref()) {
         Some(Some(source)) => Response::ok(&raw(source)?),
-        Some(None) => Err(Error::ResourceNotFound { reason: format!("Source not found [{index}]/[{id}]") }),
-        None => Err(Error::ResourceNotFound { reason: format!("Document not found [{index}]/[{id}]") }),
+        Some(None) => Err(Error::ResourceNotFound {
+            reason: format!("Source not found [{index}]/[{id}]"),
+        }),
+        None => Err(Error::ResourceNotFound {
+            reason: format!("Document not found [{index}]/[{id}]"),
+        }),
     }
 }
 
 async fn multi_get(app: App, call: Call) -> Result<Response> {
-    let body = call.json()?.ok_or_else(|| Error::parse("request body or source parameter is required"))?;
+    let body = call
+        .json()?
+        .ok_or_else(|| Error::parse("request body or source parameter is required"))?;
     if !body.is_object() {
-        let reason = format!("unexpected token [{}], expected [START_OBJECT]", token_name(&body));
-        return Err(Error::Parsing { reason, position: Some((1, 1)), cause: None });
+        let reason = format!(
+            "unexpected token [{}], expected [START_OBJECT]",
+            token_name(&body)
+        );
+        return Err(Error::Parsing {
+            reason,
+            position: Some((1, 1)),
+            cause: None,
+        });
     }
     let mut requests = multi_get_requests(&call, &fields::of_object(&call.body, "multi get")?)?;
-    tenants::redirect(&app.services, &call.context, requests.iter_mut().map(|request| &mut request.index))?;
-    let asked: Vec<(String, String)> = requests.iter().map(|request| (request.index.clone(), request.id.clone())).collect();
+    tenants::redirect(
+        &app.services,
+        &call.context,
+        requests.iter_mut().map(|request| &mut request.index),
+    )?;
+    let asked: Vec<(String, String)> = requests
+        .iter()
+        .map(|request| (request.index.clone(), request.id.clone()))
+        .collect();
     let got = mget::execute(&app.services, &call.context, requests).await?;
-    let shown: Vec<Box<RawValue>> = got.iter().zip(&asked).map(|(one, (index, id))| shown(one, index, id)).collect::<Result<_>>()?;
+    let shown: Vec<Box<RawValue>> = got
+        .iter()
+        .zip(&asked)
+        .map(|(one, (index, id))| shown(one, index, id))
+        .collect::<Result<_>>()?;
     Response::ok(&Documents { docs: shown })
 }
 
@@ -148,37 +230,62 @@ fn shown(one: &Result<GetResponse>, index: &str, id: &str) -> Result<Box<RawValu
         Ok(got) => serde_json::value::to_raw_value(&Shown::of(got)?),
         Err(error) => {
             let body = errors::body(error, false);
-            serde_json::value::to_raw_value(&json!({"_index": index, "_id": id, "error": body["error"]}))
+            serde_json::value::to_raw_value(
+                &json!({"_index": index, "_id": id, "error": body["error"]}),
+            )
         }
     };
-    written.map_err(|error| Error::internal(format!("an answer cannot be written as JSON: {error}")))
+    written
+        .map_err(|error| Error::internal(format!("an answer cannot be written as JSON: {error}")))
 }
 
 fn multi_get_requests(call: &Call, body: &[Field<'_>]) -> Result<Vec<GetRequest>> {
     let mut requests = Vec::new();
     let mut reasons = Vec::new();
     for field in body {
-        let misplaced = |reason: String| Error::Parsing { reason, position: Some(field.node.location), cause: None };
+        let misplaced = |reason: String| Error::Parsing {
+            reason,
+            position: Some(field.node.location),
+            cause: None,
+        };
         let token = token_name(&field.value);
         let items = match (field.name.as_str(), &field.value) {
             ("docs" | "ids", Value::Array(items)) => items,
             (other, Value::Array(_)) => {
-                return Err(misplaced(format!("unknown key [{other}] for a {token}, expected [docs] or [ids]")));
+                return Err(misplaced(format!(
+                    "unknown key [{other}] for a {token}, expected [docs] or [ids]"
+                )));
             }
-            _ => return Err(misplaced(format!("unexpected token [{token}], expected [FIELD_NAME] or [START_ARRAY]"))),
+            _ => {
+                return Err(misplaced(format!(
+                    "unexpected token [{token}], expected [FIELD_NAME] or [START_ARRAY]"
+                )));
+            }
         };
         for item in items {
             budget::spend(16);
-            let wanted = if field.name == "ids" { Wanted::of_id(item)? } else { Wanted::read(item)? };
+            let wanted = if field.name == "ids" {
+                Wanted::of_id(item)?
+            } else {
+                Wanted::read(item)?
+            };
             let (request, missing) = wanted.request(call)?;
-            reasons.extend(missing.into_iter().map(|what| format!("{what} is missing for doc {}", requests.len())));
+            reasons.extend(
+                missing
+                    .into_iter()
+                    .map(|what| format!("{what} is missing for doc {}", requests.len())),
+            );
             requests.push(request);
         }
     }
     if requests.is_empty() {
         reasons.push("no documents to get".to_owned());
     }
-    if reasons.is_empty() { Ok(requests) } else { Err(Error::ActionRequestValidation { reasons }) }
+    if reasons.is_empty() {
+        Ok(requests)
+    } else {
+        Err(Error::ActionRequestValidation { reasons })
+    }
 }
 
 /// One entry of an `_mget` request. An empty index name or id counts as given, not as missing.
@@ -195,35 +302,57 @@ struct Wanted {
 impl Wanted {
     fn of_id(item: &Value) -> Result<Self> {
         match item {
-            Value::Null | Value::Array(_) | Value::Object(_) => Err(Error::illegal_argument("ids array element should only contain ids")),
-            id => Ok(Wanted { id: Some(id_text(id)), ..Wanted::default() }),
+            Value::Null | Value::Array(_) | Value::Object(_) => Err(Error::illegal_argument(
+                "ids array element should only contain ids",
+            )),
+            id => Ok(Wanted {
+                id: Some(id_text(id)),
+                ..Wanted::default()
+            }),
         }
     }
 
     fn read(item: &Value) -> Result<Self> {
         let Value::Object(fields) = item else {
-            return Err(Error::illegal_argument("docs array element should include an object"));
+            return Err(Error::illegal_argument(
+                "docs array element should include an object",
+            ));
         };
         let mut wanted = Wanted::default();
         for (name, value) in fields {
-            let unknown = |name: &str| Err(Error::parse(format!("failed to parse multi get request. unknown field [{name}]")));
+            let unknown = |name: &str| {
+                Err(Error::parse(format!(
+                    "failed to parse multi get request. unknown field [{name}]"
+                )))
+            };
             match (name.as_str(), value) {
                 ("fields", _) => {
-                    let reason = "Unsupported field [fields] used, expected [stored_fields] instead".to_owned();
-                    return Err(Error::Parsing { reason, position: None, cause: None });
+                    let reason =
+                        "Unsupported field [fields] used, expected [stored_fields] instead"
+                            .to_owned();
+                    return Err(Error::Parsing {
+                        reason,
+                        position: None,
+                        cause: None,
+                    });
                 }
                 (_, Value::Null) => {}
                 ("_source", value) => wanted.source_filter = Some(source_filter(value)?),
                 (_, Value::Object(inner)) => return unknown(inner.keys().next().unwrap_or(name)),
-                ("stored_fields", Value::Array(names)) => wanted.stored_fields = Some(names.iter().map(id_text).collect()),
+                ("stored_fields", Value::Array(names)) => {
+                    wanted.stored_fields = Some(names.iter().map(id_text).collect())
+                }
                 ("stored_fields", name) => wanted.stored_fields = Some(vec![id_text(name)]),
-                ("_index", value) => wanted.index = Some(date_math_names(id_text(value), clock::wall_millis)?),
+                ("_index", value) => {
+                    wanted.index = Some(date_math_names(id_text(value), clock::wall_millis)?)
+                }
                 ("_id", value) => wanted.id = Some(id_text(value)),
                 ("routing", value) => wanted.routing = Some(id_text(value)),
                 ("version", value) => {
                     let text = id_text(value);
-                    let version =
-                        plain_integer(&text).parse().map_err(|_| Error::illegal_argument(format!("For input string: \"{text}\"")))?;
+                    let version = plain_integer(&text).parse().map_err(|_| {
+                        Error::illegal_argument(format!("For input string: \"{text}\""))
+                    })?;
                     wanted.version = Some(version);
                 }
                 ("version_type", value) => drop(VersionType::parse(Some(&id_text(value)))?),
@@ -236,8 +365,13 @@ impl Wanted {
     /// Returns the get request for this entry, and the names of any missing required fields.
     fn request(self, call: &Call) -> Result<(GetRequest, Vec<&'static str>)> {
         let usual = request(call, "")?;
-        let index = self.index.or_else(|| Some(usual.index.clone()).filter(|index| !index.is_empty()));
-        let missing = [index.is_none().then_some("index"), self.id.is_none().then_some("id")];
+        let index = self
+            .index
+            .or_else(|| Some(usual.index.clone()).filter(|index| !index.is_empty()));
+        let missing = [
+            index.is_none().then_some("index"),
+            self.id.is_none().then_some("id"),
+        ];
         let request = GetRequest {
             index: index.unwrap_or_default(),
             id: self.id.unwrap_or_default(),
@@ -254,8 +388,13 @@ impl Wanted {
 /// Parses the `_source` of an `_mget` entry. The strings "true" and "false" count as booleans here.
 fn source_filter(value: &Value) -> Result<SourceFilter> {
     match value {
-        Value::Number(_) => Err(Error::parse(format!("illegal type for _source: [{}]", token_name(value)))),
-        Value::String(text) if text == "true" || text == "false" => SourceFilter::parse(&Value::Bool(text == "true")),
+        Value::Number(_) => Err(Error::parse(format!(
+            "illegal type for _source: [{}]",
+            token_name(value)
+        ))),
+        Value::String(text) if text == "true" || text == "false" => {
+            SourceFilter::parse(&Value::Bool(text == "true"))
+        }
         value => SourceFilter::parse(value),
     }
 }
@@ -285,10 +424,28 @@ mod tests {
             routing: None,
             source: Some(Bytes::from_static(b"{ \"a\" : 1.0 }")),
         };
-        let got = GetResponse { index: "i".into(), id: "1".into(), found: Some(found), fields: Map::new(), ignored: Vec::new() };
+        let got = GetResponse {
+            index: "i".into(),
+            id: "1".into(),
+            found: Some(found),
+            fields: Map::new(),
+            ignored: Vec::new(),
+        };
         let text = serde_json::to_string(&Shown::of(&got).unwrap()).unwrap();
-        assert_eq!(text, r#"{"_index":"i","_id":"1","_version":1,"_seq_no":0,"_primary_term":1,"found":true,"_source":{ "a" : 1.0 }}"#);
-        let missing = GetResponse { index: "i".into(), id: "1".into(), found: None, fields: Map::new(), ignored: Vec::new() };
-        assert_eq!(serde_json::to_string(&Shown::of(&missing).unwrap()).unwrap(), r#"{"_index":"i","_id":"1","found":false}"#);
+        assert_eq!(
+            text,
+            r#"{"_index":"i","_id":"1","_version":1,"_seq_no":0,"_primary_term":1,"found":true,"_source":{ "a" : 1.0 }}"#
+        );
+        let missing = GetResponse {
+            index: "i".into(),
+            id: "1".into(),
+            found: None,
+            fields: Map::new(),
+            ignored: Vec::new(),
+        };
+        assert_eq!(
+            serde_json::to_string(&Shown::of(&missing).unwrap()).unwrap(),
+            r#"{"_index":"i","_id":"1","found":false}"#
+        );
     }
 }

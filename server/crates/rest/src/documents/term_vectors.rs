@@ -15,9 +15,23 @@ use tandem_mapping::field_types::plain_integer;
 use tandem_query::{TermFilter, TermVectorOptions};
 
 const METHODS: &[Method] = &[Method::GET, Method::POST];
-const SHOWN: &[&str] =
-    &["fields", "offsets", "positions", "payloads", "term_statistics", "termStatistics", "field_statistics", "fieldStatistics"];
-const GET: &[&str] = &["routing", "realtime", "preference", "version", "version_type"];
+const SHOWN: &[&str] = &[
+    "fields",
+    "offsets",
+    "positions",
+    "payloads",
+    "term_statistics",
+    "termStatistics",
+    "field_statistics",
+    "fieldStatistics",
+];
+const GET: &[&str] = &[
+    "routing",
+    "realtime",
+    "preference",
+    "version",
+    "version_type",
+];
 
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
@@ -25,9 +39,27 @@ pub(crate) fn routes() -> Vec<Route> {
     let many = Action("indices:data/read/mtv");
     vec![
         Route::new(METHODS, "/{index}/_termvectors", one, &[SHOWN, GET], single),
-        Route::new(METHODS, "/{index}/_termvectors/{id}", one, &[SHOWN, GET], single),
-        Route::new(METHODS, "/_mtermvectors", many, &[SHOWN, GET, &["ids"]], multiple),
-        Route::new(METHODS, "/{index}/_mtermvectors", many, &[SHOWN, GET, &["ids"]], multiple),
+        Route::new(
+            METHODS,
+            "/{index}/_termvectors/{id}",
+            one,
+            &[SHOWN, GET],
+            single,
+        ),
+        Route::new(
+            METHODS,
+            "/_mtermvectors",
+            many,
+            &[SHOWN, GET, &["ids"]],
+            multiple,
+        ),
+        Route::new(
+            METHODS,
+            "/{index}/_mtermvectors",
+            many,
+            &[SHOWN, GET, &["ids"]],
+            multiple,
+        ),
     ]
 }
 
@@ -37,25 +69,46 @@ async fn single(app: App, call: Call) -> Result<Response> {
     read_parameters(&mut request, &call)?;
     check(missing(&request))?;
     let id = request.get.id.clone();
-    Response::ok(&render(&id, term_vectors::execute(&app.services, &call.context, request).await?))
+    Response::ok(&render(
+        &id,
+        term_vectors::execute(&app.services, &call.context, request).await?,
+    ))
 }
 
 async fn multiple(app: App, call: Call) -> Result<Response> {
     let requests = read_many(&call)?;
     let mut reasons = Vec::new();
-    for (at, lacks) in requests.iter().map(missing).enumerate().filter(|(_, lacks)| !lacks.is_empty()) {
-        reasons.extend(lacks.into_iter().chain([format!("at multi term vectors for doc {at}")]));
+    for (at, lacks) in requests
+        .iter()
+        .map(missing)
+        .enumerate()
+        .filter(|(_, lacks)| !lacks.is_empty())
+    {
+        reasons.extend(
+            lacks
+                .into_iter()
+                .chain([format!("at multi term vectors for doc {at}")]),
+        );
     }
     if requests.is_empty() {
         reasons.push("multi term vectors: no documents requested".to_owned());
     }
     check(reasons)?;
-    let asked: Vec<(String, String)> = requests.iter().map(|request| (request.get.index.clone(), request.get.id.clone())).collect();
+    let asked: Vec<(String, String)> = requests
+        .iter()
+        .map(|request| (request.get.index.clone(), request.get.id.clone()))
+        .collect();
     let results = term_vectors::execute_many(&app.services, &call.context, requests).await;
-    let docs = results.into_iter().zip(asked).inspect(|_| budget::tick()).map(|(result, (index, id))| match result {
-        Ok(response) => render(&id, response),
-        Err(error) => json!({"_index": index, "_id": id, "error": errors::body(&error, false)["error"]}),
-    });
+    let docs = results
+        .into_iter()
+        .zip(asked)
+        .inspect(|_| budget::tick())
+        .map(|(result, (index, id))| match result {
+            Ok(response) => render(&id, response),
+            Err(error) => {
+                json!({"_index": index, "_id": id, "error": errors::body(&error, false)["error"]})
+            }
+        });
     Response::ok(&json!({"docs": docs.collect::<Value>()}))
 }
 
@@ -74,12 +127,26 @@ fn render(id: &str, response: TermVectorsResponse) -> Value {
 }
 
 fn missing(request: &TermVectorsRequest) -> Vec<String> {
-    let lacks = [("index", request.get.index.is_empty()), ("id or doc", request.get.id.is_empty() && request.artificial.is_none())];
-    lacks.into_iter().filter(|(_, is_missing)| *is_missing).map(|(what, _)| format!("{what} is missing")).collect()
+    let lacks = [
+        ("index", request.get.index.is_empty()),
+        (
+            "id or doc",
+            request.get.id.is_empty() && request.artificial.is_none(),
+        ),
+    ];
+    lacks
+        .into_iter()
+        .filter(|(_, is_missing)| *is_missing)
+        .map(|(what, _)| format!("{what} is missing"))
+        .collect()
 }
 
 fn check(reasons: Vec<String>) -> Result<()> {
-    if reasons.is_empty() { Ok(()) } else { Err(Error::ActionRequestValidation { reasons }) }
+    if reasons.is_empty() {
+        Ok(())
+    } else {
+        Err(Error::ActionRequestValidation { reasons })
+    }
 }
 
 fn of_path(call: &Call) -> TermVectorsRequest {
@@ -104,17 +171,29 @@ fn of_path(call: &Call) -> TermVectorsRequest {
         per_field_analyzer: BTreeMap::new(),
         filter: None,
     };
-    TermVectorsRequest { get, artificial: None, options }
+    TermVectorsRequest {
+        get,
+        artificial: None,
+        options,
+    }
 }
 
 fn read_parameters(request: &mut TermVectorsRequest, call: &Call) -> Result<()> {
-    request.options.fields.extend(call.params.list("fields").iter().map(|field| field.trim().to_owned()));
+    request.options.fields.extend(
+        call.params
+            .list("fields")
+            .iter()
+            .map(|field| field.trim().to_owned()),
+    );
     request.get.realtime = call.params.bool("realtime", true)?;
     request.get.preference = call.params.owned("preference");
     request.get.routing = call.params.owned("routing").or(request.get.routing.take());
     request.get.version = call.params.long("version")?.or(request.get.version);
     VersionType::parse(call.params.text("version_type"))?;
-    for name in SHOWN.iter().filter(|name| **name != "fields" && call.params.get(name).is_some()) {
+    for name in SHOWN
+        .iter()
+        .filter(|name| **name != "fields" && call.params.get(name).is_some())
+    {
         read_option(request, name, &call.params.bool(name, true)?.into())?;
     }
     Ok(())
@@ -137,9 +216,21 @@ fn read_many(call: &Call) -> Result<Vec<TermVectorsRequest>> {
             }
             ("ids", Value::Array(items)) => ids.extend(items.iter().map(text)),
             ("parameters", Value::Object(_)) => read_body(&mut template, value)?,
-            (_, Value::Array(_)) => return Err(Error::parse(format!("no parameter named [{key}] and type ARRAY"))),
-            (_, Value::Object(_)) => return Err(Error::parse(format!("no parameter named [{key}] and type OBJECT"))),
-            _ => return Err(Error::parse(format!("_mtermvectors: Parameter [{key}] not supported"))),
+            (_, Value::Array(_)) => {
+                return Err(Error::parse(format!(
+                    "no parameter named [{key}] and type ARRAY"
+                )));
+            }
+            (_, Value::Object(_)) => {
+                return Err(Error::parse(format!(
+                    "no parameter named [{key}] and type OBJECT"
+                )));
+            }
+            _ => {
+                return Err(Error::parse(format!(
+                    "_mtermvectors: Parameter [{key}] not supported"
+                )));
+            }
         }
     }
     for id in ids {
@@ -155,15 +246,23 @@ fn malformed(what: &str) -> Error {
 }
 
 fn read_body(request: &mut TermVectorsRequest, body: &Value) -> Result<()> {
-    object(body)?.iter().try_for_each(|(key, value)| read_option(request, key, value))?;
+    object(body)?
+        .iter()
+        .try_for_each(|(key, value)| read_option(request, key, value))?;
     if request.artificial.is_some() && !request.get.id.is_empty() {
-        return Err(malformed("either [id] or [doc] can be specified, but not both!"));
+        return Err(malformed(
+            "either [id] or [doc] can be specified, but not both!",
+        ));
     }
     Ok(())
 }
 
 fn read_option(request: &mut TermVectorsRequest, key: &str, value: &Value) -> Result<()> {
-    let TermVectorsRequest { get, artificial, options } = request;
+    let TermVectorsRequest {
+        get,
+        artificial,
+        options,
+    } = request;
     match key {
         "_index" => get.index = text(value),
         "_id" => get.id = text(value),
@@ -173,7 +272,12 @@ fn read_option(request: &mut TermVectorsRequest, key: &str, value: &Value) -> Re
         "version_type" => VersionType::parse(Some(&text(value))).map(|_| ())?,
         "doc" => *artificial = Some(value.clone()),
         "fields" => {
-            options.fields = value.as_array().ok_or_else(|| malformed("field [fields] must be an array"))?.iter().map(text).collect()
+            options.fields = value
+                .as_array()
+                .ok_or_else(|| malformed("field [fields] must be an array"))?
+                .iter()
+                .map(text)
+                .collect()
         }
         "offsets" => options.offsets = flag(value)?,
         "positions" => options.positions = flag(value)?,
@@ -183,10 +287,17 @@ fn read_option(request: &mut TermVectorsRequest, key: &str, value: &Value) -> Re
         "field_statistics" | "fieldStatistics" => options.field_statistics = flag(value)?,
         "per_field_analyzer" | "perFieldAnalyzer" if value.is_null() => {}
         "per_field_analyzer" | "perFieldAnalyzer" => {
-            options.per_field_analyzer = object(value)?.iter().map(|(field, analyzer)| (field.clone(), text(analyzer))).collect();
+            options.per_field_analyzer = object(value)?
+                .iter()
+                .map(|(field, analyzer)| (field.clone(), text(analyzer)))
+                .collect();
         }
         "filter" => options.filter = Some(read_filter(value)?),
-        "dfs" => return Err(Error::illegal_argument("distributed frequencies is not supported anymore for term vectors")),
+        "dfs" => {
+            return Err(Error::illegal_argument(
+                "distributed frequencies is not supported anymore for term vectors",
+            ));
+        }
         _ => return Err(malformed(&format!("unknown field [{key}]"))),
     }
     Ok(())
@@ -203,7 +314,11 @@ fn read_filter(value: &Value) -> Result<TermFilter> {
             "max_doc_freq" => &mut filter.doc_freq.1,
             "min_word_length" => &mut filter.word_length.0,
             "max_word_length" => &mut filter.word_length.1,
-            _ => return Err(malformed(&format!("the field [{key}] is not valid for filter parameter for term vector request"))),
+            _ => {
+                return Err(malformed(&format!(
+                    "the field [{key}] is not valid for filter parameter for term vector request"
+                )));
+            }
         };
         *limit = usize::try_from(integer(value)?).unwrap_or(0);
     }
@@ -211,18 +326,28 @@ fn read_filter(value: &Value) -> Result<TermFilter> {
 }
 
 fn object(value: &Value) -> Result<&Map<String, Value>> {
-    value.as_object().ok_or_else(|| malformed(&format!("expected an object but found [{value}]")))
+    value
+        .as_object()
+        .ok_or_else(|| malformed(&format!("expected an object but found [{value}]")))
 }
 
 fn text(value: &Value) -> String {
-    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+    value
+        .as_str()
+        .map_or_else(|| value.to_string(), str::to_owned)
 }
 
 fn integer(value: &Value) -> Result<i64> {
-    plain_integer(&text(value)).parse().map_err(|_| Error::NumberFormat { input: text(value) })
+    plain_integer(&text(value))
+        .parse()
+        .map_err(|_| Error::NumberFormat { input: text(value) })
 }
 
 fn flag(value: &Value) -> Result<bool> {
     let text = text(value);
-    text.parse().map_err(|_| Error::illegal_argument(format!("Failed to parse value [{text}] as only [true] or [false] are allowed.")))
+    text.parse().map_err(|_| {
+        Error::illegal_argument(format!(
+            "Failed to parse value [{text}] as only [true] or [false] are allowed."
+        ))
+    })
 }

@@ -1,4 +1,5 @@
-//! The requests that name scrolls and points in time, each of which lives in the cluster that has opened it.
+//! The requests that name scrolls and points in time, each of which lives in the cluster that has
+//! opened it.
 
 use super::Origin;
 use crate::framework::respond::Response;
@@ -35,14 +36,30 @@ struct Pit {
     id: String,
 }
 
-/// Returns the ids of the contexts that a request reads. What cannot be parsed has none, and is left to the handler.
+/// Returns the ids of the contexts that a request reads. What cannot be parsed has none, and is
+/// left to the handler.
 pub(super) fn used_ids(call: &Call) -> Vec<String> {
     let read = |json: &[u8]| serde_json::from_slice::<Naming>(json).ok();
-    let pit = |json: &[u8]| Some(memchr::memmem::find(json, b"\"pit\"").and_then(|_| read(json))?.pit?.id);
+    let pit = |json: &[u8]| {
+        Some(
+            memchr::memmem::find(json, b"\"pit\"")
+                .and_then(|_| read(json))?
+                .pit?
+                .id,
+        )
+    };
     match call.context.action.0 {
-        NEXT_PAGE => read(&call.body).and_then(|body| body.scroll_id).or(scroll_id_in_url(call).map(str::to_owned)).into_iter().collect(),
+        NEXT_PAGE => read(&call.body)
+            .and_then(|body| body.scroll_id)
+            .or(scroll_id_in_url(call).map(str::to_owned))
+            .into_iter()
+            .collect(),
         SEARCH => pit(&call.body).into_iter().collect(),
-        MULTI_SEARCH => call.body.split(|byte| *byte == b'\n').filter_map(pit).collect(),
+        MULTI_SEARCH => call
+            .body
+            .split(|byte| *byte == b'\n')
+            .filter_map(pit)
+            .collect(),
         _ => Vec::new(),
     }
 }
@@ -52,18 +69,37 @@ pub(super) fn frees(action: &str) -> bool {
     action == CLEAR_SCROLLS || action == DELETE_PITS
 }
 
-/// Frees each context in the cluster that has it. Those of a cluster that cannot be reached get the answer for contexts that are gone.
+/// Frees each context in the cluster that has it. Those of a cluster that cannot be reached get the
+/// answer for contexts that are gone.
 #[tandem_common::boxed]
-pub(super) async fn free(handler: Handler, app: App, origin: &Origin, mut call: Call) -> Result<Response> {
+pub(super) async fn free(
+    handler: Handler,
+    app: App,
+    origin: &Origin,
+    mut call: Call,
+) -> Result<Response> {
     let is_scroll = call.context.action.0 == CLEAR_SCROLLS;
-    let (key, ids) = if is_scroll { ("scroll_id", cleared_scroll_ids(&call)) } else { ("pit_id", pit_ids(&call, None)) };
+    let (key, ids) = if is_scroll {
+        ("scroll_id", cleared_scroll_ids(&call))
+    } else {
+        ("pit_id", pit_ids(&call, None))
+    };
     let state = app.services.cluster.state();
-    let (foreign, own): (Vec<String>, Vec<String>) = ids.unwrap_or_default().into_iter().partition(|id| is_foreign(&state, id));
+    let (foreign, own): (Vec<String>, Vec<String>) = ids
+        .unwrap_or_default()
+        .into_iter()
+        .partition(|id| is_foreign(&state, id));
     if foreign.is_empty() || origin.uri.path().trim_end_matches('/').ends_with("/_all") {
         return handler(app, call).await;
     }
-    let request = forwarding::Request { body: body_with(key, foreign)?, ..origin.request(&call) };
-    let purpose = Purpose { kind: Kind::Context, indices: None };
+    let request = forwarding::Request {
+        body: body_with(key, foreign)?,
+        ..origin.request(&call)
+    };
+    let purpose = Purpose {
+        kind: Kind::Context,
+        indices: None,
+    };
     let forwarded = forwarding::forward(&app.services, &call.context, &purpose, &request).await;
     let there = match forwarded {
         Ok(Some(response)) => Response::of_relayed(response),
@@ -95,13 +131,20 @@ struct Freed {
 
 impl Freed {
     fn of(response: &Response) -> Result<Self> {
-        serde_json::from_slice(response.json_bytes().unwrap_or_default()).map_err(|error| Error::internal(error.to_string()))
+        serde_json::from_slice(response.json_bytes().unwrap_or_default())
+            .map_err(|error| Error::internal(error.to_string()))
     }
 
     fn and(self, other: Self) -> Self {
         Self {
-            succeeded: self.succeeded.zip(other.succeeded).map(|(here, there)| here && there),
-            num_freed: self.num_freed.zip(other.num_freed).map(|(here, there)| here.saturating_add(there)),
+            succeeded: self
+                .succeeded
+                .zip(other.succeeded)
+                .map(|(here, there)| here && there),
+            num_freed: self
+                .num_freed
+                .zip(other.num_freed)
+                .map(|(here, there)| here.saturating_add(there)),
             pits: [self.pits, other.pits].concat(),
         }
     }

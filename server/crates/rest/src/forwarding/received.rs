@@ -16,7 +16,9 @@ impl forwarding::Handler for Dispatcher {
     fn run(&self, request: forwarding::Request) -> BoxFuture<'_, Result<forwarding::Response>> {
         Box::pin(async move {
             let head = head_of(&request)?;
-            self.answer_forwarded(head, request.body, request.user).await?.into_relayed()
+            self.answer_forwarded(head, request.body, request.user)
+                .await?
+                .into_relayed()
         })
     }
 }
@@ -26,10 +28,18 @@ fn head_of(request: &forwarding::Request) -> Result<Parts> {
     for (name, value) in &request.params {
         params.set(name, value.clone());
     }
-    let mut head = http::Request::builder().method(request.method.as_str()).uri(request.path.as_str());
+    let mut head = http::Request::builder()
+        .method(request.method.as_str())
+        .uri(request.path.as_str());
     if let Some(id) = &request.opaque_id {
         head = head.header("x-opaque-id", id.as_str());
     }
-    let built = head.header(CONTENT_TYPE, "application/json").extension(params).extension(Forwarded).body(());
-    built.map(|built| built.into_parts().0).map_err(|error| Error::illegal_argument(format!("a forwarded request is malformed: {error}")))
+    let built = head
+        .header(CONTENT_TYPE, "application/json")
+        .extension(params)
+        .extension(Forwarded)
+        .body(());
+    built.map(|built| built.into_parts().0).map_err(|error| {
+        Error::illegal_argument(format!("a forwarded request is malformed: {error}"))
+    })
 }

@@ -21,7 +21,10 @@ pub(super) fn begin(app: &App, origin: &Origin, call: &mut Call) -> Option<Box<A
     let path = origin.uri.path();
     // A pipeline or a group may be named `_plan` too.
     let is_plan = path.ends_with("/_plan") && call.values.values().all(|value| value != "_plan");
-    let names = call.values.iter().filter(|(kind, _)| !matches!(**kind, "index" | "provided_index"));
+    let names = call
+        .values
+        .iter()
+        .filter(|(kind, _)| !matches!(**kind, "index" | "provided_index"));
     call.context.audit = AuditTrail::new(AuditDetails {
         request_id: call.context.task,
         request_line: Some((origin.method.to_string(), path.to_owned())),
@@ -43,13 +46,21 @@ pub(super) fn end(mut change: AuditedChange, result: &Result<Response>) {
     if let Err(error) = result {
         change.add_error(error);
     }
-    let body = result.as_ref().ok().and_then(Response::json_bytes).unwrap_or_default();
+    let body = result
+        .as_ref()
+        .ok()
+        .and_then(Response::json_bytes)
+        .unwrap_or_default();
     let outcome = match status {
         500.. => ChangeOutcome::Unknown,
         400..500 => ChangeOutcome::Refused,
-        _ if change.trail().with(|details| details.is_dry_run) == Some(true) => ChangeOutcome::Success,
+        _ if change.trail().with(|details| details.is_dry_run) == Some(true) => {
+            ChangeOutcome::Success
+        }
         _ if body.starts_with(br#"{"acknowledged":false"#) => ChangeOutcome::Unacknowledged,
-        _ if change.trail().with(|details| details.is_background) == Some(true) => ChangeOutcome::Started,
+        _ if change.trail().with(|details| details.is_background) == Some(true) => {
+            ChangeOutcome::Started
+        }
         _ => ChangeOutcome::Success,
     };
     change.end(outcome);

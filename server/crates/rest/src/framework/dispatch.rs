@@ -28,12 +28,12 @@ use tower::ServiceExt as _;
 /// OpenSearch's limit on the first line of a request.
 const URI_BYTES_MAX: usize = 4_096;
 
-/// The largest body that is read and discarded for a client that has not signed in. A larger one, or one of unknown length, closes the
-/// connection.
+/// The largest body that is read and discarded for a client that has not signed in. A larger one,
+/// or one of unknown length, closes the connection.
 const STRANGER_BODY_BYTES_MAX: u64 = 64 << 10;
 
-/// A placeholder for an empty path segment, which the router cannot match. No real segment equals it, because percent-escapes are validated
-/// first.
+/// A placeholder for an empty path segment, which the router cannot match. No real segment equals
+/// it, because percent-escapes are validated first.
 const EMPTY_SEGMENT: &str = "%";
 
 /// The REST dispatcher, which serves all routes of one node. Cheap to clone.
@@ -52,7 +52,11 @@ pub struct Dispatcher {
 impl Dispatcher {
     /// Builds the router for `app`.
     pub fn new(app: App) -> Self {
-        let secured = app.services.authenticator.is_enabled().then(|| Arc::new(Services::clone(&app.services)));
+        let secured = app
+            .services
+            .authenticator
+            .is_enabled()
+            .then(|| Arc::new(Services::clone(&app.services)));
         let mut routes = crate::routes();
         routes.retain(|route| secured.is_some() || !route.action.0.starts_with(security::ACTIONS));
         let cors = Arc::new(Cors::new(Services::clone(&app.services)));
@@ -69,7 +73,10 @@ impl Dispatcher {
 
     /// Restricts the names and the pages that may call the node.
     pub fn answering_for(self, hosts: Hosts) -> Self {
-        Self { hosts: Arc::new(hosts), ..self }
+        Self {
+            hosts: Arc::new(hosts),
+            ..self
+        }
     }
 
     /// Returns the maximum size of a request's headers, in bytes.
@@ -83,7 +90,10 @@ impl Dispatcher {
         B: Body<Data = Bytes> + Unpin + Send + 'static,
         B::Error: Into<axum::BoxError>,
     {
-        self.services.budget().count(std::pin::pin!(self.respond(request))).await
+        self.services
+            .budget()
+            .count(std::pin::pin!(self.respond(request)))
+            .await
     }
 
     async fn respond<B>(&self, request: Request<B>) -> http::Response<Full<Bytes>>
@@ -101,7 +111,11 @@ impl Dispatcher {
         let mut verdict = self.cors.judge(&head, &self.hosts);
         let served = match self.hosts.refusal(&head).or(verdict.answer.take()) {
             Some(answer) => Ok(Ok(answer)),
-            None => AssertUnwindSafe(self.answer(head, body.clone(), &mut view, &mut is_stranger)).catch_unwind().await,
+            None => {
+                AssertUnwindSafe(self.answer(head, body.clone(), &mut view, &mut is_stranger))
+                    .catch_unwind()
+                    .await
+            }
         };
         let outcome = served.unwrap_or_else(|_| {
             log::error!(%method, path = uri.path(), "a request panicked");
@@ -111,17 +125,28 @@ impl Dispatcher {
         verdict.apply(response.headers_mut());
         // Some probes answer 503 on every healthy standby.
         if !uri.path().starts_with("/_health/") {
-            self.services.metric_history.count_response(response.status().as_u16());
+            self.services
+                .metric_history
+                .count_response(response.status().as_u16());
         }
-        // Drain an unread body so that it is not parsed as the next request. Most clients send all of it before they read the response.
+        // Drain an unread body so that it is not parsed as the next request. Most clients send all
+        // of it before they read the response.
         let is_drained = (!is_stranger || is_small(&body)) && body::drain(&mut body).await;
         if !is_drained && version < Version::HTTP_2 {
-            response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+            response
+                .headers_mut()
+                .insert(CONNECTION, HeaderValue::from_static("close"));
         }
         response
     }
 
-    async fn answer<B>(&self, mut head: Parts, body: Shared<B>, view: &mut View, is_stranger: &mut bool) -> Result<Response>
+    async fn answer<B>(
+        &self,
+        mut head: Parts,
+        body: Shared<B>,
+        view: &mut View,
+        is_stranger: &mut bool,
+    ) -> Result<Response>
     where
         B: Body<Data = Bytes> + Unpin + Send + 'static,
         B::Error: Into<axum::BoxError>,
@@ -129,7 +154,11 @@ impl Dispatcher {
         if let Some(refusal) = self.refuse_long(&head.uri, &head.headers) {
             return Ok(refusal);
         }
-        let query = if crate::console::reads_own_query(head.uri.path()) { None } else { head.uri.query() };
+        let query = if crate::console::reads_own_query(head.uri.path()) {
+            None
+        } else {
+            head.uri.query()
+        };
         let mut params = Params::parse(query.unwrap_or_default())?;
         view.read(&params)?;
         if let Some(rewritten) = self.path_params.rewrite(&head.method, &head.uri, &params) {
@@ -137,12 +166,20 @@ impl Dispatcher {
             head.uri = rewritten;
         }
         let Ok(routed) = routed(&head.uri) else {
-            return Ok(Response::refusal(400, "invalid uri has been requested".into(), false));
+            return Ok(Response::refusal(
+                400,
+                "invalid uri has been requested".into(),
+                false,
+            ));
         };
         let mut user = None;
         let mut connection = None;
         if let Some(services) = &self.secured {
-            let door = Door { head: &head, params: &params, path: routed.as_ref().unwrap_or(&head.uri).path() };
+            let door = Door {
+                head: &head,
+                params: &params,
+                path: routed.as_ref().unwrap_or(&head.uri).path(),
+            };
             connection = door.connection();
             match security::sign_in(services, &door).await {
                 Ok(Some(signed_in)) => {
@@ -153,28 +190,43 @@ impl Dispatcher {
                 }
                 Ok(None) if is_small(&body) && !head.headers.contains_key(CONTENT_ENCODING) => {}
                 Ok(None) => {
-                    return Ok(Response::refusal(413, "a request without credentials may have only a small, plain body".into(), true));
+                    return Ok(Response::refusal(
+                        413,
+                        "a request without credentials may have only a small, plain body".into(),
+                        true,
+                    ));
                 }
                 Err(refusal) => return Ok(refusal),
             }
         }
         head.extensions.insert(params);
-        self.route(head, axum::body::Body::new(body), routed, user, connection).await
+        self.route(head, axum::body::Body::new(body), routed, user, connection)
+            .await
     }
 
-    /// Handles a request that another cluster has forwarded for `user`, within a budget of its own. `head` has its [`Params`].
+    /// Handles a request that another cluster has forwarded for `user`, within a budget of its own.
+    /// `head` has its [`Params`].
     #[tandem_common::boxed]
-    pub(crate) async fn answer_forwarded(&self, head: Parts, body: Bytes, user: Option<Arc<User>>) -> Result<Response> {
+    pub(crate) async fn answer_forwarded(
+        &self,
+        head: Parts,
+        body: Bytes,
+        user: Option<Arc<User>>,
+    ) -> Result<Response> {
         if self.secured.is_some() != user.is_some() {
-            return Err(Error::Forbidden { reason: "[FORBIDDEN] only one of the two clusters is secured".into() });
+            return Err(Error::Forbidden {
+                reason: "[FORBIDDEN] only one of the two clusters is secured".into(),
+            });
         }
         let routed = routed(&head.uri)?;
-        let answered = AssertUnwindSafe(self.route(head, body.into(), routed, user, None)).catch_unwind();
+        let answered =
+            AssertUnwindSafe(self.route(head, body.into(), routed, user, None)).catch_unwind();
         let outcome = self.services.budget().count(Box::pin(answered)).await;
         outcome.unwrap_or_else(|_| Err(Error::internal("the request failed unexpectedly")))
     }
 
-    /// Passes a request to its handler. `routed` is its URI for the router, if that is another. `head` has its [`Params`].
+    /// Passes a request to its handler. `routed` is its URI for the router, if that is another.
+    /// `head` has its [`Params`].
     pub(crate) async fn route(
         &self,
         mut head: Parts,
@@ -183,9 +235,11 @@ impl Dispatcher {
         user: Option<Arc<User>>,
         connection: Option<Connection>,
     ) -> Result<Response> {
-        head.extensions.insert(user.map_or(Subject::Everyone, Subject::User));
+        head.extensions
+            .insert(user.map_or(Subject::Everyone, Subject::User));
         if let Some(routed) = routed {
-            head.extensions.insert(OriginalUri(std::mem::replace(&mut head.uri, routed)));
+            head.extensions
+                .insert(OriginalUri(std::mem::replace(&mut head.uri, routed)));
         }
         let served = self.router.clone().oneshot(Request::from_parts(head, body));
         let served = match connection {
@@ -200,28 +254,47 @@ impl Dispatcher {
     }
 
     fn refuse_long(&self, uri: &Uri, headers: &HeaderMap) -> Option<Response> {
-        if uri.path_and_query().is_some_and(|uri| uri.as_str().len() > URI_BYTES_MAX) {
+        if uri
+            .path_and_query()
+            .is_some_and(|uri| uri.as_str().len() > URI_BYTES_MAX)
+        {
             let reason = format!("An HTTP line is larger than {URI_BYTES_MAX} bytes.");
-            return Some(Response::failure(400, "too_long_http_line_exception", &reason));
+            return Some(Response::failure(
+                400,
+                "too_long_http_line_exception",
+                &reason,
+            ));
         }
-        let head_bytes: usize = headers.iter().map(|(name, value)| name.as_str().len() + value.len()).sum();
+        let head_bytes: usize = headers
+            .iter()
+            .map(|(name, value)| name.as_str().len() + value.len())
+            .sum();
         let reason = || format!("HTTP header is larger than {} bytes.", self.head_bytes_max);
-        (head_bytes > self.head_bytes_max).then(|| Response::failure(400, "too_long_http_header_exception", &reason()))
+        (head_bytes > self.head_bytes_max)
+            .then(|| Response::failure(400, "too_long_http_header_exception", &reason()))
     }
 }
 
 fn is_small(body: &impl Body) -> bool {
-    body.is_end_stream() || body.size_hint().upper().is_some_and(|bytes| bytes <= STRANGER_BODY_BYTES_MAX)
+    body.is_end_stream()
+        || body
+            .size_hint()
+            .upper()
+            .is_some_and(|bytes| bytes <= STRANGER_BODY_BYTES_MAX)
 }
 
 /// Parses the query without the parameter `name`.
 fn params_without(uri: &Uri, name: &str) -> Result<Params> {
-    let pairs = uri.query().unwrap_or_default().split('&').filter(|pair| pair.split('=').next() != Some(name));
+    let pairs = uri
+        .query()
+        .unwrap_or_default()
+        .split('&')
+        .filter(|pair| pair.split('=').next() != Some(name));
     Params::parse(&pairs.collect::<Vec<_>>().join("&"))
 }
 
-/// Normalizes `uri` for the router: strips trailing slashes, and replaces empty inner segments with [`EMPTY_SEGMENT`]. Returns `None` if
-/// nothing changes.
+/// Normalizes `uri` for the router: strips trailing slashes, and replaces empty inner segments with
+/// [`EMPTY_SEGMENT`]. Returns `None` if nothing changes.
 ///
 /// # Errors
 /// A broken percent-encoding.
@@ -234,9 +307,20 @@ fn routed(uri: &Uri) -> Result<Option<Uri>> {
     let inside = path.strip_prefix('/').unwrap_or(path).trim_end_matches('/');
     let spelled: Vec<&str> = match inside {
         "" => Vec::new(),
-        inside => inside.split('/').map(|segment| if segment.is_empty() { EMPTY_SEGMENT } else { segment }).collect(),
+        inside => inside
+            .split('/')
+            .map(|segment| {
+                if segment.is_empty() {
+                    EMPTY_SEGMENT
+                } else {
+                    segment
+                }
+            })
+            .collect(),
     };
-    Uri::try_from(format!("/{}", spelled.join("/"))).map(Some).map_err(|error| Error::illegal_argument(error.to_string()))
+    Uri::try_from(format!("/{}", spelled.join("/")))
+        .map(Some)
+        .map_err(|error| Error::illegal_argument(error.to_string()))
 }
 
 #[cfg(test)]
@@ -259,14 +343,35 @@ mod tests {
     async fn a_panic_fails_only_its_own_request() {
         let folder = tempfile::tempdir().unwrap();
         let config = Config::of([("path.data", folder.path().to_str().unwrap())]).unwrap();
-        let addresses = Addresses { http: "127.0.0.1:1".parse().unwrap(), transport: "127.0.0.1:2".parse().unwrap() };
+        let addresses = Addresses {
+            http: "127.0.0.1:1".parse().unwrap(),
+            transport: "127.0.0.1:2".parse().unwrap(),
+        };
         let node = Node::open(config, addresses).await.unwrap();
         node.join().await;
-        let app = App { services: node.services().clone(), content_bytes_max: 1 << 20, head_bytes_max: 16 << 10 };
-        let routes = vec![Route::new(&[Method::GET], "/do/{what}", Action("test"), &[], panic_on_request)];
-        let door = Dispatcher { router: router(&app, routes), ..Dispatcher::new(app) };
-        for (path, status, text) in [("/do/panic", 500, "the request failed unexpectedly"), ("/do/a%2Fb/", 200, "a/b")] {
-            let response = door.handle(Request::get(path).body(Full::<Bytes>::default()).unwrap()).await;
+        let app = App {
+            services: node.services().clone(),
+            content_bytes_max: 1 << 20,
+            head_bytes_max: 16 << 10,
+        };
+        let routes = vec![Route::new(
+            &[Method::GET],
+            "/do/{what}",
+            Action("test"),
+            &[],
+            panic_on_request,
+        )];
+        let door = Dispatcher {
+            router: router(&app, routes),
+            ..Dispatcher::new(app)
+        };
+        for (path, status, text) in [
+            ("/do/panic", 500, "the request failed unexpectedly"),
+            ("/do/a%2Fb/", 200, "a/b"),
+        ] {
+            let response = door
+                .handle(Request::get(path).body(Full::<Bytes>::default()).unwrap())
+                .await;
             assert_eq!(response.status(), status, "{path}");
             let body = response.into_body().collect().await.unwrap().to_bytes();
             assert!(String::from_utf8_lossy(&body).contains(text), "{body:?}");
@@ -276,14 +381,19 @@ mod tests {
 
     #[test]
     fn the_router_sees_no_empty_segment_and_no_slash_at_the_end() {
-        let routed = |path: &'static str| routed(&Uri::from_static(path)).map(|uri| uri.map(|uri| uri.to_string()));
+        let routed = |path: &'static str| {
+            routed(&Uri::from_static(path)).map(|uri| uri.map(|uri| uri.to_string()))
+        };
         for (path, expected) in [
             ("/", None),
             ("/i/_doc/a%2Fb+c?x=/", None),
             ("//", Some("/")),
             ("/i/_doc//?x", Some("/i/_doc")),
             ("//_search", Some("/%/_search")),
-            ("/_plugins/_replication//_status", Some("/_plugins/_replication/%/_status")),
+            (
+                "/_plugins/_replication//_status",
+                Some("/_plugins/_replication/%/_status"),
+            ),
         ] {
             assert_eq!(routed(path).unwrap().as_deref(), expected, "{path}");
         }

@@ -12,20 +12,37 @@ pub(crate) struct Field<'b> {
     pub(crate) node: Node<'b>,
 }
 
-/// Returns the fields of the object in `body`, in order. `parser` is the parser name for error messages.
+/// Returns the fields of the object in `body`, in order. `parser` is the parser name for error
+/// messages.
 pub(crate) fn of_object<'b>(body: &'b [u8], parser: &'static str) -> Result<Vec<Field<'b>>> {
     of_node(json::parse_tree(body)?, parser)
 }
 
 fn of_node<'b>(node: Node<'b>, parser: &'static str) -> Result<Vec<Field<'b>>> {
     json::expect_object(parser, &node)?;
-    let NodeValue::Object(fields) = node.value else { return Ok(Vec::new()) };
-    fields.into_iter().map(|(name, node)| Ok(Field { parser, name: name.into_owned(), value: node.to_value()?, node })).collect()
+    let NodeValue::Object(fields) = node.value else {
+        return Ok(Vec::new());
+    };
+    fields
+        .into_iter()
+        .map(|(name, node)| {
+            Ok(Field {
+                parser,
+                name: name.into_owned(),
+                value: node.to_value()?,
+                node,
+            })
+        })
+        .collect()
 }
 
 impl<'b> Field<'b> {
     fn reader(&self) -> ObjectField<'_> {
-        ObjectField { object: self.parser, key: &self.name, node: &self.node }
+        ObjectField {
+            object: self.parser,
+            key: &self.name,
+            node: &self.node,
+        }
     }
 
     /// Returns the fields of this value, which must be an object.
@@ -47,7 +64,10 @@ impl<'b> Field<'b> {
     }
 
     pub(crate) fn text(&self) -> Result<String> {
-        self.value.as_str().map(str::to_owned).ok_or_else(|| self.wrong_kind())
+        self.value
+            .as_str()
+            .map(str::to_owned)
+            .ok_or_else(|| self.wrong_kind())
     }
 
     pub(crate) fn bool(&self) -> Result<bool> {

@@ -1,4 +1,5 @@
-//! `filter_path`: selects the parts of a response to send. `*` matches within one name, `**` any depth, `-` excludes.
+//! `filter_path`: selects the parts of a response to send. `*` matches within one name, `**` any
+//! depth, `-` excludes.
 
 use tandem_common::json::{Node, NodeValue};
 use tandem_common::pattern::matches;
@@ -17,7 +18,11 @@ impl FilterPath {
     /// Parses the comma-separated list. An empty list means no filter.
     pub(crate) fn parse(list: &str) -> Option<Self> {
         let mut filter = Self::default();
-        for pattern in list.split(',').map(str::trim).filter(|pattern| !pattern.is_empty()) {
+        for pattern in list
+            .split(',')
+            .map(str::trim)
+            .filter(|pattern| !pattern.is_empty())
+        {
             let (patterns, text) = match pattern.strip_prefix('-') {
                 Some(rest) => (&mut filter.excludes, rest),
                 None => (&mut filter.includes, pattern),
@@ -33,14 +38,16 @@ impl FilterPath {
     pub(crate) fn apply(&self, root: &mut Node<'_>) {
         let wanted: Vec<&[String]> = self.includes.iter().map(Vec::as_slice).collect();
         let unwanted: Vec<&[String]> = self.excludes.iter().map(Vec::as_slice).collect();
-        let stays = (wanted.is_empty() || include(root, &wanted)) && (unwanted.is_empty() || exclude(root, &unwanted));
+        let stays = (wanted.is_empty() || include(root, &wanted))
+            && (unwanted.is_empty() || exclude(root, &unwanted));
         if !stays {
             root.value = NodeValue::Object(Vec::new());
         }
     }
 }
 
-/// Returns the remainders of the patterns below the field `name`, and whether a pattern ends at this field.
+/// Returns the remainders of the patterns below the field `name`, and whether a pattern ends at
+/// this field.
 fn step<'a>(patterns: &[&'a [String]], name: &str) -> (Vec<&'a [String]>, bool) {
     let mut rest: Vec<&[String]> = Vec::new();
     let mut ends = false;
@@ -48,7 +55,11 @@ fn step<'a>(patterns: &[&'a [String]], name: &str) -> (Vec<&'a [String]>, bool) 
         while let Some((head, tail)) = pattern.split_first() {
             if head != "**" {
                 if matches(head, name) {
-                    if tail.is_empty() { ends = true } else { rest.push(tail) }
+                    if tail.is_empty() {
+                        ends = true
+                    } else {
+                        rest.push(tail)
+                    }
                 }
                 break;
             }
@@ -82,8 +93,8 @@ fn include(node: &mut Node<'_>, patterns: &[&[String]]) -> bool {
     }
 }
 
-/// Removes the parts that the patterns match. Returns whether the value is kept. As in OpenSearch, an object or list that becomes empty is
-/// removed too, while one that was already empty is kept.
+/// Removes the parts that the patterns match. Returns whether the value is kept. As in OpenSearch,
+/// an object or list that becomes empty is removed too, while one that was already empty is kept.
 fn exclude(node: &mut Node<'_>, patterns: &[&[String]]) -> bool {
     match &mut node.value {
         NodeValue::Object(fields) if !fields.is_empty() => {
@@ -118,11 +129,17 @@ mod tests {
         let root = json!({"name": "n", "version": {"number": "3", "build_type": "t", "lucene_version": "l"}, "cluster_name": "c"});
         for (list, expected) in [
             ("version.number", json!({"version": {"number": "3"}})),
-            ("version.n*,cluster_n*", json!({"version": {"number": "3"}, "cluster_name": "c"})),
+            (
+                "version.n*,cluster_n*",
+                json!({"version": {"number": "3"}, "cluster_name": "c"}),
+            ),
             ("-version", json!({"name": "n", "cluster_name": "c"})),
             ("nosuch", json!({})),
             ("**.number", json!({"version": {"number": "3"}})),
-            ("version,-version.build*,-version.*version", json!({"version": {"number": "3"}})),
+            (
+                "version,-version.build*,-version.*version",
+                json!({"version": {"number": "3"}}),
+            ),
             ("*.number", json!({"version": {"number": "3"}})),
         ] {
             assert_eq!(filtered(list, root.clone()), expected, "{list}");
@@ -137,6 +154,9 @@ mod tests {
             filtered("hits.hits._id,hits.total.value", hits.clone()),
             json!({"hits": {"total": {"value": 1}, "hits": [{"_id": "1"}]}})
         );
-        assert_eq!(filtered("hits.hits._source,-hits.hits._source.a", hits), json!({}));
+        assert_eq!(
+            filtered("hits.hits._source,-hits.hits._source.a", hits),
+            json!({})
+        );
     }
 }

@@ -36,14 +36,17 @@ const HEAD_WAIT_MAX: Duration = Duration::from_secs(10);
 const IDLE_MAX: Duration = Duration::from_secs(300);
 /// How often the header and idle timeouts are checked.
 const WATCH_INTERVAL: Duration = Duration::from_secs(2);
-/// The lowest cap on the read buffer. The buffer also carries bodies, which need more space than headers.
+/// The lowest cap on the read buffer. The buffer also carries bodies, which need more space than
+/// headers.
 const READ_BYTES_MIN: usize = 64 << 10;
 /// The maximum number of concurrent requests on one HTTP/2 connection.
 const STREAMS_MAX: u32 = 200;
-/// How many of its requests may be cancelled before this node has begun them. One more closes the connection.
+/// How many of its requests may be cancelled before this node has begun them. One more closes the
+/// connection.
 const CANCELLED_STREAMS_MAX: usize = 2 * STREAMS_MAX as usize;
 
-/// Dispatches requests from `listener` to `door` and counts connections, until `tasks` is stopped. Requests in flight then finish.
+/// Dispatches requests from `listener` to `door` and counts connections, until `tasks` is stopped.
+/// Requests in flight then finish.
 pub fn serve(
     listener: TcpListener,
     door: Dispatcher,
@@ -91,9 +94,19 @@ struct Client {
 impl Client {
     async fn accept(socket: TcpStream, address: SocketAddr, tls: Option<Arc<Tls>>) -> Option<Self> {
         socket.set_nodelay(true).ok()?;
-        let Some(tls) = tls else { return Some(Self { stream: Stream::plain(socket), address, certificate: None }) };
+        let Some(tls) = tls else {
+            return Some(Self {
+                stream: Stream::plain(socket),
+                address,
+                certificate: None,
+            });
+        };
         match tls.accept_http(socket).await {
-            Ok((stream, certificate)) => Some(Self { stream, address, certificate }),
+            Ok((stream, certificate)) => Some(Self {
+                stream,
+                address,
+                certificate,
+            }),
             // An immediate EOF is only a probe that checks whether the port is open.
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => None,
             Err(error) => {
@@ -113,9 +126,20 @@ async fn serve_connection(
     stopping: impl Future<Output = ()>,
 ) {
     let head_bytes_max = door.head_bytes_max();
-    let Client { stream, address, certificate } = client;
+    let Client {
+        stream,
+        address,
+        certificate,
+    } = client;
     let activity = Arc::new(Mutex::new(Activity::new()));
-    let socket = Socket { watched: Watched { stream, activity: activity.clone(), usage: usage.clone() }, repair: TargetRepair::default() };
+    let socket = Socket {
+        watched: Watched {
+            stream,
+            activity: activity.clone(),
+            usage: usage.clone(),
+        },
+        repair: TargetRepair::default(),
+    };
     let service = service_fn(|mut request: http::Request<hyper::body::Incoming>| {
         request.extensions_mut().insert(address);
         if let Some(certificate) = &certificate {
@@ -125,7 +149,8 @@ async fn serve_connection(
         let activity = activity.clone();
         let serving = usage.request();
         let request = request.map(|body| Awaited::new(body, usage.clone()));
-        let in_flight = (!request.uri().path().starts_with("/_health/")).then(|| drain.begin_request());
+        let in_flight =
+            (!request.uri().path().starts_with("/_health/")).then(|| drain.begin_request());
         async move {
             let running = Running::start(activity);
             let response = door.handle(request).await;
@@ -134,13 +159,19 @@ async fn serve_connection(
         }
     });
     let mut builder = Builder::new(SpawnStreams(tasks));
-    // hyper's header timeout also runs between requests and would close idle connections, so `Activity` enforces the short one.
-    builder.http1().timer(TokioTimer::new()).header_read_timeout(IDLE_MAX).max_buf_size(head_bytes_max.max(READ_BYTES_MIN));
+    // hyper's header timeout also runs between requests and would close idle connections, so
+    // `Activity` enforces the short one.
+    builder
+        .http1()
+        .timer(TokioTimer::new())
+        .header_read_timeout(IDLE_MAX)
+        .max_buf_size(head_bytes_max.max(READ_BYTES_MIN));
     builder
         .http2()
         .timer(TokioTimer::new())
         .max_concurrent_streams(STREAMS_MAX)
-        // A proxy sends the requests of many clients over one connection, and all of them may give up while this node stalls.
+        // A proxy sends the requests of many clients over one connection, and all of them may give
+        // up while this node stalls.
         .max_pending_accept_reset_streams(CANCELLED_STREAMS_MAX)
         .max_header_list_size(u32::try_from(head_bytes_max).unwrap_or(16 << 10));
     let mut connection = pin!(builder.serve_connection(TokioIo::new(socket), service));
@@ -163,7 +194,8 @@ async fn serve_connection(
             () = clock::sleep(WATCH_INTERVAL) => match activity.lock().verdict(clock::now()) {
                 Verdict::Fine => {}
                 Verdict::SlowHead => return,
-                // Still open and idle after a graceful shutdown began: the client has stopped reading.
+                // Still open and idle after a graceful shutdown began: the client has stopped
+                // reading.
                 Verdict::Idle if ending => return,
                 Verdict::Idle => {
                     ending = true;
@@ -194,7 +226,8 @@ impl Drop for Counted {
 /// Tracks the activity of one connection for the header and idle timeouts.
 struct Activity {
     in_flight: usize,
-    /// When the wait for the current headers began. `None` between requests, and on HTTP/2, where frames can arrive without a request.
+    /// When the wait for the current headers began. `None` between requests, and on HTTP/2, where
+    /// frames can arrive without a request.
     head_since: Option<Instant>,
     last: Instant,
     first_read: bool,
@@ -211,7 +244,13 @@ enum Verdict {
 impl Activity {
     fn new() -> Self {
         // The header timeout also applies to a connection that never sends anything.
-        Self { in_flight: 0, head_since: Some(clock::now()), last: clock::now(), first_read: true, http2: false }
+        Self {
+            in_flight: 0,
+            head_since: Some(clock::now()),
+            last: clock::now(),
+            first_read: true,
+            http2: false,
+        }
     }
 
     fn read(&mut self, bytes: &[u8], now: Instant) {
@@ -228,14 +267,19 @@ impl Activity {
 
     fn verdict(&self, now: Instant) -> Verdict {
         match self.head_since {
-            Some(since) if now.saturating_duration_since(since) > HEAD_WAIT_MAX => Verdict::SlowHead,
-            None if self.in_flight == 0 && now.saturating_duration_since(self.last) > IDLE_MAX => Verdict::Idle,
+            Some(since) if now.saturating_duration_since(since) > HEAD_WAIT_MAX => {
+                Verdict::SlowHead
+            }
+            None if self.in_flight == 0 && now.saturating_duration_since(self.last) > IDLE_MAX => {
+                Verdict::Idle
+            }
             _ => Verdict::Fine,
         }
     }
 }
 
-/// A guard that counts a request as in flight until it completes or is cancelled by a client disconnect.
+/// A guard that counts a request as in flight until it completes or is cancelled by a client
+/// disconnect.
 struct Running(Arc<Mutex<Activity>>);
 
 impl Running {
@@ -273,10 +317,18 @@ impl Watched {
 }
 
 impl AsyncRead for Watched {
-    fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
         let before = buffer.filled().len();
         let polled = Pin::new(&mut self.stream).poll_read(context, buffer);
-        if let Some(fresh) = buffer.filled().get(before..).filter(|fresh| !fresh.is_empty()) {
+        if let Some(fresh) = buffer
+            .filled()
+            .get(before..)
+            .filter(|fresh| !fresh.is_empty())
+        {
             self.activity.lock().read(fresh, clock::now());
             self.usage.transferred(fresh.len());
         }
@@ -284,21 +336,30 @@ impl AsyncRead for Watched {
     }
 }
 
-/// The connection as hyper sees it. `Watched` sees the bytes first, because `TargetRepair` buffers incomplete headers.
+/// The connection as hyper sees it. `Watched` sees the bytes first, because `TargetRepair` buffers
+/// incomplete headers.
 struct Socket {
     watched: Watched,
     repair: TargetRepair,
 }
 
 impl AsyncRead for Socket {
-    fn poll_read(self: Pin<&mut Self>, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+    fn poll_read(
+        self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
         let Self { watched, repair } = self.get_mut();
         repair.poll_read(watched, context, buffer)
     }
 }
 
 impl AsyncWrite for Socket {
-    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
         let polled = Pin::new(&mut self.watched.stream).poll_write(context, bytes);
         self.watched.wrote(&polled);
         polled
@@ -312,7 +373,11 @@ impl AsyncWrite for Socket {
         Pin::new(&mut self.watched.stream).poll_shutdown(context)
     }
 
-    fn poll_write_vectored(mut self: Pin<&mut Self>, context: &mut Context<'_>, parts: &[io::IoSlice<'_>]) -> Poll<io::Result<usize>> {
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        parts: &[io::IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
         let polled = Pin::new(&mut self.watched.stream).poll_write_vectored(context, parts);
         self.watched.wrote(&polled);
         polled
@@ -362,6 +427,9 @@ mod tests {
         let mut activity = Activity::new();
         activity.read(b"PRI * HTTP/2.0\r\n", clock::now());
         activity.read(b"\0\0\0\x04", clock::now());
-        assert_eq!(activity.verdict(clock::now() + Duration::from_secs(20)), Verdict::Fine);
+        assert_eq!(
+            activity.verdict(clock::now() + Duration::from_secs(20)),
+            Verdict::Fine
+        );
     }
 }

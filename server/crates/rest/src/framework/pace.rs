@@ -9,7 +9,8 @@ use tandem_common::env::clock::Instant;
 
 /// The time for each step of a body.
 const STEP_WAIT_MAX: Duration = Duration::from_secs(30);
-/// A step is one in this many of the bytes so far, so a client that holds much memory must keep sending much.
+/// A step is one in this many of the bytes so far, so a client that holds much memory must keep
+/// sending much.
 const STEP_SHARE: usize = 32;
 const STEP_BYTES_MIN: usize = 64;
 
@@ -22,13 +23,19 @@ pub(crate) struct Pace {
 
 impl Pace {
     pub(crate) fn new(now: Instant) -> Self {
-        Self { deadline: now + STEP_WAIT_MAX, goal: STEP_BYTES_MIN }
+        Self {
+            deadline: now + STEP_WAIT_MAX,
+            goal: STEP_BYTES_MIN,
+        }
     }
 
     /// Records that the body has `length` bytes so far.
     pub(crate) fn reached(&mut self, length: usize, now: Instant) {
         if length >= self.goal {
-            *self = Self { deadline: now + STEP_WAIT_MAX, goal: length + (length / STEP_SHARE).max(STEP_BYTES_MIN) };
+            *self = Self {
+                deadline: now + STEP_WAIT_MAX,
+                goal: length + (length / STEP_SHARE).max(STEP_BYTES_MIN),
+            };
         }
     }
 
@@ -46,7 +53,11 @@ pub(crate) struct Awaited<B> {
 
 impl<B> Awaited<B> {
     pub(crate) fn new(body: B, usage: Usage) -> Self {
-        Self { body, usage, waiting: None }
+        Self {
+            body,
+            usage,
+            waiting: None,
+        }
     }
 }
 
@@ -54,7 +65,10 @@ impl<B: Body + Unpin> Body for Awaited<B> {
     type Data = B::Data;
     type Error = B::Error;
 
-    fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<B::Data>, B::Error>>> {
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<B::Data>, B::Error>>> {
         let polled = Pin::new(&mut self.body).poll_frame(context);
         self.waiting = polled.is_pending().then(|| self.usage.await_body());
         polled

@@ -1,4 +1,5 @@
-//! Renders responses: compact JSON, pretty JSON with OpenSearch's indentation, YAML, and human-readable values.
+//! Renders responses: compact JSON, pretty JSON with OpenSearch's indentation, YAML, and
+//! human-readable values.
 
 use serde::Serialize;
 use serde_json::Value;
@@ -10,7 +11,8 @@ pub(crate) use tandem_common::units::iso_time;
 use tandem_common::units::{format_bytes, format_time};
 use tandem_common::{Error, Result, budget};
 
-/// Writes a double as Java does, such as `1.0E10`. Only the notation tells a client that a value is a double.
+/// Writes a double as Java does, such as `1.0E10`. Only the notation tells a client that a value is
+/// a double.
 fn write_double<W: ?Sized + Write>(writer: &mut W, value: f64) -> io::Result<()> {
     let size = value.abs();
     // In this range Rust and Java print the same, and Rust's way does not allocate.
@@ -28,7 +30,8 @@ impl Formatter for PlainFormatter {
     }
 }
 
-/// Indents by two spaces, puts a space before each colon, and prints empty containers as `{ }` and `[ ]`.
+/// Indents by two spaces, puts a space before each colon, and prints empty containers as `{ }` and
+/// `[ ]`.
 struct OpenSearchFormatter {
     inner: PrettyFormatter<'static>,
     empty: bool,
@@ -47,7 +50,11 @@ impl Formatter for OpenSearchFormatter {
         self.inner.end_array(writer)
     }
 
-    fn begin_array_value<W: ?Sized + Write>(&mut self, writer: &mut W, first: bool) -> io::Result<()> {
+    fn begin_array_value<W: ?Sized + Write>(
+        &mut self,
+        writer: &mut W,
+        first: bool,
+    ) -> io::Result<()> {
         self.empty = false;
         self.inner.begin_array_value(writer, first)
     }
@@ -68,7 +75,11 @@ impl Formatter for OpenSearchFormatter {
         self.inner.end_object(writer)
     }
 
-    fn begin_object_key<W: ?Sized + Write>(&mut self, writer: &mut W, first: bool) -> io::Result<()> {
+    fn begin_object_key<W: ?Sized + Write>(
+        &mut self,
+        writer: &mut W,
+        first: bool,
+    ) -> io::Result<()> {
         self.empty = false;
         self.inner.begin_object_key(writer, first)
     }
@@ -84,7 +95,10 @@ impl Formatter for OpenSearchFormatter {
 
 fn write_with<F: Formatter>(value: &impl Serialize, formatter: F) -> serde_json::Result<Vec<u8>> {
     let mut output = Output::default();
-    value.serialize(&mut serde_json::Serializer::with_formatter(&mut output, formatter))?;
+    value.serialize(&mut serde_json::Serializer::with_formatter(
+        &mut output,
+        formatter,
+    ))?;
     Ok(output.0)
 }
 
@@ -106,8 +120,12 @@ pub(crate) fn compact(value: &Value) -> Vec<u8> {
 /// # Errors
 /// The tree was parsed from malformed JSON.
 pub(crate) fn pretty(value: &Node<'_>) -> Result<Vec<u8>> {
-    let formatter = OpenSearchFormatter { inner: PrettyFormatter::with_indent(b"  "), empty: false };
-    let mut bytes = write_with(value, formatter).map_err(|error| Error::internal(error.to_string()))?;
+    let formatter = OpenSearchFormatter {
+        inner: PrettyFormatter::with_indent(b"  "),
+        empty: false,
+    };
+    let mut bytes =
+        write_with(value, formatter).map_err(|error| Error::internal(error.to_string()))?;
     bytes.push(b'\n');
     Ok(bytes)
 }
@@ -124,11 +142,14 @@ pub(crate) fn yaml(value: &Node<'_>) -> Vec<u8> {
     text.into_bytes()
 }
 
-/// Renders the value of a field or an item. A list has the indentation of its key, and an object one level more.
+/// Renders the value of a field or an item. A list has the indentation of its key, and an object
+/// one level more.
 fn yaml_inner(value: &Node<'_>, depth: usize, text: &mut String) {
     budget::tick();
     match &value.value {
-        NodeValue::Object(fields) if !fields.is_empty() => yaml_fields(fields, depth + 1, false, text),
+        NodeValue::Object(fields) if !fields.is_empty() => {
+            yaml_fields(fields, depth + 1, false, text)
+        }
         NodeValue::Array(items) if !items.is_empty() => yaml_items(items, depth, text),
         _ => yaml_scalar(value, text),
     }
@@ -140,7 +161,10 @@ fn yaml_fields(fields: &Fields<'_>, depth: usize, mut on_item: bool, text: &mut 
             text.push('\n');
             text.push_str(&"  ".repeat(depth));
         }
-        let plain = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-' | '/'));
+        let plain = !name.is_empty()
+            && name
+                .chars()
+                .all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-' | '/'));
         match plain && !name.starts_with('-') {
             true => text.push_str(name),
             false => text.push_str(&Value::from(&**name).to_string()),
@@ -176,9 +200,14 @@ pub(crate) fn add_human_twins(node: &mut Node<'_>) {
     match &mut node.value {
         NodeValue::Object(fields) => {
             let is_new = |(twin, _): &(String, String)| fields.iter().all(|(name, _)| name != twin);
-            let twins: Vec<_> = fields.iter().map(|(name, inner)| human_twin(name, inner).filter(is_new)).collect();
+            let twins: Vec<_> = fields
+                .iter()
+                .map(|(name, inner)| human_twin(name, inner).filter(is_new))
+                .collect();
             for ((name, mut inner), twin) in std::mem::take(fields).into_iter().zip(twins) {
-                fields.extend(twin.map(|(twin, text)| (twin.into(), NodeValue::Text(text.into()).into())));
+                fields.extend(
+                    twin.map(|(twin, text)| (twin.into(), NodeValue::Text(text.into()).into())),
+                );
                 // The fields of a document are the user's, whatever they are called.
                 if name != "_source" {
                     add_human_twins(&mut inner);
@@ -197,26 +226,44 @@ fn human_twin(name: &str, node: &Node<'_>) -> Option<(String, String)> {
     }
     let value = node.to_value().ok()?;
     match name {
-        "start_time_in_millis" => return Some(("start_time".to_owned(), iso_time(value.as_i64()?))),
+        "start_time_in_millis" => {
+            return Some(("start_time".to_owned(), iso_time(value.as_i64()?)));
+        }
         "running_time_in_nanos" | "total_wait_time_in_nanos" => {
-            return Some((name.replace("_in_nanos", ""), format_time(Duration::from_nanos(value.as_u64()?))));
+            return Some((
+                name.replace("_in_nanos", ""),
+                format_time(Duration::from_nanos(value.as_u64()?)),
+            ));
         }
         _ => {}
     }
     if let Some(base) = name.strip_suffix("_in_bytes") {
         return Some((base.to_owned(), format_bytes(value.as_u64()?)));
     }
-    if let Some(base) =
-        name.strip_suffix("_in_millis").or_else(|| (name == "task_max_waiting_in_queue_millis").then(|| &name[..name.len() - 7]))
+    if let Some(base) = name
+        .strip_suffix("_in_millis")
+        .or_else(|| (name == "task_max_waiting_in_queue_millis").then(|| &name[..name.len() - 7]))
     {
         let millis = value.as_u64()?;
-        let text = if millis == 0 { "0s".to_owned() } else { format_time(Duration::from_millis(millis)) };
+        let text = if millis == 0 {
+            "0s".to_owned()
+        } else {
+            format_time(Duration::from_millis(millis))
+        };
         return Some((base.to_owned(), text));
     }
     match name {
-        "active_shards_percent_as_number" => Some(("active_shards_percent".to_owned(), format!("{:.1}%", value.as_f64()?))),
-        "creation_date" => Some(("creation_date_string".to_owned(), iso_time(value.as_str()?.parse().ok()?))),
-        "created" if value.is_string() => Some(("created_string".to_owned(), crate::root::VERSION.to_owned())),
+        "active_shards_percent_as_number" => Some((
+            "active_shards_percent".to_owned(),
+            format!("{:.1}%", value.as_f64()?),
+        )),
+        "creation_date" => Some((
+            "creation_date_string".to_owned(),
+            iso_time(value.as_str()?.parse().ok()?),
+        )),
+        "created" if value.is_string() => {
+            Some(("created_string".to_owned(), crate::root::VERSION.to_owned()))
+        }
         _ => None,
     }
 }
@@ -255,7 +302,10 @@ mod tests {
     #[test]
     fn floats_are_written_as_in_java() {
         let value = json!([1.0, 0.5, 1e20, -1.5e-7, 12_345_678.0, 100]);
-        assert_eq!(String::from_utf8(compact(&value)).unwrap(), "[1.0,0.5,1.0E20,-1.5E-7,1.2345678E7,100]");
+        assert_eq!(
+            String::from_utf8(compact(&value)).unwrap(),
+            "[1.0,0.5,1.0E20,-1.5E-7,1.2345678E7,100]"
+        );
     }
 
     #[test]
@@ -265,18 +315,27 @@ mod tests {
             String::from_utf8(yaml(&value)).unwrap(),
             "---\ntook: 2\nhits:\n  total:\n    value: 1\n  hits:\n  - _id: \"1\"\n    _source:\n      t: \"a b\"\n  - \"x\"\n  none: []\n"
         );
-        assert_eq!(String::from_utf8(yaml(&json!([{"index": "a"}]))).unwrap(), "---\n- index: \"a\"\n");
+        assert_eq!(
+            String::from_utf8(yaml(&json!([{"index": "a"}]))).unwrap(),
+            "---\n- index: \"a\"\n"
+        );
         assert_eq!(yaml(&json!([])), b"--- []\n");
     }
 
     #[test]
     fn sizes_and_times_get_a_human_readable_field() {
-        let value = with_human_twins(json!({"size_in_bytes": 2048, "took_in_millis": 1500, "index": {"creation_date": "1795500523400"}}));
+        let value = with_human_twins(
+            json!({"size_in_bytes": 2048, "took_in_millis": 1500, "index": {"creation_date": "1795500523400"}}),
+        );
         assert_eq!(
             value.to_string(),
             r#"{"size":"2kb","size_in_bytes":2048,"took":"1.5s","took_in_millis":1500,"index":{"creation_date_string":"2026-11-24T06:08:43.400Z","creation_date":"1795500523400"}}"#
         );
         let own = json!({"start": "now", "start_in_millis": 5});
-        assert_eq!(with_human_twins(own.clone()), own, "a twin of its own stays");
+        assert_eq!(
+            with_human_twins(own.clone()),
+            own,
+            "a twin of its own stays"
+        );
     }
 }

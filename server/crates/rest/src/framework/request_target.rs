@@ -1,9 +1,10 @@
-//! Repairs HTTP/1 request targets that OpenSearch accepts but hyper rejects: those without a leading slash, or with unescaped `"`, `<`,
-//! `>`.
+//! Repairs HTTP/1 request targets that OpenSearch accepts but hyper rejects: those without a
+//! leading slash, or with unescaped `"`, `<`, `>`.
 //!
-//! hyper responds to these with an empty 400 before any service sees them, so they are repaired in the byte stream. That requires tracking
-//! the message framing, because a body must never change. After anything unusual (HTTP/2, a malformed head, two lengths, trailers), the
-//! rest of the connection is passed to hyper unchanged.
+//! hyper responds to these with an empty 400 before any service sees them, so they are repaired in
+//! the byte stream. That requires tracking the message framing, because a body must never change.
+//! After anything unusual (HTTP/2, a malformed head, two lengths, trailers), the rest of the
+//! connection is passed to hyper unchanged.
 
 use bytes::{Buf as _, BytesMut};
 use http::Uri;
@@ -48,7 +49,11 @@ impl TargetRepair {
                 None if self.held.len() > HELD_BYTES_MAX => ALL,
                 None => {
                     self.held.reserve(READ_BYTES);
-                    if ready!(pin!(stream.read_buf(&mut self.held)).poll(context))? == 0 { ALL } else { 0 }
+                    if ready!(pin!(stream.read_buf(&mut self.held)).poll(context))? == 0 {
+                        ALL
+                    } else {
+                        0
+                    }
                 }
             };
         }
@@ -56,7 +61,11 @@ impl TargetRepair {
         if self.held.is_empty() {
             ready!(Pin::new(&mut stream.take(self.passing)).poll_read(context, buffer))?;
         } else {
-            let count = self.held.len().min(buffer.remaining()).min(usize::try_from(self.passing).unwrap_or(usize::MAX));
+            let count = self
+                .held
+                .len()
+                .min(buffer.remaining())
+                .min(usize::try_from(self.passing).unwrap_or(usize::MAX));
             buffer.put_slice(&self.held[..count]);
             self.held.advance(count);
         }
@@ -67,7 +76,11 @@ impl TargetRepair {
     /// The length of the request or chunk that `held` begins with; `None` until that is known.
     fn next_part(&mut self) -> Option<u64> {
         self.held.first()?;
-        if self.in_chunks { self.next_chunk() } else { self.next_request() }
+        if self.in_chunks {
+            self.next_chunk()
+        } else {
+            self.next_request()
+        }
     }
 
     fn next_request(&mut self) -> Option<u64> {
@@ -83,7 +96,14 @@ impl TargetRepair {
         if let Some(better) = repaired(target) {
             let start = memchr::memchr(b' ', &self.held)? + 1;
             head_bytes = head_bytes - target.len() + better.len();
-            self.held = [&self.held[..start], better.as_bytes(), &self.held[start + target.len()..]].concat().as_slice().into();
+            self.held = [
+                &self.held[..start],
+                better.as_bytes(),
+                &self.held[start + target.len()..],
+            ]
+            .concat()
+            .as_slice()
+            .into();
         }
         self.in_chunks = matches!(body, Some(Body::Chunked));
         Some(match body {
@@ -116,11 +136,20 @@ impl Body {
     /// Returns the body framing that the headers declare; `None` if it is ambiguous.
     fn announced_by(headers: &[Header<'_>]) -> Option<Self> {
         let is_length = |header: &Header<'_>| header.name.eq_ignore_ascii_case("content-length");
-        let mut framing = headers.iter().filter(|header| is_length(header) || header.name.eq_ignore_ascii_case("transfer-encoding"));
+        let mut framing = headers.iter().filter(|header| {
+            is_length(header) || header.name.eq_ignore_ascii_case("transfer-encoding")
+        });
         match (framing.next(), framing.next()) {
             (None, _) => Some(Body::Sized(0)),
-            (Some(header), None) if is_length(header) => str::from_utf8(header.value).ok()?.parse().ok().map(Body::Sized),
-            (Some(header), None) => header.value.eq_ignore_ascii_case(b"chunked").then_some(Body::Chunked),
+            (Some(header), None) if is_length(header) => str::from_utf8(header.value)
+                .ok()?
+                .parse()
+                .ok()
+                .map(Body::Sized),
+            (Some(header), None) => header
+                .value
+                .eq_ignore_ascii_case(b"chunked")
+                .then_some(Body::Chunked),
             (Some(_), Some(_)) => None,
         }
     }
@@ -129,9 +158,13 @@ impl Body {
 /// Returns the repaired target, or `None` if it needs no repair.
 fn repaired(target: &str) -> Option<String> {
     if target.starts_with('/') {
-        return target.contains(['"', '<', '>', '`']).then(|| utf8_percent_encode(target, ESCAPED).to_string());
+        return target
+            .contains(['"', '<', '>', '`'])
+            .then(|| utf8_percent_encode(target, ESCAPED).to_string());
     }
-    let is_absolute = target.parse::<Uri>().is_ok_and(|uri| uri.scheme().is_some());
+    let is_absolute = target
+        .parse::<Uri>()
+        .is_ok_and(|uri| uri.scheme().is_some());
     (!is_absolute).then(|| format!("/{}", utf8_percent_encode(target, ESCAPED)))
 }
 
@@ -149,12 +182,24 @@ mod tests {
             let mut buffer = ReadBuf::new(&mut room);
             let read = async {
                 let mut before = usize::MAX;
-                while std::mem::replace(&mut before, buffer.filled().len()) != buffer.filled().len() {
-                    std::future::poll_fn(|context| repair.poll_read(&mut server, context, &mut buffer)).await.unwrap();
+                while std::mem::replace(&mut before, buffer.filled().len()) != buffer.filled().len()
+                {
+                    std::future::poll_fn(|context| {
+                        repair.poll_read(&mut server, context, &mut buffer)
+                    })
+                    .await
+                    .unwrap();
                 }
             };
-            tokio::join!(async move { client.write_all(sent.as_bytes()).await.unwrap() }, read);
-            assert_eq!(String::from_utf8_lossy(buffer.filled()), expected, "in pieces of {piece}");
+            tokio::join!(
+                async move { client.write_all(sent.as_bytes()).await.unwrap() },
+                read
+            );
+            assert_eq!(
+                String::from_utf8_lossy(buffer.filled()),
+                expected,
+                "in pieces of {piece}"
+            );
         }
     }
 

@@ -12,7 +12,9 @@ use bytes::Bytes;
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
-use http::header::{ACCEPT, ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ETAG, IF_NONE_MATCH};
+use http::header::{
+    ACCEPT, ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ETAG, IF_NONE_MATCH,
+};
 use http::header::{HeaderMap, HeaderName, HeaderValue, LOCATION, WARNING};
 use http::{Method, StatusCode};
 use http_body_util::Full;
@@ -35,7 +37,8 @@ struct BroadcastJson {
     shards: CopiesJson,
 }
 
-/// Bodies of at least this size are compressed on the blocking pool, so that they do not stall the network threads.
+/// Bodies of at least this size are compressed on the blocking pool, so that they do not stall the
+/// network threads.
 const GZIP_ON_POOL_FROM_BYTES: usize = 64 << 10;
 
 /// The response that a handler returns, before formatting and compression.
@@ -75,12 +78,20 @@ impl Response {
     }
 
     fn new(status: u16, content: Content) -> Self {
-        Self { status, content, headers: Vec::new(), pretty_by_default: false, is_repeatable: false }
+        Self {
+            status,
+            content,
+            headers: Vec::new(),
+            pretty_by_default: false,
+            is_repeatable: false,
+        }
     }
 
     /// JSON with a status.
     pub(crate) fn json(status: u16, body: &impl Serialize) -> Result<Self> {
-        let bytes = render::json(body).map_err(|error| Error::internal(format!("an answer cannot be written as JSON: {error}")))?;
+        let bytes = render::json(body).map_err(|error| {
+            Error::internal(format!("an answer cannot be written as JSON: {error}"))
+        })?;
         Ok(Self::new(status, Content::Json(bytes)))
     }
 
@@ -106,12 +117,20 @@ impl Response {
 
     /// Text with any status.
     pub(crate) fn plain(status: u16, text: impl Into<String>) -> Self {
-        Self { status, ..Self::text(text) }
+        Self {
+            status,
+            ..Self::text(text)
+        }
     }
 
-    /// `{"error": text}`, optionally with the status in the body. Used for requests that are rejected before a handler runs.
+    /// `{"error": text}`, optionally with the status in the body. Used for requests that are
+    /// rejected before a handler runs.
     pub(crate) fn refusal(status: u16, text: String, with_status: bool) -> Self {
-        let body = if with_status { json!({"error": text, "status": status}) } else { json!({"error": text}) };
+        let body = if with_status {
+            json!({"error": text, "status": status})
+        } else {
+            json!({"error": text})
+        };
         Self::new(status, Content::Json(render::compact(&body)))
     }
 
@@ -129,7 +148,9 @@ impl Response {
 
     /// `{"_shards": …}`.
     pub(crate) fn broadcast(shards: &ShardsHeader) -> Result<Self> {
-        Self::ok(&BroadcastJson { shards: CopiesJson::of(shards) })
+        Self::ok(&BroadcastJson {
+            shards: CopiesJson::of(shards),
+        })
     }
 
     /// Returns the HTTP status.
@@ -139,14 +160,22 @@ impl Response {
 
     /// Returns the body, if it is JSON.
     pub(crate) fn json_bytes(&self) -> Option<&[u8]> {
-        if let Content::Json(bytes) = &self.content { Some(bytes.as_slice()) } else { None }
+        if let Content::Json(bytes) = &self.content {
+            Some(bytes.as_slice())
+        } else {
+            None
+        }
     }
 
-    /// The response of another cluster to a forwarded request. Of its headers, only those that a handler sets are taken.
+    /// The response of another cluster to a forwarded request. Of its headers, only those that a
+    /// handler sets are taken.
     pub(crate) fn of_relayed(relayed: forwarding::Response) -> Self {
         let mut response = Self::new(relayed.status, Content::Json(relayed.body.into()));
         for (name, value) in relayed.headers {
-            if let Some(name) = [WARNING, LOCATION].into_iter().find(|known| known.as_str() == name) {
+            if let Some(name) = [WARNING, LOCATION]
+                .into_iter()
+                .find(|known| known.as_str() == name)
+            {
                 response = response.with_header(name, &value);
             }
         }
@@ -155,15 +184,29 @@ impl Response {
 
     /// Returns the response for the cluster that has forwarded the request.
     pub(crate) fn into_relayed(self) -> Result<forwarding::Response> {
-        let Content::Json(body) = self.content else { return Err(Error::internal("the response to a forwarded request is not JSON")) };
-        let headers = self.headers.iter().map(|(name, value)| (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into_owned()));
-        Ok(forwarding::Response { status: self.status, headers: headers.collect(), body: body.into() })
+        let Content::Json(body) = self.content else {
+            return Err(Error::internal(
+                "the response to a forwarded request is not JSON",
+            ));
+        };
+        let headers = self.headers.iter().map(|(name, value)| {
+            (
+                name.to_string(),
+                String::from_utf8_lossy(value.as_bytes()).into_owned(),
+            )
+        });
+        Ok(forwarding::Response {
+            status: self.status,
+            headers: headers.collect(),
+            body: body.into(),
+        })
     }
 
     /// Adds a header, unless `value` is not a valid header value.
     #[must_use]
     pub(crate) fn with_header(mut self, name: HeaderName, value: &str) -> Self {
-        self.headers.extend(HeaderValue::from_str(value).ok().map(|value| (name, value)));
+        self.headers
+            .extend(HeaderValue::from_str(value).ok().map(|value| (name, value)));
         self
     }
 
@@ -171,13 +214,18 @@ impl Response {
     #[must_use]
     pub(crate) fn with_warnings(self, warnings: &[String]) -> Self {
         let header = |text| format!("299 OpenSearch-{}-unknown {text:?}", crate::VERSION);
-        warnings.iter().fold(self, |response, text| response.with_header(WARNING, &header(text)))
+        warnings.iter().fold(self, |response, text| {
+            response.with_header(WARNING, &header(text))
+        })
     }
 
     /// Marks the response of a request that has changed nothing.
     #[must_use]
     pub(crate) fn repeatable(self) -> Self {
-        Self { is_repeatable: true, ..self }
+        Self {
+            is_repeatable: true,
+            ..self
+        }
     }
 
     /// Pretty-prints the response unless the request has `pretty=false`.
@@ -188,8 +236,8 @@ impl Response {
     }
 }
 
-/// A handler's result, passed back through the router unrendered. The dispatcher renders it, because only the dispatcher has the client's
-/// response options.
+/// A handler's result, passed back through the router unrendered. The dispatcher renders it,
+/// because only the dispatcher has the client's response options.
 #[derive(Clone, Debug)]
 pub(crate) struct Outcome(pub(crate) Result<Response>);
 
@@ -214,13 +262,23 @@ pub(crate) struct View {
 }
 
 impl View {
-    /// Reads the options from the headers. They suffice to respond to a request whose parameters cannot be parsed.
+    /// Reads the options from the headers. They suffice to respond to a request whose parameters
+    /// cannot be parsed.
     pub(crate) fn of_headers(method: &Method, headers: &HeaderMap) -> Self {
-        let text = |name: HeaderName| headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
+        let text = |name: HeaderName| {
+            headers
+                .get(name)
+                .and_then(|value| value.to_str().ok())
+                .unwrap_or_default()
+        };
         Self {
             head_only: *method == Method::HEAD,
-            gzip: text(ACCEPT_ENCODING).split(',').any(|coding| matches!(coding.split(';').next().map(str::trim), Some("gzip" | "*"))),
-            format: Format::of_type(text(ACCEPT)).or_else(|| Format::of_type(text(CONTENT_TYPE))).unwrap_or_default(),
+            gzip: text(ACCEPT_ENCODING).split(',').any(|coding| {
+                matches!(coding.split(';').next().map(str::trim), Some("gzip" | "*"))
+            }),
+            format: Format::of_type(text(ACCEPT))
+                .or_else(|| Format::of_type(text(CONTENT_TYPE)))
+                .unwrap_or_default(),
             opaque_id: headers.get("x-opaque-id").cloned(),
             if_none_match: headers.get(IF_NONE_MATCH).cloned(),
             ..Self::default()
@@ -234,24 +292,40 @@ impl View {
     pub(crate) fn read(&mut self, params: &Params) -> Result<()> {
         let error_trace = params.bool("error_trace", false)?;
         let human = params.bool("human", false)?;
-        self.pretty = params.get("pretty").map(|_| params.bool("pretty", false)).transpose()?;
+        self.pretty = params
+            .get("pretty")
+            .map(|_| params.bool("pretty", false))
+            .transpose()?;
         (self.error_trace, self.human) = (error_trace, human);
         self.filter_path = params.text("filter_path").and_then(FilterPath::parse);
-        self.format = params.text("format").and_then(Format::of_name).unwrap_or(self.format);
+        self.format = params
+            .text("format")
+            .and_then(Format::of_name)
+            .unwrap_or(self.format);
         Ok(())
     }
 
     /// Returns whether the client's `If-None-Match` matches the `ETag` of `response`.
     fn has_cached(&self, response: &Response) -> bool {
-        let Some(Ok(cached)) = self.if_none_match.as_ref().map(HeaderValue::to_str) else { return false };
-        let Some((_, tag)) = response.headers.iter().find(|(name, _)| *name == ETAG) else { return false };
+        let Some(Ok(cached)) = self.if_none_match.as_ref().map(HeaderValue::to_str) else {
+            return false;
+        };
+        let Some((_, tag)) = response.headers.iter().find(|(name, _)| *name == ETAG) else {
+            return false;
+        };
         let tag = tag.to_str().unwrap_or_default().trim_start_matches("W/");
-        cached.split(',').map(|one| one.trim().trim_start_matches("W/")).any(|one| one == tag || one == "*")
+        cached
+            .split(',')
+            .map(|one| one.trim().trim_start_matches("W/"))
+            .any(|one| one == tag || one == "*")
     }
 }
 
 /// Writes the response.
-pub(crate) async fn response(outcome: Result<Response>, view: &View) -> http::Response<Full<Bytes>> {
+pub(crate) async fn response(
+    outcome: Result<Response>,
+    view: &View,
+) -> http::Response<Full<Bytes>> {
     match written(outcome, view).await {
         Ok(response) => response,
         Err(error) => written(Err(error), view).await.unwrap_or_default(),
@@ -268,7 +342,11 @@ async fn written(outcome: Result<Response>, view: &View) -> Result<http::Respons
         let body = render::compact(&errors::body(&error, view.error_trace));
         let answer = Response::new(error.status(), Content::Json(body));
         // `Retry-After` makes bulk clients back off.
-        if matches!(error.status(), 429 | 503) { answer.with_header(http::header::RETRY_AFTER, "1") } else { answer }
+        if matches!(error.status(), 429 | 503) {
+            answer.with_header(http::header::RETRY_AFTER, "1")
+        } else {
+            answer
+        }
     });
     if view.has_cached(&answer) {
         let mut response = http::Response::new(Full::default());
@@ -281,17 +359,29 @@ async fn written(outcome: Result<Response>, view: &View) -> Result<http::Respons
         Content::Typed(text, content_type) => (text.into_bytes(), content_type),
         Content::Gzipped(bytes, content_type) => (bytes.to_vec(), content_type),
         Content::Text(text) => (text.into_bytes(), TEXT_TYPE),
-        Content::Json(bytes) => match reshaped(&bytes, view, failed, view.pretty.unwrap_or(answer.pretty_by_default)) {
+        Content::Json(bytes) => match reshaped(
+            &bytes,
+            view,
+            failed,
+            view.pretty.unwrap_or(answer.pretty_by_default),
+        ) {
             Ok(Some(reshaped)) => (reshaped, view.format.content_type()),
-            Err(error @ Error::CircuitBreaking { .. }) if answer.is_repeatable => return Err(error),
-            // A document may exceed the parser's nesting limit, and the outcome of a write must not be lost for lack of memory.
+            Err(error @ Error::CircuitBreaking { .. }) if answer.is_repeatable => {
+                return Err(error);
+            }
+            // A document may exceed the parser's nesting limit, and the outcome of a write must not
+            // be lost for lack of memory.
             Ok(None) | Err(_) => (bytes, Format::Json.content_type()),
         },
     };
     let mut response = http::Response::new(Full::default());
-    *response.status_mut() = StatusCode::from_u16(answer.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+    *response.status_mut() =
+        StatusCode::from_u16(answer.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     let headers = response.headers_mut();
-    headers.insert("x-opensearch-version", HeaderValue::from_static(crate::root::VERSION_HEADER));
+    headers.insert(
+        "x-opensearch-version",
+        HeaderValue::from_static(crate::root::VERSION_HEADER),
+    );
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(content_type));
     headers.extend(answer.headers);
     if let Some(id) = &view.opaque_id {
@@ -299,7 +389,11 @@ async fn written(outcome: Result<Response>, view: &View) -> Result<http::Respons
     }
     let sends_gzip = view.gzip && (is_gzipped || bytes.len() > GZIP_FROM_BYTES);
     if sends_gzip != is_gzipped {
-        let recoded = if sends_gzip { gzip(bytes).await } else { blocking::run(move || decompress(&bytes)).await };
+        let recoded = if sends_gzip {
+            gzip(bytes).await
+        } else {
+            blocking::run(move || decompress(&bytes)).await
+        };
         match recoded {
             Ok(recoded) => bytes = recoded,
             Err(error) => {
@@ -314,15 +408,24 @@ async fn written(outcome: Result<Response>, view: &View) -> Result<http::Respons
     }
     headers.insert(CONTENT_LENGTH, HeaderValue::from(bytes.len()));
     if !view.head_only {
-        let limit = if answer.is_repeatable { unsent::limit() } else { u64::MAX };
+        let limit = if answer.is_repeatable {
+            unsent::limit()
+        } else {
+            u64::MAX
+        };
         *response.body_mut() = Full::new(unsent::counted(bytes, limit)?);
     }
     Ok(response)
 }
 
-/// Applies `human`, `filter_path`, `pretty` and `format` to a JSON body; `None` if none applies. As in OpenSearch, errors are not filtered.
+/// Applies `human`, `filter_path`, `pretty` and `format` to a JSON body; `None` if none applies. As
+/// in OpenSearch, errors are not filtered.
 fn reshaped(bytes: &[u8], view: &View, failed: bool, pretty: bool) -> Result<Option<Vec<u8>>> {
-    let filter = if failed { None } else { view.filter_path.as_ref() };
+    let filter = if failed {
+        None
+    } else {
+        view.filter_path.as_ref()
+    };
     if filter.is_none() && !pretty && view.format == Format::Json && !view.human {
         return Ok(None);
     }
@@ -334,13 +437,21 @@ fn reshaped(bytes: &[u8], view: &View, failed: bool, pretty: bool) -> Result<Opt
         if let Some(filter) = filter {
             filter.apply(&mut root);
         }
-        let written = if pretty && view.format == Format::Json { render::pretty(&root) } else { view.format.write(&root) };
+        let written = if pretty && view.format == Format::Json {
+            render::pretty(&root)
+        } else {
+            view.format.write(&root)
+        };
         written.map(Some)
     })
 }
 
 async fn gzip(bytes: Vec<u8>) -> Result<Vec<u8>> {
-    if bytes.len() < GZIP_ON_POOL_FROM_BYTES { compress(&bytes) } else { blocking::run(move || compress(&bytes)).await }
+    if bytes.len() < GZIP_ON_POOL_FROM_BYTES {
+        compress(&bytes)
+    } else {
+        blocking::run(move || compress(&bytes)).await
+    }
 }
 
 fn compress(bytes: &[u8]) -> Result<Vec<u8>> {

@@ -1,7 +1,8 @@
 //! Polls a future again at once if it has woken itself.
 //!
-//! hyper passes a body to its handler through a channel, and both ends are in the connection's task. tokio takes a task that wakes itself
-//! for one that yields, and wakes a second worker to steal it. That costs several system calls for each request.
+//! hyper passes a body to its handler through a channel, and both ends are in the connection's
+//! task. tokio takes a task that wakes itself for one that yields, and wakes a second worker to
+//! steal it. That costs several system calls for each request.
 
 use futures::task::AtomicWaker;
 use std::pin::Pin;
@@ -9,7 +10,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::task::{Context, Poll, Wake, Waker};
 
-/// After this many polls in a row the task does yield, so that a busy connection cannot keep its thread.
+/// After this many polls in a row the task does yield, so that a busy connection cannot keep its
+/// thread.
 const POLLS_MAX: usize = 4;
 
 const WAITING: u8 = 0;
@@ -25,14 +27,23 @@ pub(super) struct SelfWakes {
 }
 
 impl SelfWakes {
-    pub(super) fn drive<F: Future>(self: &Arc<Self>, mut future: Pin<&mut F>, task: &Waker) -> Poll<F::Output> {
+    pub(super) fn drive<F: Future>(
+        self: &Arc<Self>,
+        mut future: Pin<&mut F>,
+        task: &Waker,
+    ) -> Poll<F::Output> {
         self.task.register(task);
         let waker = Waker::from(Arc::clone(self));
         for _ in 0..POLLS_MAX {
             // Unlike a store, a swap sees what a thread has written before it woke the future.
             self.state.swap(POLLING, Ordering::AcqRel);
             let polled = future.as_mut().poll(&mut Context::from_waker(&waker));
-            if polled.is_ready() || self.state.compare_exchange(POLLING, WAITING, Ordering::AcqRel, Ordering::Acquire).is_ok() {
+            if polled.is_ready()
+                || self
+                    .state
+                    .compare_exchange(POLLING, WAITING, Ordering::AcqRel, Ordering::Acquire)
+                    .is_ok()
+            {
                 return polled;
             }
         }
@@ -75,8 +86,15 @@ mod tests {
                 wakers.push(context.waker().clone());
                 Poll::<()>::Pending
             });
-            assert!(Arc::new(SelfWakes::default()).drive(Pin::new(&mut future), &Waker::from(Arc::clone(&count))).is_pending());
-            assert_eq!((wakers.len(), count.0.load(Ordering::Relaxed)), (polls, task_wakes));
+            assert!(
+                Arc::new(SelfWakes::default())
+                    .drive(Pin::new(&mut future), &Waker::from(Arc::clone(&count)))
+                    .is_pending()
+            );
+            assert_eq!(
+                (wakers.len(), count.0.load(Ordering::Relaxed)),
+                (polls, task_wakes)
+            );
             wakers[0].wake_by_ref();
             assert_eq!(count.0.load(Ordering::Relaxed), 1);
         }

@@ -1,8 +1,10 @@
 //! Responses with a type, from which their OpenAPI schema is derived.
 //!
-//! A handler returns [`Json<T>`], and `Route::typed` takes the schema from that `T`. The structs have the attribute `#[response]`: their
-//! fields are written in order, an `Option` is left out when it is `None`, and a [`Nullable`] is `null`. The name and the doc comments of a
-//! struct appear in the document. A name must differ from those of the schemas of requests, so most end in `Json`.
+//! A handler returns [`Json<T>`], and `Route::typed` takes the schema from that `T`. The structs
+//! have the attribute `#[response]`: their fields are written in order, an `Option` is left out
+//! when it is `None`, and a [`Nullable`] is `null`. The name and the doc comments of a struct
+//! appear in the document. A name must differ from those of the schemas of requests, so most end in
+//! `Json`.
 
 use super::errors;
 use super::respond::Response;
@@ -81,7 +83,10 @@ pub(crate) fn node_error_json(node: &NodeId, error: &Error) -> ErrorJson {
 
 /// Renders an error with its time.
 pub(crate) fn failure_json(error: &Error, at_millis: Option<i64>) -> FailureJson {
-    FailureJson { error: error_json(error), at_millis }
+    FailureJson {
+        error: error_json(error),
+        at_millis,
+    }
 }
 
 #[cfg(test)]
@@ -100,10 +105,29 @@ mod tests {
 
     #[test]
     fn an_option_is_left_out_and_a_nullable_is_null_in_the_body_and_in_its_schema() {
-        assert_eq!(json!(SampleJson { omitted: None, nullable: None, more: None }), json!({"nullable": null}));
-        let schema = SchemaSettings::draft2020_12().for_serialize().into_generator().into_root_schema_for::<SampleJson>().to_value();
+        assert_eq!(
+            json!(SampleJson {
+                omitted: None,
+                nullable: None,
+                more: None
+            }),
+            json!({"nullable": null})
+        );
+        let schema = SchemaSettings::draft2020_12()
+            .for_serialize()
+            .into_generator()
+            .into_root_schema_for::<SampleJson>()
+            .to_value();
         assert_eq!(schema["required"], json!(["nullable"]));
-        let types = ["omitted", "nullable", "acknowledged"].map(|key| schema["properties"][key]["type"].clone());
-        assert_eq!(types, [json!("integer"), json!(["integer", "null"]), json!("boolean")]);
+        let types = ["omitted", "nullable", "acknowledged"]
+            .map(|key| schema["properties"][key]["type"].clone());
+        assert_eq!(
+            types,
+            [
+                json!("integer"),
+                json!(["integer", "null"]),
+                json!("boolean")
+            ]
+        );
     }
 }

@@ -1,14 +1,23 @@
-//! Refuses a body where a route would ignore it and destroy more than the body asks for, as `DELETE /orders` with a query would.
+//! Refuses a body where a route would ignore it and destroy more than the body asks for, as
+//! `DELETE /orders` with a query would.
 
 use http::Method;
 use serde_json::Value;
 use tandem_common::{Error, Result};
 
 /// The ends of the patterns of the `DELETE` routes that read a body.
-const DELETIONS_WITH_BODY: [&str; 7] =
-    ["/scroll", "/{scroll_id}", "/point_in_time", "/_autofollow", "/weights", "/internalusers/{name}", "/api/user/{name}"];
+const DELETIONS_WITH_BODY: [&str; 7] = [
+    "/scroll",
+    "/{scroll_id}",
+    "/point_in_time",
+    "/_autofollow",
+    "/weights",
+    "/internalusers/{name}",
+    "/api/user/{name}",
+];
 
-/// The ends of the patterns of the other routes that drop, stop or block something, and read no body.
+/// The ends of the patterns of the other routes that drop, stop or block something, and read no
+/// body.
 const DESTRUCTIVE_WITHOUT_BODY: [&str; 14] = [
     "/_close",
     "/_forcemerge",
@@ -37,7 +46,9 @@ pub(super) fn check(method: &Method, pattern: &str, path: &str, body: &[u8]) -> 
 
     let mut reason = format!("request [{method} {path}] does not support having a body");
     if method == Method::DELETE && pattern == "/{index}" {
-        reason.push_str("; to delete the documents that match a query, use [POST /{index}/_delete_by_query]");
+        reason.push_str(
+            "; to delete the documents that match a query, use [POST /{index}/_delete_by_query]",
+        );
     }
     Err(Error::illegal_argument(reason))
 }
@@ -46,7 +57,10 @@ fn is_destructive_without_body(method: &Method, pattern: &str) -> bool {
     if method == Method::DELETE {
         return !DELETIONS_WITH_BODY.iter().any(|end| pattern.ends_with(end));
     }
-    method != Method::GET && DESTRUCTIVE_WITHOUT_BODY.iter().any(|end| pattern.ends_with(end))
+    method != Method::GET
+        && DESTRUCTIVE_WITHOUT_BODY
+            .iter()
+            .any(|end| pattern.ends_with(end))
 }
 
 /// Some clients send `{}` or `null` with every request.

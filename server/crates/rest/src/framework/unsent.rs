@@ -1,4 +1,5 @@
-//! Counts the large responses that clients have not read yet. A response outlives the budget of its request, until its last byte is sent.
+//! Counts the large responses that clients have not read yet. A response outlives the budget of its
+//! request, until its last byte is sent.
 
 use bytes::Bytes;
 use std::sync::{Arc, LazyLock};
@@ -22,7 +23,8 @@ impl AsRef<[u8]> for Unsent {
     }
 }
 
-/// Returns the limit for a response that may be refused: half of the heap's. One response alone always has room.
+/// Returns the limit for a response that may be refused: half of the heap's. One response alone
+/// always has room.
 pub(crate) fn limit() -> u64 {
     if UNSENT.used() == 0 {
         return u64::MAX;
@@ -39,9 +41,16 @@ pub(crate) fn counted(mut body: Vec<u8>, limit: u64) -> Result<Bytes> {
         return Ok(body.into());
     }
     let memory = Reservation::new(&UNSENT);
-    memory
-        .grow(body.len() as u64, limit)
-        .map_err(|excess| excess.error("unsent_responses", "http_request", Some(TOTAL_BREAKER_LIMIT.key)))?;
+    memory.grow(body.len() as u64, limit).map_err(|excess| {
+        excess.error(
+            "unsent_responses",
+            "http_request",
+            Some(TOTAL_BREAKER_LIMIT.key),
+        )
+    })?;
     body.shrink_to_fit();
-    Ok(Bytes::from_owner(Unsent { body, _memory: memory }))
+    Ok(Bytes::from_owner(Unsent {
+        body,
+        _memory: memory,
+    }))
 }

@@ -6,7 +6,9 @@ pub(crate) mod templates;
 
 use super::{App, Call, archive, replication};
 use crate::documents::document::CopiesJson;
-use crate::framework::call::{CLUSTER_MANAGER, INDICES, OPEN_AND_CLOSED, OPEN_AND_CLOSED_TO_CHANGE};
+use crate::framework::call::{
+    CLUSTER_MANAGER, INDICES, OPEN_AND_CLOSED, OPEN_AND_CLOSED_TO_CHANGE,
+};
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
@@ -22,7 +24,11 @@ use tandem_failover::group::force_merge::in_both_regions;
 use tandem_security::audit::AuditedChange;
 use tandem_state::resolve::{IndexNames, IndicesOptions, Purpose};
 
-const GET: &[&[&str]] = &[CLUSTER_MANAGER, INDICES, &["flat_settings", "include_defaults", "local"]];
+const GET: &[&[&str]] = &[
+    CLUSTER_MANAGER,
+    INDICES,
+    &["flat_settings", "include_defaults", "local"],
+];
 const MAPPING: &[&[&str]] = &[CLUSTER_MANAGER, INDICES, &["local"]];
 const FIELD_MAPPING: &[&[&str]] = &[INDICES, &["include_defaults", "local"]];
 const CHANGE_MAPPING: &[&[&str]] = &[CLUSTER_MANAGER, INDICES, &["write_index_only"]];
@@ -32,45 +38,179 @@ const GET_OR_POST: &[Method] = &[Method::GET, Method::POST];
 pub(crate) fn routes() -> Vec<Route> {
     let create: &[&[&str]] = &[CLUSTER_MANAGER, &["wait_for_active_shards"]];
     let flush: &[&[&str]] = &[INDICES, &["force", "wait_if_ongoing"]];
-    let merge: &[&[&str]] = &[INDICES, &["max_num_segments", "only_expunge_deletes", "flush", "primary_only", "wait_for_completion"]];
+    let merge: &[&[&str]] = &[
+        INDICES,
+        &[
+            "max_num_segments",
+            "only_expunge_deletes",
+            "flush",
+            "primary_only",
+            "wait_for_completion",
+        ],
+    ];
     let get_mapping = Action("indices:admin/mappings/get");
     let put_mapping_action = Action("indices:admin/mapping/put");
     let refresh = Action("indices:admin/refresh");
     let mut routes = vec![
-        Route::new(&[Method::HEAD], "/{index}", Action("indices:admin/exists"), GET, exists),
-        Route::new(&[Method::PUT], "/{index}", Action("indices:admin/create"), create, create_index),
-        Route::new(&[Method::GET], "/{index}", Action("indices:admin/get"), GET, get),
+        Route::new(
+            &[Method::HEAD],
+            "/{index}",
+            Action("indices:admin/exists"),
+            GET,
+            exists,
+        ),
+        Route::new(
+            &[Method::PUT],
+            "/{index}",
+            Action("indices:admin/create"),
+            create,
+            create_index,
+        ),
+        Route::new(
+            &[Method::GET],
+            "/{index}",
+            Action("indices:admin/get"),
+            GET,
+            get,
+        ),
         // This route exists only to return OpenSearch's error for a missing index name.
-        Route::new(&[Method::DELETE], "/", Action("indices:admin/delete"), &[CLUSTER_MANAGER, INDICES], delete),
-        Route::new(&[Method::DELETE], "/{index}", Action("indices:admin/delete"), &[CLUSTER_MANAGER, INDICES], delete),
-        Route::new(GET_OR_POST, "/_refresh", refresh, &[INDICES], refresh_indices),
-        Route::new(GET_OR_POST, "/{index}/_refresh", refresh, &[INDICES], refresh_indices),
-        Route::new(GET_OR_POST, "/_flush", Action("indices:admin/flush"), flush, flush_indices),
-        Route::new(GET_OR_POST, "/{index}/_flush", Action("indices:admin/flush"), flush, flush_indices),
+        Route::new(
+            &[Method::DELETE],
+            "/",
+            Action("indices:admin/delete"),
+            &[CLUSTER_MANAGER, INDICES],
+            delete,
+        ),
+        Route::new(
+            &[Method::DELETE],
+            "/{index}",
+            Action("indices:admin/delete"),
+            &[CLUSTER_MANAGER, INDICES],
+            delete,
+        ),
+        Route::new(
+            GET_OR_POST,
+            "/_refresh",
+            refresh,
+            &[INDICES],
+            refresh_indices,
+        ),
+        Route::new(
+            GET_OR_POST,
+            "/{index}/_refresh",
+            refresh,
+            &[INDICES],
+            refresh_indices,
+        ),
+        Route::new(
+            GET_OR_POST,
+            "/_flush",
+            Action("indices:admin/flush"),
+            flush,
+            flush_indices,
+        ),
+        Route::new(
+            GET_OR_POST,
+            "/{index}/_flush",
+            Action("indices:admin/flush"),
+            flush,
+            flush_indices,
+        ),
         // A synced flush is an ordinary one, as in OpenSearch.
-        Route::new(GET_OR_POST, "/_flush/synced", Action("indices:admin/flush"), &[INDICES], flush_indices),
-        Route::new(GET_OR_POST, "/{index}/_flush/synced", Action("indices:admin/flush"), &[INDICES], flush_indices),
-        Route::new(&[Method::POST], "/_forcemerge", Action("indices:admin/forcemerge"), merge, force_merge),
-        Route::new(&[Method::POST], "/{index}/_forcemerge", Action("indices:admin/forcemerge"), merge, force_merge),
+        Route::new(
+            GET_OR_POST,
+            "/_flush/synced",
+            Action("indices:admin/flush"),
+            &[INDICES],
+            flush_indices,
+        ),
+        Route::new(
+            GET_OR_POST,
+            "/{index}/_flush/synced",
+            Action("indices:admin/flush"),
+            &[INDICES],
+            flush_indices,
+        ),
+        Route::new(
+            &[Method::POST],
+            "/_forcemerge",
+            Action("indices:admin/forcemerge"),
+            merge,
+            force_merge,
+        ),
+        Route::new(
+            &[Method::POST],
+            "/{index}/_forcemerge",
+            Action("indices:admin/forcemerge"),
+            merge,
+            force_merge,
+        ),
     ];
-    let open: &[&[&str]] = &[CLUSTER_MANAGER, INDICES, &["wait_for_active_shards", "wait_for_completion", "task_execution_timeout"]];
+    let open: &[&[&str]] = &[
+        CLUSTER_MANAGER,
+        INDICES,
+        &[
+            "wait_for_active_shards",
+            "wait_for_completion",
+            "task_execution_timeout",
+        ],
+    ];
     let close: &[&[&str]] = &[CLUSTER_MANAGER, INDICES, &["wait_for_active_shards"]];
     for path in ["/_open", "/{index}/_open"] {
-        routes.push(Route::new(&[Method::POST], path, Action("indices:admin/open"), open, open_indices));
+        routes.push(Route::new(
+            &[Method::POST],
+            path,
+            Action("indices:admin/open"),
+            open,
+            open_indices,
+        ));
     }
     for path in ["/_close", "/{index}/_close"] {
-        routes.push(Route::new(&[Method::POST], path, Action("indices:admin/close"), close, close_indices));
+        routes.push(Route::new(
+            &[Method::POST],
+            path,
+            Action("indices:admin/close"),
+            close,
+            close_indices,
+        ));
     }
     for path in ["/_mapping", "/_mappings"] {
-        routes.push(Route::new(&[Method::GET], path, get_mapping, MAPPING, mapping));
+        routes.push(Route::new(
+            &[Method::GET],
+            path,
+            get_mapping,
+            MAPPING,
+            mapping,
+        ));
     }
-    for path in ["/_mapping/field/{fields}", "/{index}/_mapping/field/{fields}"] {
+    for path in [
+        "/_mapping/field/{fields}",
+        "/{index}/_mapping/field/{fields}",
+    ] {
         let action = Action("indices:admin/mappings/fields/get");
-        routes.push(Route::new(&[Method::GET], path, action, FIELD_MAPPING, field_mapping));
+        routes.push(Route::new(
+            &[Method::GET],
+            path,
+            action,
+            FIELD_MAPPING,
+            field_mapping,
+        ));
     }
     for path in ["/{index}/_mapping", "/{index}/_mappings"] {
-        routes.push(Route::new(&[Method::GET], path, get_mapping, MAPPING, mapping));
-        routes.push(Route::new(&[Method::PUT, Method::POST], path, put_mapping_action, CHANGE_MAPPING, change_mapping));
+        routes.push(Route::new(
+            &[Method::GET],
+            path,
+            get_mapping,
+            MAPPING,
+            mapping,
+        ));
+        routes.push(Route::new(
+            &[Method::PUT, Method::POST],
+            path,
+            put_mapping_action,
+            CHANGE_MAPPING,
+            change_mapping,
+        ));
     }
     routes
 }
@@ -83,7 +223,9 @@ async fn create_index(app: App, call: Call) -> Result<Response> {
         body: call.json_map()?.unwrap_or(Value::Null),
         wait_for_active_shards: call.active_shards()?,
     };
-    Response::ok(&created_json(&create_index::execute(&app.services, &call.context, request).await?))
+    Response::ok(&created_json(
+        &create_index::execute(&app.services, &call.context, request).await?,
+    ))
 }
 
 /// The response to a request that has created an index.
@@ -92,14 +234,30 @@ pub(crate) fn created_json(created: &CreateIndexResponse) -> Value {
 }
 
 async fn open_indices(app: App, call: Call) -> Result<Response> {
-    let indices = some_indices(&call, IndicesOptions { expand_open: false, expand_closed: true, ..IndicesOptions::default() })?;
+    let indices = some_indices(
+        &call,
+        IndicesOptions {
+            expand_open: false,
+            expand_closed: true,
+            ..IndicesOptions::default()
+        },
+    )?;
     let wanted = call.active_shards()?;
     if !call.params.bool("wait_for_completion", true)? {
-        let description = format!("open indices [{}]", split_list(call.value("index")).join(", "));
-        return detached(&app, &call, description, move |services, context| async move {
-            let opened = open_close::open(&services, &context, indices, wanted.as_deref()).await?;
-            Ok(json!({"acknowledged": true, "shards_acknowledged": opened.shards_acknowledged}))
-        });
+        let description = format!(
+            "open indices [{}]",
+            split_list(call.value("index")).join(", ")
+        );
+        return detached(
+            &app,
+            &call,
+            description,
+            move |services, context| async move {
+                let opened =
+                    open_close::open(&services, &context, indices, wanted.as_deref()).await?;
+                Ok(json!({"acknowledged": true, "shards_acknowledged": opened.shards_acknowledged}))
+            },
+        );
     }
     let opened = open_close::open(&app.services, &call.context, indices, wanted.as_deref()).await?;
     Response::ok(&json!({"acknowledged": true, "shards_acknowledged": opened.shards_acknowledged}))
@@ -109,8 +267,14 @@ async fn close_indices(app: App, mut call: Call) -> Result<Response> {
     let indices = some_indices(&call, IndicesOptions::default())?;
     archive::before_close(&app, &mut call, &indices).await;
     let closed = open_close::close(&app.services.cluster, &call.context, indices).await?;
-    let shown: Map<String, Value> = closed.changed.into_iter().map(|name| (name, json!({"closed": true}))).collect();
-    Response::ok(&json!({"acknowledged": true, "shards_acknowledged": closed.shards_acknowledged, "indices": shown}))
+    let shown: Map<String, Value> = closed
+        .changed
+        .into_iter()
+        .map(|name| (name, json!({"closed": true})))
+        .collect();
+    Response::ok(
+        &json!({"acknowledged": true, "shards_acknowledged": closed.shards_acknowledged, "indices": shown}),
+    )
 }
 
 /// Returns the indices of a request. At least one name is required.
@@ -139,11 +303,25 @@ async fn get(app: App, call: Call) -> Result<Response> {
         let mut parts = Map::new();
         parts.insert("aliases".into(), index.aliases.clone());
         parts.insert("mappings".into(), index.mappings.clone());
-        parts.extend(settings::parts(&index.settings, with_defaults.then(|| index.defaults()), flat));
-        parts.extend(index.data_stream.as_deref().map(|stream| ("data_stream".to_owned(), Value::from(stream))));
+        parts.extend(settings::parts(
+            &index.settings,
+            with_defaults.then(|| index.defaults()),
+            flat,
+        ));
+        parts.extend(
+            index
+                .data_stream
+                .as_deref()
+                .map(|stream| ("data_stream".to_owned(), Value::from(stream))),
+        );
         Value::Object(parts)
     };
-    Response::ok(&found.iter().map(|index| (index.index.clone(), shown(index))).collect::<Map<_, _>>())
+    Response::ok(
+        &found
+            .iter()
+            .map(|index| (index.index.clone(), shown(index)))
+            .collect::<Map<_, _>>(),
+    )
 }
 
 async fn delete(app: App, mut call: Call) -> Result<Response> {
@@ -153,12 +331,23 @@ async fn delete(app: App, mut call: Call) -> Result<Response> {
     }
     let indices = refuse_underscore(call.indices(OPEN_AND_CLOSED)?)?;
     archive::before_deletion(&app, &mut call, &indices, Purpose::Delete).await;
-    Response::acknowledged(delete_index::execute(&app.services, &call.context, indices).await?.acknowledged)
+    Response::acknowledged(
+        delete_index::execute(&app.services, &call.context, indices)
+            .await?
+            .acknowledged,
+    )
 }
 
 async fn mapping(app: App, call: Call) -> Result<Response> {
-    let found = get_index::execute(&app.services, &call.context, call.indices(IndicesOptions::default())?, call.view()?).await?;
-    let shown = |index: &IndexDescription| (index.index.clone(), json!({"mappings": index.mappings}));
+    let found = get_index::execute(
+        &app.services,
+        &call.context,
+        call.indices(IndicesOptions::default())?,
+        call.view()?,
+    )
+    .await?;
+    let shown =
+        |index: &IndexDescription| (index.index.clone(), json!({"mappings": index.mappings}));
     Response::ok(&found.iter().map(shown).collect::<Map<_, _>>())
 }
 
@@ -166,19 +355,35 @@ async fn field_mapping(app: App, call: Call) -> Result<Response> {
     let indices = call.indices(IndicesOptions::default())?;
     let fields = split_list(call.value("fields"));
     let with_defaults = call.params.bool("include_defaults", false)?;
-    let found = get_index::field_mappings(&app.services.cluster, &call.context, indices, &fields, with_defaults).await?;
+    let found = get_index::field_mappings(
+        &app.services.cluster,
+        &call.context,
+        indices,
+        &fields,
+        with_defaults,
+    )
+    .await?;
     let status = if found.is_empty() { 404 } else { 200 };
-    let shown: Map<_, _> = found.into_iter().map(|(index, fields)| (index, json!({"mappings": fields}))).collect();
+    let shown: Map<_, _> = found
+        .into_iter()
+        .map(|(index, fields)| (index, json!({"mappings": fields})))
+        .collect();
     Response::json(status, &Value::Object(shown))
 }
 
 async fn change_mapping(app: App, call: Call) -> Result<Response> {
-    let body = call.json_map()?.ok_or_else(|| Error::parse("request body is required"))?;
+    let body = call
+        .json_map()?
+        .ok_or_else(|| Error::parse("request body is required"))?;
     let mut indices = call.indices(OPEN_AND_CLOSED_TO_CHANGE)?;
     if call.params.bool("write_index_only", false)? {
         indices = put_mapping::write_indices(&app.services.cluster, indices)?;
     }
-    Response::acknowledged(put_mapping::execute(&app.services, &call.context, indices, body).await?.acknowledged)
+    Response::acknowledged(
+        put_mapping::execute(&app.services, &call.context, indices, body)
+            .await?
+            .acknowledged,
+    )
 }
 
 async fn refresh_indices(app: App, call: Call) -> Result<Response> {
@@ -187,7 +392,9 @@ async fn refresh_indices(app: App, call: Call) -> Result<Response> {
 
 async fn flush_indices(app: App, call: Call) -> Result<Response> {
     if call.params.bool("force", false)? && !call.params.bool("wait_if_ongoing", true)? {
-        return Err(Error::invalid_request("wait_if_ongoing must be true for a force flush"));
+        return Err(Error::invalid_request(
+            "wait_if_ongoing must be true for a force flush",
+        ));
     }
     run_broadcast(app, call, BroadcastAction::Flush).await
 }
@@ -195,9 +402,20 @@ async fn flush_indices(app: App, call: Call) -> Result<Response> {
 async fn force_merge(app: App, call: Call) -> Result<Response> {
     let only_deletes = call.params.bool("only_expunge_deletes", false)?;
     let only_primaries = call.params.bool("primary_only", false)?;
-    let max_segments = call.params.int("max_num_segments")?.and_then(|number| usize::try_from(number).ok()).filter(|number| *number > 0);
-    let max_segments = if only_deletes { Some(tandem_shard::ONLY_DELETES) } else { max_segments };
-    let order_to_merge = BroadcastAction::ForceMerge { max_segments, only_primaries };
+    let max_segments = call
+        .params
+        .int("max_num_segments")?
+        .and_then(|number| usize::try_from(number).ok())
+        .filter(|number| *number > 0);
+    let max_segments = if only_deletes {
+        Some(tandem_shard::ONLY_DELETES)
+    } else {
+        max_segments
+    };
+    let order_to_merge = BroadcastAction::ForceMerge {
+        max_segments,
+        only_primaries,
+    };
     let flush = call.params.bool("flush", true)?;
     let asked = call.params.int("max_num_segments")?.unwrap_or(-1);
     let description = format!(
@@ -207,8 +425,12 @@ async fn force_merge(app: App, call: Call) -> Result<Response> {
     let indices = call.indices(IndicesOptions::default())?;
     let services = app.services.clone();
     if call.params.bool("wait_for_completion", true)? {
-        services.task_manager.describe(call.context.task, || description);
-        return Response::broadcast(&in_both_regions(&services, &call.context, indices, order_to_merge).await?);
+        services
+            .task_manager
+            .describe(call.context.task, || description);
+        return Response::broadcast(
+            &in_both_regions(&services, &call.context, indices, order_to_merge).await?,
+        );
     }
     detached(&app, &call, description, move |_, context| async move {
         let shards = in_both_regions(&services, &context, indices, order_to_merge).await?;
@@ -233,7 +455,10 @@ pub(crate) fn detached<F: Future<Output = Result<Value>> + Send + 'static>(
         change.end_with(&result);
         result
     };
-    let id = app.services.task_manager.detach(&app.services.tasks, &context, description, work);
+    let id = app
+        .services
+        .task_manager
+        .detach(&app.services.tasks, &context, description, work);
     Response::ok(&json!({"task": format!("{}:{id}", app.services.cluster.local_node().id)}))
 }
 
@@ -245,8 +470,15 @@ async fn run_broadcast(app: App, call: Call, order: BroadcastAction) -> Result<R
 
 /// A path of one segment that starts with `_` is a mistyped endpoint, never an index.
 fn refuse_underscore(indices: IndexNames) -> Result<IndexNames> {
-    match indices.names.iter().find(|name| name.starts_with('_') && *name != "_all") {
-        Some(name) => Err(Error::InvalidIndexName { name: name.clone(), detail: "must not start with '_'.".into() }),
+    match indices
+        .names
+        .iter()
+        .find(|name| name.starts_with('_') && *name != "_all")
+    {
+        Some(name) => Err(Error::InvalidIndexName {
+            name: name.clone(),
+            detail: "must not start with '_'.".into(),
+        }),
         None => Ok(indices),
     }
 }

@@ -13,8 +13,16 @@ use tandem_common::{Action, Result, Settings};
 use tandem_failover::group::synchronous;
 use tandem_state::resolve::IndicesOptions;
 
-const READ: &[&[&str]] = &[CLUSTER_MANAGER, INDICES, &["flat_settings", "include_defaults", "local"]];
-const CHANGE: &[&[&str]] = &[CLUSTER_MANAGER, INDICES, &["flat_settings", "preserve_existing", "accept_data_loss"]];
+const READ: &[&[&str]] = &[
+    CLUSTER_MANAGER,
+    INDICES,
+    &["flat_settings", "include_defaults", "local"],
+];
+const CHANGE: &[&[&str]] = &[
+    CLUSTER_MANAGER,
+    INDICES,
+    &["flat_settings", "preserve_existing", "accept_data_loss"],
+];
 
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
@@ -32,7 +40,11 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 /// `settings` and, where asked for, `defaults` of one index.
-pub(crate) fn parts(settings: &Settings, defaults: Option<Settings>, flat: bool) -> Map<String, Value> {
+pub(crate) fn parts(
+    settings: &Settings,
+    defaults: Option<Settings>,
+    flat: bool,
+) -> Map<String, Value> {
     let mut parts = Map::new();
     parts.insert("settings".into(), shown(settings, flat));
     if let Some(defaults) = defaults {
@@ -43,11 +55,21 @@ pub(crate) fn parts(settings: &Settings, defaults: Option<Settings>, flat: bool)
 
 /// Settings as JSON, nested or flat.
 pub(crate) fn shown(settings: &Settings, flat: bool) -> Value {
-    if flat { settings.to_flat_json() } else { settings.to_nested_json() }
+    if flat {
+        settings.to_flat_json()
+    } else {
+        settings.to_nested_json()
+    }
 }
 
 async fn get(app: App, call: Call) -> Result<Response> {
-    let found = get_index::execute(&app.services, &call.context, call.indices(IndicesOptions::default())?, call.view()?).await?;
+    let found = get_index::execute(
+        &app.services,
+        &call.context,
+        call.indices(IndicesOptions::default())?,
+        call.view()?,
+    )
+    .await?;
     let names = split_list(call.value("name"));
     let flat = call.params.bool("flat_settings", false)?;
     let with_defaults = call.params.bool("include_defaults", false)?;
@@ -55,15 +77,33 @@ async fn get(app: App, call: Call) -> Result<Response> {
         let settings = named(&index.settings, &names);
         let defaults = with_defaults.then(|| named(&index.defaults(), &names));
         // An index that has none of the named settings is left out, as OpenSearch does.
-        let is_kept = names.is_empty() || !settings.is_empty() || defaults.as_ref().is_some_and(|defaults| !defaults.is_empty());
-        is_kept.then(|| (index.index.clone(), Value::Object(parts(&settings, defaults, flat))))
+        let is_kept = names.is_empty()
+            || !settings.is_empty()
+            || defaults
+                .as_ref()
+                .is_some_and(|defaults| !defaults.is_empty());
+        is_kept.then(|| {
+            (
+                index.index.clone(),
+                Value::Object(parts(&settings, defaults, flat)),
+            )
+        })
     });
     Response::ok(&kept.collect::<Map<_, _>>())
 }
 
 fn named(settings: &Settings, names: &[String]) -> Settings {
-    let wanted = |key: &str| names.is_empty() || names.iter().any(|name| name == "_all" || matches(name, key));
-    settings.iter().filter(|(key, _)| wanted(key)).map(|(key, value)| (key.to_owned(), value.clone())).collect()
+    let wanted = |key: &str| {
+        names.is_empty()
+            || names
+                .iter()
+                .any(|name| name == "_all" || matches(name, key))
+    };
+    settings
+        .iter()
+        .filter(|(key, _)| wanted(key))
+        .map(|(key, value)| (key.to_owned(), value.clone()))
+        .collect()
 }
 
 async fn update(app: App, call: Call) -> Result<Response> {
@@ -72,7 +112,11 @@ async fn update(app: App, call: Call) -> Result<Response> {
     let preserve = call.params.bool("preserve_existing", false)?;
     let accept_data_loss = call.params.bool("accept_data_loss", false)?;
     let update = put_settings::check(&app.services, &call.context, &indices, &body, preserve)?;
-    Response::acknowledged(synchronous::settings::update(&app.services, &call.context, update, accept_data_loss).await?.acknowledged)
+    Response::acknowledged(
+        synchronous::settings::update(&app.services, &call.context, update, accept_data_loss)
+            .await?
+            .acknowledged,
+    )
 }
 
 #[cfg(test)]
@@ -82,8 +126,17 @@ mod tests {
 
     #[test]
     fn settings_are_picked_by_name_and_pattern() {
-        let settings = Settings::from_json(&json!({"index.number_of_shards": 1, "index.refresh_interval": "1s"})).unwrap();
-        for (name, count) in [("index.number_of_shards", 1), ("index.*", 2), ("*interval", 1), ("nosuch", 0), ("_all", 2)] {
+        let settings = Settings::from_json(
+            &json!({"index.number_of_shards": 1, "index.refresh_interval": "1s"}),
+        )
+        .unwrap();
+        for (name, count) in [
+            ("index.number_of_shards", 1),
+            ("index.*", 2),
+            ("*interval", 1),
+            ("nosuch", 0),
+            ("_all", 2),
+        ] {
             assert_eq!(named(&settings, &[name.to_owned()]).len(), count, "{name}");
         }
         assert_eq!(named(&settings, &[]).len(), 2);

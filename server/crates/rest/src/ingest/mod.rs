@@ -19,13 +19,49 @@ pub(crate) fn routes() -> Vec<Route> {
     let read = Action("cluster:admin/ingest/pipeline/get");
     let trial = Action("cluster:admin/ingest/pipeline/simulate");
     vec![
-        Route::new(&[Method::GET], "/_ingest/pipeline", read, &[CLUSTER_MANAGER], get),
+        Route::new(
+            &[Method::GET],
+            "/_ingest/pipeline",
+            read,
+            &[CLUSTER_MANAGER],
+            get,
+        ),
         Route::new(&[Method::GET], one, read, &[CLUSTER_MANAGER], get),
-        Route::new(&[Method::PUT], one, Action("cluster:admin/ingest/pipeline/put"), &[CLUSTER_MANAGER], put),
-        Route::new(&[Method::DELETE], one, Action("cluster:admin/ingest/pipeline/delete"), &[CLUSTER_MANAGER], delete),
-        Route::new(&[Method::GET, Method::POST], "/_ingest/pipeline/_simulate", trial, &[&["verbose"]], simulate),
-        Route::new(&[Method::GET, Method::POST], "/_ingest/pipeline/{id}/_simulate", trial, &[&["verbose"]], simulate),
-        Route::new(&[Method::GET], "/_ingest/processor/grok", Action("cluster:admin/ingest/processor/grok/get"), &[&["s"]], grok),
+        Route::new(
+            &[Method::PUT],
+            one,
+            Action("cluster:admin/ingest/pipeline/put"),
+            &[CLUSTER_MANAGER],
+            put,
+        ),
+        Route::new(
+            &[Method::DELETE],
+            one,
+            Action("cluster:admin/ingest/pipeline/delete"),
+            &[CLUSTER_MANAGER],
+            delete,
+        ),
+        Route::new(
+            &[Method::GET, Method::POST],
+            "/_ingest/pipeline/_simulate",
+            trial,
+            &[&["verbose"]],
+            simulate,
+        ),
+        Route::new(
+            &[Method::GET, Method::POST],
+            "/_ingest/pipeline/{id}/_simulate",
+            trial,
+            &[&["verbose"]],
+            simulate,
+        ),
+        Route::new(
+            &[Method::GET],
+            "/_ingest/processor/grok",
+            Action("cluster:admin/ingest/processor/grok/get"),
+            &[&["s"]],
+            grok,
+        ),
     ]
 }
 
@@ -35,21 +71,42 @@ async fn get(app: App, call: Call) -> Result<Response> {
 }
 
 async fn put(app: App, call: Call) -> Result<Response> {
-    Response::acknowledged(ingest::put(&app.services, &call.context, call.value("id").to_owned(), body(&call)?).await?.acknowledged)
+    Response::acknowledged(
+        ingest::put(
+            &app.services,
+            &call.context,
+            call.value("id").to_owned(),
+            body(&call)?,
+        )
+        .await?
+        .acknowledged,
+    )
 }
 
 async fn delete(app: App, call: Call) -> Result<Response> {
-    Response::acknowledged(ingest::delete(&app.services, &call.context, call.value("id").to_owned()).await?.acknowledged)
+    Response::acknowledged(
+        ingest::delete(&app.services, &call.context, call.value("id").to_owned())
+            .await?
+            .acknowledged,
+    )
 }
 
 async fn simulate(app: App, call: Call) -> Result<Response> {
-    let outcomes =
-        ingest::simulate(&app.services, call.values.get("id").cloned(), body(&call)?, call.params.bool("verbose", false)?).await?;
+    let outcomes = ingest::simulate(
+        &app.services,
+        call.values.get("id").cloned(),
+        body(&call)?,
+        call.params.bool("verbose", false)?,
+    )
+    .await?;
     let docs = outcomes.into_iter().map(|outcome| match outcome {
         Simulated::Kept(document) => object("doc", document),
         Simulated::Dropped => Value::Null,
         Simulated::Failed(error) => object("error", failure(&error)),
-        Simulated::Traced(results) => object("processor_results", results.into_iter().map(result_json).collect()),
+        Simulated::Traced(results) => object(
+            "processor_results",
+            results.into_iter().map(result_json).collect(),
+        ),
     });
     Response::ok(&object("docs", docs.collect()))
 }
@@ -61,13 +118,16 @@ async fn grok(_app: App, call: Call) -> Result<Response> {
 }
 
 fn body(call: &Call) -> Result<Value> {
-    call.json_map()?.ok_or_else(|| Error::parse("request body or source parameter is required"))
+    call.json_map()?
+        .ok_or_else(|| Error::parse("request body or source parameter is required"))
 }
 
 fn result_json(result: ProcessorResult) -> Value {
     let mut fields = result.header;
     match result.error.as_ref().map(failure) {
-        Some(error) if result.status == Status::ErrorIgnored => fields.insert("ignored_error".to_owned(), object("error", error)),
+        Some(error) if result.status == Status::ErrorIgnored => {
+            fields.insert("ignored_error".to_owned(), object("error", error))
+        }
         Some(error) => fields.insert("error".to_owned(), error),
         None => None,
     };

@@ -10,7 +10,10 @@ use crate::framework::routes::Route;
 /// The path of a route under both prefixes.
 macro_rules! paths {
     ($path:literal) => {
-        [concat!("/_plugins/_ism", $path), concat!("/_opendistro/_ism", $path)]
+        [
+            concat!("/_plugins/_ism", $path),
+            concat!("/_opendistro/_ism", $path),
+        ]
     };
 }
 use paths;

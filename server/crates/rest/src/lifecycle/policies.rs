@@ -27,26 +27,53 @@ const NUMBERS: &[&str] = &["if_seq_no", "if_primary_term"];
 
 const SORT_FIELDS: &[SortField<Arc<StoredPolicy>>] = &[
     ("policy.policy_id", |policy| policy.id.clone()),
-    ("policy.description", |policy| policy.definition["description"].as_str().unwrap_or_default().to_owned()),
-    ("policy.last_updated_time", |policy| format!("{:020}", policy.definition["last_updated_time"].as_u64().unwrap_or(0))),
+    ("policy.description", |policy| {
+        policy.definition["description"]
+            .as_str()
+            .unwrap_or_default()
+            .to_owned()
+    }),
+    ("policy.last_updated_time", |policy| {
+        format!(
+            "{:020}",
+            policy.definition["last_updated_time"].as_u64().unwrap_or(0)
+        )
+    }),
 ];
 
 pub(super) fn routes() -> Vec<Route> {
     let write = Action("cluster:admin/opendistro/ism/policy/write");
-    let routes = paths!("/policies").into_iter().zip(paths!("/policies/{id}")).flat_map(|(all, one)| {
-        [
-            Route::new(&[Method::GET], all, Action("cluster:admin/opendistro/ism/policy/search"), &[ID, listing::PARAMS], list),
-            Route::new(&[Method::PUT], all, write, &[ID, NUMBERS, REFRESH], put),
-            Route::new(&[Method::PUT], one, write, &[ID, NUMBERS, REFRESH], put),
-            Route::new(&[Method::GET, Method::HEAD], one, GET, &[ID], get),
-            Route::new(&[Method::DELETE], one, Action("cluster:admin/opendistro/ism/policy/delete"), &[ID, REFRESH], delete),
-        ]
-    });
+    let routes = paths!("/policies")
+        .into_iter()
+        .zip(paths!("/policies/{id}"))
+        .flat_map(|(all, one)| {
+            [
+                Route::new(
+                    &[Method::GET],
+                    all,
+                    Action("cluster:admin/opendistro/ism/policy/search"),
+                    &[ID, listing::PARAMS],
+                    list,
+                ),
+                Route::new(&[Method::PUT], all, write, &[ID, NUMBERS, REFRESH], put),
+                Route::new(&[Method::PUT], one, write, &[ID, NUMBERS, REFRESH], put),
+                Route::new(&[Method::GET, Method::HEAD], one, GET, &[ID], get),
+                Route::new(
+                    &[Method::DELETE],
+                    one,
+                    Action("cluster:admin/opendistro/ism/policy/delete"),
+                    &[ID, REFRESH],
+                    delete,
+                ),
+            ]
+        });
     routes.collect()
 }
 
 fn id_of(call: &Call) -> Option<&str> {
-    Some(call.value("id")).filter(|id| !id.is_empty()).or_else(|| call.params.text("policyID"))
+    Some(call.value("id"))
+        .filter(|id| !id.is_empty())
+        .or_else(|| call.params.text("policyID"))
 }
 
 fn render(policy: &StoredPolicy, body: &Value) -> Value {
@@ -56,15 +83,29 @@ fn render(policy: &StoredPolicy, body: &Value) -> Value {
 async fn put(app: App, call: Call) -> Result<Response> {
     let id = id_of(&call).ok_or_else(|| Error::illegal_argument("Missing policy ID"))?;
     call.refresh()?;
-    let number = |name| Ok::<_, Error>(call.params.long(name)?.and_then(|number| u64::try_from(number).ok()));
-    let expected =
-        number("if_seq_no")?.zip(number("if_primary_term")?).map_or(Expected::Absent, |(seq_no, term)| Expected::Numbers(seq_no, term));
+    let number = |name| {
+        Ok::<_, Error>(
+            call.params
+                .long(name)?
+                .and_then(|number| u64::try_from(number).ok()),
+        )
+    };
+    let expected = number("if_seq_no")?
+        .zip(number("if_primary_term")?)
+        .map_or(Expected::Absent, |(seq_no, term)| {
+            Expected::Numbers(seq_no, term)
+        });
     let sent = with_plain_integers(call.required_json()?);
     let stored = policies::put(&app.services, &call.context, id, &sent["policy"], expected).await?;
     let body = render(&stored, &json!({"policy": stored.definition}));
     match expected {
-        Expected::Absent => Ok(Response::json(201, &body)?
-            .with_header(LOCATION, &format!("/_plugins/_ism/policies/{}", utf8_percent_encode(id, PATH_SEGMENT)))),
+        Expected::Absent => Ok(Response::json(201, &body)?.with_header(
+            LOCATION,
+            &format!(
+                "/_plugins/_ism/policies/{}",
+                utf8_percent_encode(id, PATH_SEGMENT)
+            ),
+        )),
         Expected::Numbers(..) | Expected::Anything => Response::ok(&body),
     }
 }
@@ -81,16 +122,22 @@ async fn list(app: App, call: Call) -> Result<Response> {
     }
     let listing = Listing::of(&call)?;
     let state = app.services.cluster.state();
-    let found: Vec<_> = state.lifecycle.policies.values().filter(|policy| listing.matches(&policy.id)).cloned().collect();
+    let found: Vec<_> = state
+        .lifecycle
+        .policies
+        .values()
+        .filter(|policy| listing.matches(&policy.id))
+        .cloned()
+        .collect();
     let total = found.len();
-    let entry =
-        |policy: Arc<StoredPolicy>| json!({"_id": policy.id, "_seq_no": policy.seq_no, "_primary_term": 1, "policy": policy.definition});
+    let entry = |policy: Arc<StoredPolicy>| json!({"_id": policy.id, "_seq_no": policy.seq_no, "_primary_term": 1, "policy": policy.definition});
     Response::ok(
         &json!({"policies": listing.page(found, SORT_FIELDS)?.into_iter().map(entry).collect::<Vec<_>>(), "total_policies": total}),
     )
 }
 
-/// OpenSearch keeps policies in an index, so clients expect the same response as for deleting a document.
+/// OpenSearch keeps policies in an index, so clients expect the same response as for deleting a
+/// document.
 async fn delete(app: App, call: Call) -> Result<Response> {
     call.refresh()?;
     let deleted = policies::delete(&app.services, &call.context, call.value("id")).await?;

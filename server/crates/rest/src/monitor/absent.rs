@@ -1,4 +1,5 @@
-//! The statistics of what Tandem lacks or does not measure, as OpenSearch shows them when the feature is off. `Default` gives each.
+//! The statistics of what Tandem lacks or does not measure, as OpenSearch shows them when the
+//! feature is off. `Default` gives each.
 
 use crate::framework::typed::{EmptyJson, response};
 
@@ -28,7 +29,11 @@ pub(super) struct SearchBackpressureJson {
 
 impl Default for SearchBackpressureJson {
     fn default() -> Self {
-        Self { search_task: TaskBackpressureJson::default(), search_shard_task: TaskBackpressureJson::default(), mode: "disabled" }
+        Self {
+            search_task: TaskBackpressureJson::default(),
+            search_shard_task: TaskBackpressureJson::default(),
+            mode: "disabled",
+        }
     }
 }
 
@@ -117,7 +122,9 @@ pub(super) struct NodeRemoteStoreJson {
 
 impl Default for NodeRemoteStoreJson {
     fn default() -> Self {
-        Self { last_successful_fetch_of_pinned_timestamps: -1 }
+        Self {
+            last_successful_fetch_of_pinned_timestamps: -1,
+        }
     }
 }
 
@@ -231,7 +238,8 @@ struct TranslogBytesJson {
     succeeded_bytes: u64,
 }
 
-/// Time and memory are not measured per request. OpenSearch also shows zeros until it has measured them.
+/// Time and memory are not measured per request. OpenSearch also shows zeros until it has measured
+/// them.
 #[response]
 #[derive(Default)]
 pub(crate) struct TaskResourcesJson {

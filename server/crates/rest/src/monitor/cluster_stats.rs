@@ -4,7 +4,10 @@ mod node_totals;
 
 use super::index_features::{self, FeatureUsageJson, MappingsUsageJson};
 use super::nodes::{NodesHeaderJson, header_json};
-use super::stats::metrics::{CompletionJson, DocsJson, FielddataJson, MetricsJson, QueryCacheJson, SegmentTotalsJson, StoreJson};
+use super::stats::metrics::{
+    CompletionJson, DocsJson, FielddataJson, MetricsJson, QueryCacheJson, SegmentTotalsJson,
+    StoreJson,
+};
 use super::stats::{self, StatsSelection};
 use crate::framework::routes::Route;
 use crate::framework::typed::{Json, Named, response};
@@ -21,10 +24,27 @@ use tandem_common::{Action, Error, Result};
 use tandem_state::ClusterState;
 
 /// The parts of `_stats` that are shown.
-const PARTS: [&str; 6] = ["docs", "store", "fielddata", "query_cache", "completion", "segments"];
+const PARTS: [&str; 6] = [
+    "docs",
+    "store",
+    "fielddata",
+    "query_cache",
+    "completion",
+    "segments",
+];
 /// The metrics that can be requested. All but the first are sections of `nodes`.
-const METRICS: [&str; 10] =
-    ["indices", "os", "process", "jvm", "fs", "plugins", "network_types", "discovery_types", "packaging_types", "ingest"];
+const METRICS: [&str; 10] = [
+    "indices",
+    "os",
+    "process",
+    "jvm",
+    "fs",
+    "plugins",
+    "network_types",
+    "discovery_types",
+    "packaging_types",
+    "ingest",
+];
 
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
@@ -36,7 +56,15 @@ pub(crate) fn routes() -> Vec<Route> {
         "/_cluster/stats/{metric}/{index_metric}/nodes/{node}",
     ]
     .into_iter()
-    .map(|path| Route::typed(&[Method::GET], path, action, &[&["flat_settings", "timeout"]], cluster_stats))
+    .map(|path| {
+        Route::typed(
+            &[Method::GET],
+            path,
+            action,
+            &[&["flat_settings", "timeout"]],
+            cluster_stats,
+        )
+    })
     .collect()
 }
 
@@ -47,14 +75,21 @@ async fn cluster_stats(app: App, call: Call) -> Result<Json<ClusterStatsJson>> {
     let health = health::execute(&app.services, &call.context, HealthRequest::default()).await?;
     let cluster = nodes::main(&app.services.cluster);
     let state = app.services.cluster.state();
-    let parts = stats::asked_among(&PARTS.map(str::to_owned), &call, "/_cluster/stats", "metric")?;
+    let parts = stats::asked_among(
+        &PARTS.map(str::to_owned),
+        &call,
+        "/_cluster/stats",
+        "metric",
+    )?;
     Json::ok(&ClusterStatsJson {
         _nodes: header_json(&responses),
         cluster_name: cluster.cluster_name,
         cluster_uuid: cluster.cluster_uuid,
         timestamp: clock::wall_millis(),
         status: health.status.as_str(),
-        indices: metrics.contains(&"indices").then(|| IndexTotalsJson::of(&held(&responses, &indices), &state, &parts, &index_metrics)),
+        indices: metrics.contains(&"indices").then(|| {
+            IndexTotalsJson::of(&held(&responses, &indices), &state, &parts, &index_metrics)
+        }),
         nodes: (metrics != ["indices"]).then(|| NodeTotalsJson::of(&responses, &state, &metrics)),
     })
 }
@@ -63,7 +98,11 @@ async fn cluster_stats(app: App, call: Call) -> Result<Json<ClusterStatsJson>> {
 fn wanted(call: &Call) -> Result<(Vec<&'static str>, Vec<&'static str>)> {
     let metric = call.value("metric");
     let index_metric = call.value("index_metric");
-    let path = format!("/_cluster/stats/{metric}/{index_metric}/nodes/{}", call.value("node")).replace("//", "/");
+    let path = format!(
+        "/_cluster/stats/{metric}/{index_metric}/nodes/{}",
+        call.value("node")
+    )
+    .replace("//", "/");
     let metrics = stats::chosen(&METRICS, &split_list(metric), &path, "metric")?;
     if !index_metric.is_empty() && !metrics.contains(&"indices") {
         return Err(Error::illegal_argument(format!(
@@ -71,7 +110,10 @@ fn wanted(call: &Call) -> Result<(Vec<&'static str>, Vec<&'static str>)> {
         )));
     }
     let known = [PARTS.as_slice(), &["shards", "mappings", "analysis"]].concat();
-    Ok((metrics, stats::chosen(&known, &split_list(index_metric), &path, "index metric")?))
+    Ok((
+        metrics,
+        stats::chosen(&known, &split_list(index_metric), &path, "index metric")?,
+    ))
 }
 
 /// The statistics of a cluster, as far as the request selects them.
@@ -102,12 +144,26 @@ struct IndexTotalsJson {
 
 /// Returns the copies on the nodes that were asked, for each index that has any.
 fn held<'a>(responses: &[NodeStatsResult], indices: &'a [IndexStats]) -> Vec<Vec<&'a ShardCopy>> {
-    let on_these = |copy: &&ShardCopy| copy.stats.is_some() && responses.iter().any(|(node, _)| copy.node.as_ref() == Some(&node.id));
-    indices.iter().map(|index| index.copies.iter().filter(on_these).collect::<Vec<_>>()).filter(|copies| !copies.is_empty()).collect()
+    let on_these = |copy: &&ShardCopy| {
+        copy.stats.is_some()
+            && responses
+                .iter()
+                .any(|(node, _)| copy.node.as_ref() == Some(&node.id))
+    };
+    indices
+        .iter()
+        .map(|index| index.copies.iter().filter(on_these).collect::<Vec<_>>())
+        .filter(|copies| !copies.is_empty())
+        .collect()
 }
 
 impl IndexTotalsJson {
-    fn of(held: &[Vec<&ShardCopy>], state: &ClusterState, parts: &StatsSelection, metrics: &[&'static str]) -> Self {
+    fn of(
+        held: &[Vec<&ShardCopy>],
+        state: &ClusterState,
+        parts: &StatsSelection,
+        metrics: &[&'static str],
+    ) -> Self {
         let has = |metric: &'static str| metrics.contains(&metric);
         let sums = MetricsJson::sum(held.iter().flatten().copied(), parts);
         Self {
@@ -115,9 +171,21 @@ impl IndexTotalsJson {
             shards: has("shards").then(|| ShardTotalsJson::of(held)),
             docs: if has("docs") { sums.docs } else { None },
             store: if has("store") { sums.store } else { None },
-            fielddata: if has("fielddata") { sums.fielddata } else { None },
-            query_cache: if has("query_cache") { sums.query_cache } else { None },
-            completion: if has("completion") { sums.completion } else { None },
+            fielddata: if has("fielddata") {
+                sums.fielddata
+            } else {
+                None
+            },
+            query_cache: if has("query_cache") {
+                sums.query_cache
+            } else {
+                None
+            },
+            completion: if has("completion") {
+                sums.completion
+            } else {
+                None
+            },
             segments: if has("segments") { sums.segments } else { None },
             mappings: has("mappings").then(|| index_features::mappings_json(state)),
             analysis: has("analysis").then(|| index_features::analysis_json(state)),
@@ -147,15 +215,36 @@ impl ShardTotalsJson {
         if held.is_empty() {
             return Self::default();
         }
-        let replication = |all: f64, primary: f64| if primary > 0.0 { (all - primary) / primary } else { 0.0 };
+        let replication = |all: f64, primary: f64| {
+            if primary > 0.0 {
+                (all - primary) / primary
+            } else {
+                0.0
+            }
+        };
         let copies: Vec<f64> = held.iter().map(|copies| copies.len() as f64).collect();
-        let primaries: Vec<f64> = held.iter().map(|copies| copies.iter().filter(|copy| copy.primary).count() as f64).collect();
-        let each: Vec<f64> = copies.iter().zip(&primaries).map(|(all, primary)| replication(*all, *primary)).collect();
+        let primaries: Vec<f64> = held
+            .iter()
+            .map(|copies| copies.iter().filter(|copy| copy.primary).count() as f64)
+            .collect();
+        let each: Vec<f64> = copies
+            .iter()
+            .zip(&primaries)
+            .map(|(all, primary)| replication(*all, *primary))
+            .collect();
         let all = copies.iter().sum::<f64>();
         let primary = primaries.iter().sum::<f64>();
-        let index =
-            ShardsPerIndexJson { shards: spread(&copies).whole(), primaries: spread(&primaries).whole(), replication: spread(&each) };
-        Self { total: Some(all as i64), primaries: Some(primary as i64), replication: Some(replication(all, primary)), index: Some(index) }
+        let index = ShardsPerIndexJson {
+            shards: spread(&copies).whole(),
+            primaries: spread(&primaries).whole(),
+            replication: spread(&each),
+        };
+        Self {
+            total: Some(all as i64),
+            primaries: Some(primary as i64),
+            replication: Some(replication(all, primary)),
+            index: Some(index),
+        }
     }
 }
 
@@ -170,13 +259,21 @@ struct SpreadJson<T> {
 fn spread(values: &[f64]) -> SpreadJson<f64> {
     let min = values.iter().copied().fold(f64::INFINITY, f64::min);
     let max = values.iter().copied().fold(0.0, f64::max);
-    SpreadJson { min, max, avg: values.iter().sum::<f64>() / values.len() as f64 }
+    SpreadJson {
+        min,
+        max,
+        avg: values.iter().sum::<f64>() / values.len() as f64,
+    }
 }
 
 impl SpreadJson<f64> {
     /// Shows the minimum and the maximum as integers.
     fn whole(self) -> SpreadJson<i64> {
-        SpreadJson { min: self.min as i64, max: self.max as i64, avg: self.avg }
+        SpreadJson {
+            min: self.min as i64,
+            max: self.max as i64,
+            avg: self.avg,
+        }
     }
 }
 
@@ -187,7 +284,10 @@ mod tests {
 
     #[test]
     fn minimum_maximum_and_average_are_rendered() {
-        assert_eq!(json!(spread(&[1.0, 2.0]).whole()), json!({"min": 1, "max": 2, "avg": 1.5}));
+        assert_eq!(
+            json!(spread(&[1.0, 2.0]).whole()),
+            json!({"min": 1, "max": 2, "avg": 1.5})
+        );
         assert_eq!(json!(ShardTotalsJson::of(&[])), json!({}));
     }
 }

@@ -11,7 +11,13 @@ use tandem_common::{Action, Result};
 
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
-    vec![Route::typed(&[Method::GET], "/_console/history", Action("cluster:monitor/nodes/history"), &[&["from", "to"]], history)]
+    vec![Route::typed(
+        &[Method::GET],
+        "/_console/history",
+        Action("cluster:monitor/nodes/history"),
+        &[&["from", "to"]],
+        history,
+    )]
 }
 
 /// The recent figures and events of the nodes.
@@ -48,10 +54,16 @@ async fn history(app: App, call: Call) -> Result<Json<MetricHistoryJson>> {
     let from = call.params.text("from").map_or(Ok(0), parse_time)?;
     let to = call.params.text("to").map_or(Ok(i64::MAX), parse_time)?;
     let answers = metric_history::execute(&app.services, &call.context, from, to).await;
-    let mut body = MetricHistoryJson { interval_millis: INTERVAL_MILLIS, nodes: Vec::new(), failures: Vec::new() };
+    let mut body = MetricHistoryJson {
+        interval_millis: INTERVAL_MILLIS,
+        nodes: Vec::new(),
+        failures: Vec::new(),
+    };
     for (node, answer) in answers {
         match answer {
-            Ok(history) => body.nodes.push(node_json(node.id.to_string(), node.name, history)),
+            Ok(history) => body
+                .nodes
+                .push(node_json(node.id.to_string(), node.name, history)),
             Err(error) => body.failures.push(node_error_json(&node.id, &error)),
         }
     }
@@ -60,13 +72,28 @@ async fn history(app: App, call: Call) -> Result<Json<MetricHistoryJson>> {
 
 fn node_json(id: String, name: String, history: NodeHistory) -> NodeHistoryJson {
     let NodeHistory { samples, events } = history;
-    let column = |position: usize| samples.values().map(|values| values.get(position).copied().flatten()).collect::<Vec<_>>();
-    let figures = FIGURES.into_iter().enumerate().map(|(position, figure)| (figure.to_owned(), column(position))).collect();
+    let column = |position: usize| {
+        samples
+            .values()
+            .map(|values| values.get(position).copied().flatten())
+            .collect::<Vec<_>>()
+    };
+    let figures = FIGURES
+        .into_iter()
+        .enumerate()
+        .map(|(position, figure)| (figure.to_owned(), column(position)))
+        .collect();
     let events = events.into_iter().map(|event| NodeHistoryEventJson {
         time_millis: event.time_millis,
         kind: event.kind,
         names: event.names,
         count: event.count,
     });
-    NodeHistoryJson { id, name, times_millis: samples.into_keys().collect(), figures, events: events.collect() }
+    NodeHistoryJson {
+        id,
+        name,
+        times_millis: samples.into_keys().collect(),
+        figures,
+        events: events.collect(),
+    }
 }

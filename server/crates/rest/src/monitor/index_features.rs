@@ -21,7 +21,14 @@ impl Usage {
     }
 
     fn into_json(self) -> Vec<FeatureUsageJson> {
-        self.0.into_iter().map(|(name, (count, index_count))| FeatureUsageJson { name, count, index_count }).collect()
+        self.0
+            .into_iter()
+            .map(|(name, (count, index_count))| FeatureUsageJson {
+                name,
+                count,
+                index_count,
+            })
+            .collect()
     }
 }
 
@@ -41,30 +48,53 @@ pub(super) struct MappingsUsageJson {
 pub(super) fn mappings_json(state: &ClusterState) -> MappingsUsageJson {
     let mut types = Usage::default();
     for index in state.indices.values() {
-        types.add_index(fields_of(&index.mapping.to_json()).into_iter().map(|field| field["type"].as_str().unwrap_or("object")));
+        types.add_index(
+            fields_of(&index.mapping.to_json())
+                .into_iter()
+                .map(|field| field["type"].as_str().unwrap_or("object")),
+        );
     }
-    MappingsUsageJson { field_types: types.into_json() }
+    MappingsUsageJson {
+        field_types: types.into_json(),
+    }
 }
 
-/// `indices.analysis`: the types of the components that indices define, and the built-in ones that they refer to.
+/// `indices.analysis`: the types of the components that indices define, and the built-in ones that
+/// they refer to.
 pub(super) fn analysis_json(state: &ClusterState) -> Named<Vec<FeatureUsageJson>> {
-    let mut kinds = ["char_filter", "tokenizer", "filter", "analyzer"].map(|kind| (kind, Usage::default(), Usage::default()));
+    let mut kinds = ["char_filter", "tokenizer", "filter", "analyzer"]
+        .map(|kind| (kind, Usage::default(), Usage::default()));
     for index in state.indices.values() {
         let settings = index.settings.to_nested_json();
         let mapping = index.mapping.to_json();
         let analysis = &settings["index"]["analysis"];
         for (kind, types, built_in) in &mut kinds {
             let defined = &analysis[*kind];
-            types.add_index(members(defined).map(|component| component["type"].as_str().unwrap_or("custom")));
+            types.add_index(
+                members(defined).map(|component| component["type"].as_str().unwrap_or("custom")),
+            );
             let references: Vec<&Value> = match *kind {
-                "analyzer" => fields_of(&mapping).into_iter().flat_map(analyzers_of).collect(),
-                part => members(&analysis["analyzer"]).map(|analyzer| &analyzer[part]).collect(),
+                "analyzer" => fields_of(&mapping)
+                    .into_iter()
+                    .flat_map(analyzers_of)
+                    .collect(),
+                part => members(&analysis["analyzer"])
+                    .map(|analyzer| &analyzer[part])
+                    .collect(),
             };
-            built_in.add_index(references.into_iter().flat_map(names_in).filter(|name| defined.get(name).is_none()));
+            built_in.add_index(
+                references
+                    .into_iter()
+                    .flat_map(names_in)
+                    .filter(|name| defined.get(name).is_none()),
+            );
         }
     }
     let shown = |(kind, types, built_in): (&str, Usage, Usage)| {
-        [(format!("{kind}_types"), types.into_json()), (format!("built_in_{kind}s"), built_in.into_json())]
+        [
+            (format!("{kind}_types"), types.into_json()),
+            (format!("built_in_{kind}s"), built_in.into_json()),
+        ]
     };
     kinds.into_iter().flat_map(shown).collect()
 }
@@ -76,7 +106,9 @@ fn members(object: &Value) -> impl Iterator<Item = &Value> {
 /// The fields of a mapping at every depth, multi-fields included.
 fn fields_of(mapping: &Value) -> Vec<&Value> {
     let children = members(&mapping["properties"]).chain(members(&mapping["fields"]));
-    children.flat_map(|field| fields_of(field).into_iter().chain([field])).collect()
+    children
+        .flat_map(|field| fields_of(field).into_iter().chain([field]))
+        .collect()
 }
 
 fn analyzers_of(field: &Value) -> [&Value; 3] {
@@ -84,7 +116,11 @@ fn analyzers_of(field: &Value) -> [&Value; 3] {
 }
 
 fn names_in(reference: &Value) -> impl Iterator<Item = &str> {
-    reference.as_array().map_or(std::slice::from_ref(reference), Vec::as_slice).iter().filter_map(Value::as_str)
+    reference
+        .as_array()
+        .map_or(std::slice::from_ref(reference), Vec::as_slice)
+        .iter()
+        .filter_map(Value::as_str)
 }
 
 #[cfg(test)]
@@ -98,8 +134,15 @@ mod tests {
             "a": {"type": "text", "fields": {"k": {"type": "keyword"}}}, "o": {"properties": {"b": {"type": "text"}}},
         }});
         let mut usage = Usage::default();
-        usage.add_index(fields_of(&mapping).into_iter().filter_map(|field| field["type"].as_str()));
+        usage.add_index(
+            fields_of(&mapping)
+                .into_iter()
+                .filter_map(|field| field["type"].as_str()),
+        );
         usage.add_index(["text"].into_iter());
-        assert_eq!(usage.0, [("keyword".to_owned(), (1, 1)), ("text".to_owned(), (3, 2))].into());
+        assert_eq!(
+            usage.0,
+            [("keyword".to_owned(), (1, 1)), ("text".to_owned(), (3, 2))].into()
+        );
     }
 }

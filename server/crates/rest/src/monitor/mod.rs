@@ -1,7 +1,8 @@
 //! Statistics, metrics and tasks.
 //!
-//! The responses have OpenSearch's keys, and what Tandem does not measure is zero. A section that is constant as a whole, because it is
-//! about a feature that Tandem lacks, has its type in `absent`.
+//! The responses have OpenSearch's keys, and what Tandem does not measure is zero. A section that
+//! is constant as a whole, because it is about a feature that Tandem lacks, has its type in
+//! `absent`.
 
 pub(crate) mod absent;
 pub(crate) mod archive_metrics;

@@ -11,7 +11,9 @@ use super::thread_pools::{self, PoolStatsJson};
 use crate::framework::routes::Route;
 use crate::framework::typed::{EmptyJson, Json, Named, response};
 use crate::{App, Call};
-use activity::{BreakersJson, CachesJson, DiscoveryJson, HttpStatsJson, IndexingPressureJson, ResponseTimesJson};
+use activity::{
+    BreakersJson, CachesJson, DiscoveryJson, HttpStatsJson, IndexingPressureJson, ResponseTimesJson,
+};
 use activity::{ScriptCacheJson, ScriptStatsJson, TransportStatsJson};
 use http::Method;
 use machine::{FsJson, JvmStatsJson, OsStatsJson, ProcessStatsJson, ResourceUsageJson};
@@ -25,7 +27,16 @@ use tandem_ingest::reports::{IngestStatsJson, SearchPipelinesStatsJson};
 use tandem_security::access;
 
 const STATS: &[&[&str]] = &[
-    &["level", "groups", "types", "fields", "fielddata_fields", "completion_fields", "include_segment_file_sizes", "timeout"],
+    &[
+        "level",
+        "groups",
+        "types",
+        "fields",
+        "fielddata_fields",
+        "completion_fields",
+        "include_segment_file_sizes",
+        "timeout",
+    ],
     &["include_all", "top"],
 ];
 
@@ -106,9 +117,15 @@ fn wanted(call: &Call) -> Result<Wanted> {
     }
     let metrics = stats::chosen(&METRICS, &named, &path, "metric")?;
     if !parts.is_empty() && (all || !metrics.contains(&"indices")) {
-        let why = if all { "all stats requested" } else { "indices stats not requested" };
+        let why = if all {
+            "all stats requested"
+        } else {
+            "indices stats not requested"
+        };
         let list = call.value("index_metric");
-        return Err(Error::illegal_argument(format!("request [{path}] contains index metrics [{list}] but {why}")));
+        return Err(Error::illegal_argument(format!(
+            "request [{path}] contains index metrics [{list}] but {why}"
+        )));
     }
     let asked = stats::asked_among(&parts, call, &path, "index metric")?;
     let level = match call.params.text("level") {
@@ -116,14 +133,27 @@ fn wanted(call: &Call) -> Result<Wanted> {
         Some("tier") if named == ["caches"] => Level::Node,
         Some("indices") => Level::Indices,
         Some("shards") => Level::Shards,
-        Some(_) => return Err(Error::illegal_argument("Level provided is not supported by NodeIndicesStats")),
+        Some(_) => {
+            return Err(Error::illegal_argument(
+                "Level provided is not supported by NodeIndicesStats",
+            ));
+        }
     };
-    Ok(Wanted { metrics, asked, level })
+    Ok(Wanted {
+        metrics,
+        asked,
+        level,
+    })
 }
 
 fn path_of(call: &Call) -> String {
     let mut path = "/_nodes".to_owned();
-    for part in [call.value("node"), "stats", call.value("metric"), call.value("index_metric")] {
+    for part in [
+        call.value("node"),
+        "stats",
+        call.value("metric"),
+        call.value("index_metric"),
+    ] {
         if !part.is_empty() {
             path.push('/');
             path.push_str(part);
@@ -137,17 +167,28 @@ async fn node_stats(app: App, call: Call) -> Result<Json<NodesJson<NodeStatsJson
     let services = &app.services;
     let context = &call.context;
     let filter = call.value("node");
-    let needs_shards = wanted.metrics.iter().any(|metric| ["indices", "caches", "breaker"].contains(metric));
+    let needs_shards = wanted
+        .metrics
+        .iter()
+        .any(|metric| ["indices", "caches", "breaker"].contains(metric));
     let (responses, mut indices) = if needs_shards {
-        (node_stats::with_shards(services, context, filter).await?, node_stats::all_indices(services, context).await?)
+        (
+            node_stats::with_shards(services, context, filter).await?,
+            node_stats::all_indices(services, context).await?,
+        )
     } else {
-        (node_stats::execute(services, context, filter).await?, Vec::new())
+        (
+            node_stats::execute(services, context, filter).await?,
+            Vec::new(),
+        )
     };
     if wanted.level == Level::Shards {
         stores::describe(&app.services, &call.context, &mut indices).await;
     }
     let sees = |index: &str| access::sees(&app.services.access, &call.context, index);
-    Json::ok(&responses_json(&app, &responses, |node, stats| NodeStatsJson::of(node, stats, &indices, &wanted, &sees)))
+    Json::ok(&responses_json(&app, &responses, |node, stats| {
+        NodeStatsJson::of(node, stats, &indices, &wanted, &sees)
+    }))
 }
 
 /// The statistics of a node, as far as the request selects them.
@@ -187,14 +228,24 @@ struct NodeStatsJson {
 }
 
 impl NodeStatsJson {
-    fn of(node: &NodeDescription, stats: &NodeStats, indices: &[IndexStats], wanted: &Wanted, sees: Sees<'_>) -> Self {
+    fn of(
+        node: &NodeDescription,
+        stats: &NodeStats,
+        indices: &[IndexStats],
+        wanted: &Wanted,
+        sees: Sees<'_>,
+    ) -> Self {
         let has = |metric: &'static str| wanted.metrics.contains(&metric);
-        let response_times = stats.response_times.iter().map(|(node, seen)| (node.clone(), ResponseTimesJson::of(seen)));
+        let response_times = stats
+            .response_times
+            .iter()
+            .map(|(node, seen)| (node.clone(), ResponseTimesJson::of(seen)));
         Self {
             timestamp: stats.timestamp,
             head: NodeHeadJson::of(node),
             attributes: attributes_json(node),
-            indices: has("indices").then(|| NodeIndicesJson::of(node, stats, indices, wanted, sees)),
+            indices: has("indices")
+                .then(|| NodeIndicesJson::of(node, stats, indices, wanted, sees)),
             os: has("os").then(|| OsStatsJson::of(stats)),
             process: has("process").then(|| ProcessStatsJson::of(stats)),
             jvm: has("jvm").then(|| JvmStatsJson::of(stats)),
@@ -202,21 +253,34 @@ impl NodeStatsJson {
             fs: has("fs").then(|| FsJson::of(stats)),
             transport: has("transport").then(|| TransportStatsJson::of(stats)),
             http: has("http").then(|| HttpStatsJson::of(stats)),
-            breakers: has("breaker").then(|| BreakersJson::of(stats, sum_on(&node.id, indices).field_data.values().sum())),
+            breakers: has("breaker").then(|| {
+                BreakersJson::of(stats, sum_on(&node.id, indices).field_data.values().sum())
+            }),
             script: has("script").then(|| ScriptStatsJson::of(stats)),
             discovery: has("discovery").then(|| DiscoveryJson::of(stats)),
-            ingest: if has("ingest") { stats.ingest.clone() } else { None },
+            ingest: if has("ingest") {
+                stats.ingest.clone()
+            } else {
+                None
+            },
             adaptive_selection: has("adaptive_selection").then(|| response_times.collect()),
             script_cache: has("script_cache").then(|| ScriptCacheJson::of(stats)),
-            indexing_pressure: has("indexing_pressure").then(|| IndexingPressureJson::of(&stats.writes)),
+            indexing_pressure: has("indexing_pressure")
+                .then(|| IndexingPressureJson::of(&stats.writes)),
             shard_indexing_pressure: has("shard_indexing_pressure").then(Default::default),
             search_backpressure: has("search_backpressure").then(Default::default),
             cluster_manager_throttling: has("cluster_manager_throttling").then(Default::default),
             weighted_routing: has("weighted_routing").then(Default::default),
             task_cancellation: has("task_cancellation").then(Default::default),
-            search_pipeline: if has("search_pipeline") { stats.search_pipelines.clone() } else { None },
-            resource_usage_stats: has("resource_usage_stats").then(|| Named::from([(node.id.to_string(), ResourceUsageJson::of(stats))])),
-            segment_replication_backpressure: has("segment_replication_backpressure").then(Default::default),
+            search_pipeline: if has("search_pipeline") {
+                stats.search_pipelines.clone()
+            } else {
+                None
+            },
+            resource_usage_stats: has("resource_usage_stats")
+                .then(|| Named::from([(node.id.to_string(), ResourceUsageJson::of(stats))])),
+            segment_replication_backpressure: has("segment_replication_backpressure")
+                .then(Default::default),
             repositories: has("repositories").then(Vec::new),
             admission_control: has("admission_control").then(Default::default),
             caches: has("caches").then(|| CachesJson::of(&stats.shard_sums(&node.id, indices))),
@@ -225,7 +289,8 @@ impl NodeStatsJson {
     }
 }
 
-/// The shard copies of a node. By `level`, it lists their sums by index, or each copy under its shard number.
+/// The shard copies of a node. By `level`, it lists their sums by index, or each copy under its
+/// shard number.
 #[response]
 struct NodeIndicesJson {
     #[serde(flatten)]
@@ -235,17 +300,45 @@ struct NodeIndicesJson {
 }
 
 impl NodeIndicesJson {
-    fn of(node: &NodeDescription, stats: &NodeStats, indices: &[IndexStats], wanted: &Wanted, sees: Sees<'_>) -> Self {
+    fn of(
+        node: &NodeDescription,
+        stats: &NodeStats,
+        indices: &[IndexStats],
+        wanted: &Wanted,
+        sees: Sees<'_>,
+    ) -> Self {
         let asked = &wanted.asked;
         let is_here = |copy: &&ShardCopy| copy.node.as_ref() == Some(&node.id);
-        let is_shown = |index: &&IndexStats| index.copies.iter().any(|copy| is_here(&copy)) && sees(&index.index);
-        let sum = |index: &IndexStats| (index.index.clone(), MetricsJson::sum(index.copies.iter().filter(is_here), asked));
-        let one = |copy: &ShardCopy| Named::from([(copy.shard.to_string(), CopyStatsJson::of(copy, asked))]);
-        let each = |index: &IndexStats| (index.index.clone(), index.copies.iter().filter(is_here).map(one).collect::<Vec<_>>());
+        let is_shown = |index: &&IndexStats| {
+            index.copies.iter().any(|copy| is_here(&copy)) && sees(&index.index)
+        };
+        let sum = |index: &IndexStats| {
+            (
+                index.index.clone(),
+                MetricsJson::sum(index.copies.iter().filter(is_here), asked),
+            )
+        };
+        let one = |copy: &ShardCopy| {
+            Named::from([(copy.shard.to_string(), CopyStatsJson::of(copy, asked))])
+        };
+        let each = |index: &IndexStats| {
+            (
+                index.index.clone(),
+                index
+                    .copies
+                    .iter()
+                    .filter(is_here)
+                    .map(one)
+                    .collect::<Vec<_>>(),
+            )
+        };
         Self {
-            totals: MetricsJson::of(&stats.shard_sums(&node.id, indices), asked).with_requests(&stats.requests),
-            indices: (wanted.level == Level::Indices).then(|| indices.iter().filter(is_shown).map(sum).collect()),
-            shards: (wanted.level == Level::Shards).then(|| indices.iter().filter(is_shown).map(each).collect()),
+            totals: MetricsJson::of(&stats.shard_sums(&node.id, indices), asked)
+                .with_requests(&stats.requests),
+            indices: (wanted.level == Level::Indices)
+                .then(|| indices.iter().filter(is_shown).map(sum).collect()),
+            shards: (wanted.level == Level::Shards)
+                .then(|| indices.iter().filter(is_shown).map(each).collect()),
         }
     }
 }
@@ -255,22 +348,60 @@ mod tests {
     use super::*;
 
     fn asked(metric: &str, index_metric: &str) -> Result<Wanted> {
-        let values = [("metric", metric.to_owned()), ("index_metric", index_metric.to_owned())];
-        wanted(&Call { values: values.into(), ..Call::of("", "") })
+        let values = [
+            ("metric", metric.to_owned()),
+            ("index_metric", index_metric.to_owned()),
+        ];
+        wanted(&Call {
+            values: values.into(),
+            ..Call::of("", "")
+        })
     }
 
     #[test]
     fn metrics_are_checked_as_opensearch_does() {
-        assert_eq!(asked("", "").map(|wanted| wanted.metrics.len()).unwrap(), METRICS.len());
-        assert_eq!(asked("jvm,http", "").map(|wanted| wanted.metrics).unwrap(), ["jvm", "http"]);
+        assert_eq!(
+            asked("", "").map(|wanted| wanted.metrics.len()).unwrap(),
+            METRICS.len()
+        );
+        assert_eq!(
+            asked("jvm,http", "").map(|wanted| wanted.metrics).unwrap(),
+            ["jvm", "http"]
+        );
         for (metric, index_metric, reason) in [
-            ("transprot", "", "request [/_nodes/stats/transprot] contains unrecognized metric: [transprot] -> did you mean [transport]?"),
-            ("_all,jvm", "", "request [/_nodes/stats/_all,jvm] contains _all and individual metrics [_all,jvm]"),
-            ("http", "docs", "request [/_nodes/stats/http/docs] contains index metrics [docs] but indices stats not requested"),
-            ("_all", "docs", "request [/_nodes/stats/_all/docs] contains index metrics [docs] but all stats requested"),
-            ("indices", "nope", "request [/_nodes/stats/indices/nope] contains unrecognized index metric: [nope]"),
+            (
+                "transprot",
+                "",
+                "request [/_nodes/stats/transprot] contains unrecognized metric: [transprot] -> did you mean [transport]?",
+            ),
+            (
+                "_all,jvm",
+                "",
+                "request [/_nodes/stats/_all,jvm] contains _all and individual metrics [_all,jvm]",
+            ),
+            (
+                "http",
+                "docs",
+                "request [/_nodes/stats/http/docs] contains index metrics [docs] but indices stats not requested",
+            ),
+            (
+                "_all",
+                "docs",
+                "request [/_nodes/stats/_all/docs] contains index metrics [docs] but all stats requested",
+            ),
+            (
+                "indices",
+                "nope",
+                "request [/_nodes/stats/indices/nope] contains unrecognized index metric: [nope]",
+            ),
         ] {
-            assert_eq!(asked(metric, index_metric).map(|_| ()).unwrap_err().to_string(), reason);
+            assert_eq!(
+                asked(metric, index_metric)
+                    .map(|_| ())
+                    .unwrap_err()
+                    .to_string(),
+                reason
+            );
         }
     }
 }

@@ -8,7 +8,9 @@ use crate::App;
 use crate::framework::call::Call;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
-use crate::framework::typed::{ErrorJson, Json, Named, Nullable, node_error_json, non_empty, response};
+use crate::framework::typed::{
+    ErrorJson, Json, Named, Nullable, node_error_json, non_empty, response,
+};
 use crate::root::VERSION;
 use http::Method;
 use info::NodeInfoJson;
@@ -21,7 +23,15 @@ use tandem_common::units::{format_time, iso_time};
 use tandem_common::{Action, Result, SessionId};
 
 const NODES: &[&[&str]] = &[&["flat_settings", "timeout"]];
-const HOT_THREADS: &[&[&str]] = &[&["threads", "interval", "snapshots", "type", "doc_type", "ignore_idle_threads", "timeout"]];
+const HOT_THREADS: &[&[&str]] = &[&[
+    "threads",
+    "interval",
+    "snapshots",
+    "type",
+    "doc_type",
+    "ignore_idle_threads",
+    "timeout",
+]];
 /// The node info metrics that can be requested.
 const METRICS: [&str; 12] = [
     "settings",
@@ -41,10 +51,15 @@ const METRICS: [&str; 12] = [
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
     let action = Action("cluster:monitor/nodes/info");
-    let mut routes: Vec<Route> = ["/_nodes", "/_nodes/{first}", "/_nodes/{first}/{second}", "/_nodes/{first}/info/{second}"]
-        .into_iter()
-        .map(|path| Route::typed(&[Method::GET], path, action, NODES, info))
-        .collect();
+    let mut routes: Vec<Route> = [
+        "/_nodes",
+        "/_nodes/{first}",
+        "/_nodes/{first}/{second}",
+        "/_nodes/{first}/info/{second}",
+    ]
+    .into_iter()
+    .map(|path| Route::typed(&[Method::GET], path, action, NODES, info))
+    .collect();
     for path in [
         "/_nodes/hot_threads",
         "/_nodes/hotthreads",
@@ -55,14 +70,40 @@ pub(crate) fn routes() -> Vec<Route> {
         "/_cluster/nodes/{first}/hot_threads",
         "/_cluster/nodes/{first}/hotthreads",
     ] {
-        routes.push(Route::new(&[Method::GET], path, Action("cluster:monitor/nodes/hot_threads"), HOT_THREADS, hot_threads));
+        routes.push(Route::new(
+            &[Method::GET],
+            path,
+            Action("cluster:monitor/nodes/hot_threads"),
+            HOT_THREADS,
+            hot_threads,
+        ));
     }
-    for path in ["/_nodes/usage", "/_nodes/{first}/usage", "/_nodes/usage/{metric}", "/_nodes/{first}/usage/{metric}"] {
-        routes.push(Route::typed(&[Method::GET], path, Action("cluster:monitor/nodes/usage"), &[&["timeout"]], usage::usage));
+    for path in [
+        "/_nodes/usage",
+        "/_nodes/{first}/usage",
+        "/_nodes/usage/{metric}",
+        "/_nodes/{first}/usage/{metric}",
+    ] {
+        routes.push(Route::typed(
+            &[Method::GET],
+            path,
+            Action("cluster:monitor/nodes/usage"),
+            &[&["timeout"]],
+            usage::usage,
+        ));
     }
-    for path in ["/_nodes/reload_secure_settings", "/_nodes/{first}/reload_secure_settings"] {
+    for path in [
+        "/_nodes/reload_secure_settings",
+        "/_nodes/{first}/reload_secure_settings",
+    ] {
         let action = Action("cluster:admin/nodes/reload_secure_settings");
-        routes.push(Route::typed(&[Method::POST], path, action, &[&["timeout"]], secure_settings::reload));
+        routes.push(Route::typed(
+            &[Method::POST],
+            path,
+            action,
+            &[&["timeout"]],
+            secure_settings::reload,
+        ));
     }
     routes
 }
@@ -71,16 +112,26 @@ async fn info(app: App, call: Call) -> Result<Json<NodesJson<NodeInfoJson>>> {
     // A single segment is either a metric (`/_nodes/http`) or a node filter (`/_nodes/n1`).
     let first = call.value("first");
     let second = call.value("second");
-    let is_metric = |text: &str| text.split(',').all(|part| METRICS.contains(&part) || part == "_all");
+    let is_metric = |text: &str| {
+        text.split(',')
+            .all(|part| METRICS.contains(&part) || part == "_all")
+    };
     let (filter, metrics) = match (first, second) {
         (first, "") if is_metric(first) => ("", first),
         (first, second) => (first, second),
     };
-    let wanted = |metric: &str| metrics.is_empty() || metrics.split(',').any(|part| part == metric || part == "_all");
+    let wanted = |metric: &str| {
+        metrics.is_empty()
+            || metrics
+                .split(',')
+                .any(|part| part == metric || part == "_all")
+    };
     let flat = call.params.bool("flat_settings", false)?;
     let responses = node_stats::execute(&app.services, &call.context, filter).await?;
     let content_bytes_max = app.content_bytes_max;
-    Json::ok(&responses_json(&app, &responses, |node, stats| NodeInfoJson::of(node, stats, content_bytes_max, flat, &wanted)))
+    Json::ok(&responses_json(&app, &responses, |node, stats| {
+        NodeInfoJson::of(node, stats, content_bytes_max, flat, &wanted)
+    }))
 }
 
 /// What each node has answered, by its id.
@@ -98,9 +149,20 @@ pub(crate) fn responses_json<T>(
     responses: &[NodeStatsResult],
     mut shown: impl FnMut(&NodeDescription, &NodeStats) -> T,
 ) -> NodesJson<T> {
-    let described: Named<T> =
-        responses.iter().filter_map(|(node, stats)| stats.as_ref().ok().map(|stats| (node.id.to_string(), shown(node, stats)))).collect();
-    NodesJson { _nodes: header_json(responses), cluster_name: nodes::main(&app.services.cluster).cluster_name, nodes: described }
+    let described: Named<T> = responses
+        .iter()
+        .filter_map(|(node, stats)| {
+            stats
+                .as_ref()
+                .ok()
+                .map(|stats| (node.id.to_string(), shown(node, stats)))
+        })
+        .collect();
+    NodesJson {
+        _nodes: header_json(responses),
+        cluster_name: nodes::main(&app.services.cluster).cluster_name,
+        nodes: described,
+    }
 }
 
 /// The counts of the nodes that were asked, and any failures.
@@ -114,11 +176,17 @@ pub(crate) struct NodesHeaderJson {
 
 /// Renders the `_nodes` header.
 pub(crate) fn header_json(responses: &[NodeStatsResult]) -> NodesHeaderJson {
-    let failure = |(node, stats): &NodeStatsResult| Some(node_error_json(&node.id, stats.as_ref().err()?));
+    let failure =
+        |(node, stats): &NodeStatsResult| Some(node_error_json(&node.id, stats.as_ref().err()?));
     let failures: Vec<ErrorJson> = responses.iter().filter_map(failure).collect();
     let total = responses.len();
     let failed = failures.len();
-    NodesHeaderJson { total, successful: total - failed, failed, failures: non_empty(failures) }
+    NodesHeaderJson {
+        total,
+        successful: total - failed,
+        failed,
+        failures: non_empty(failures),
+    }
 }
 
 /// A node, as its statistics and its tasks introduce it.
@@ -156,21 +224,64 @@ pub(crate) fn ephemeral_id(session: SessionId) -> String {
 
 /// The OpenSearch plugins whose features are built in: (name, description, class).
 const PLUGINS: [(&str, &str, &str); 10] = [
-    ("opensearch-cross-cluster-replication", "Replication of indices between clusters, built in", "replication.ReplicationPlugin"),
-    ("opensearch-index-management", "Index state management, built in", "indexmanagement.IndexManagementPlugin"),
-    ("opensearch-knn", "Vector search, built in", "knn.plugin.KNNPlugin"),
-    ("opensearch-notifications", "Notifications by webhook, built in", "notifications.NotificationPlugin"),
-    ("opensearch-security", "TLS, users and roles, built in", "security.OpenSearchSecurityPlugin"),
-    ("analysis-icu", "Unicode normalization, transforms, collation and word breaks, built in", "plugin.analysis.icu.AnalysisICUPlugin"),
-    ("analysis-kuromoji", "Japanese analysis, built in", "plugin.analysis.kuromoji.AnalysisKuromojiPlugin"),
-    ("analysis-nori", "Korean analysis, built in", "plugin.analysis.nori.AnalysisNoriPlugin"),
-    ("analysis-phonetic", "Phonetic codes, built in", "plugin.analysis.AnalysisPhoneticPlugin"),
-    ("analysis-smartcn", "Chinese analysis, built in", "plugin.analysis.smartcn.AnalysisSmartChinesePlugin"),
+    (
+        "opensearch-cross-cluster-replication",
+        "Replication of indices between clusters, built in",
+        "replication.ReplicationPlugin",
+    ),
+    (
+        "opensearch-index-management",
+        "Index state management, built in",
+        "indexmanagement.IndexManagementPlugin",
+    ),
+    (
+        "opensearch-knn",
+        "Vector search, built in",
+        "knn.plugin.KNNPlugin",
+    ),
+    (
+        "opensearch-notifications",
+        "Notifications by webhook, built in",
+        "notifications.NotificationPlugin",
+    ),
+    (
+        "opensearch-security",
+        "TLS, users and roles, built in",
+        "security.OpenSearchSecurityPlugin",
+    ),
+    (
+        "analysis-icu",
+        "Unicode normalization, transforms, collation and word breaks, built in",
+        "plugin.analysis.icu.AnalysisICUPlugin",
+    ),
+    (
+        "analysis-kuromoji",
+        "Japanese analysis, built in",
+        "plugin.analysis.kuromoji.AnalysisKuromojiPlugin",
+    ),
+    (
+        "analysis-nori",
+        "Korean analysis, built in",
+        "plugin.analysis.nori.AnalysisNoriPlugin",
+    ),
+    (
+        "analysis-phonetic",
+        "Phonetic codes, built in",
+        "plugin.analysis.AnalysisPhoneticPlugin",
+    ),
+    (
+        "analysis-smartcn",
+        "Chinese analysis, built in",
+        "plugin.analysis.smartcn.AnalysisSmartChinesePlugin",
+    ),
 ];
 
-/// Returns the plugins that can be used. One whose dictionary this node lacks is left out, because applications choose analyzers by the list.
+/// Returns the plugins that can be used. One whose dictionary this node lacks is left out, because
+/// applications choose analyzers by the list.
 pub(crate) fn plugins() -> impl Iterator<Item = (&'static str, &'static str, &'static str)> {
-    PLUGINS.into_iter().filter(|(name, ..)| tandem_analysis::is_plugin_usable(name))
+    PLUGINS
+        .into_iter()
+        .filter(|(name, ..)| tandem_analysis::is_plugin_usable(name))
 }
 
 #[response]
@@ -190,32 +301,45 @@ pub(super) struct PluginJson {
 
 /// Renders the `plugins` section of node info and cluster statistics.
 pub(super) fn plugins_json() -> Vec<PluginJson> {
-    let shown = |(name, description, class): (&'static str, &'static str, &'static str)| PluginJson {
-        name,
-        version: format!("{VERSION}.0"),
-        opensearch_version: VERSION,
-        java_version: "21",
-        description,
-        classname: format!("org.opensearch.{class}"),
-        ..PluginJson::default()
-    };
+    let shown =
+        |(name, description, class): (&'static str, &'static str, &'static str)| PluginJson {
+            name,
+            version: format!("{VERSION}.0"),
+            opensearch_version: VERSION,
+            java_version: "21",
+            description,
+            classname: format!("org.opensearch.{class}"),
+            ..PluginJson::default()
+        };
     plugins().map(shown).collect()
 }
 
 /// Only CPU time is measured, so any other `type` lists no threads.
 async fn hot_threads(app: App, call: Call) -> Result<Response> {
-    let interval = call.params.time("interval")?.unwrap_or(Duration::from_millis(500));
+    let interval = call
+        .params
+        .time("interval")?
+        .unwrap_or(Duration::from_millis(500));
     let threads = call.params.int("threads")?.unwrap_or(3);
     let ignore_idle = call.params.bool("ignore_idle_threads", true)?;
-    let of_processors = call.params.text("type").or_else(|| call.params.text("doc_type")).is_none_or(|kind| kind == "cpu");
+    let of_processors = call
+        .params
+        .text("type")
+        .or_else(|| call.params.text("doc_type"))
+        .is_none_or(|kind| kind == "cpu");
     let mut text = String::new();
     let now = iso_time(clock::wall_millis());
     let watched = format_time(interval);
-    for (node, busy) in hot_threads::execute(&app.services, &call.context, call.value("first"), interval).await {
+    for (node, busy) in
+        hot_threads::execute(&app.services, &call.context, call.value("first"), interval).await
+    {
         let Ok(mut busy) = busy else { continue };
         let host = host_of(&node.transport_address);
         let labels = &node.attributes;
-        let labels: Vec<String> = labels.iter().map(|(name, value)| format!("{name}={value}")).collect();
+        let labels: Vec<String> = labels
+            .iter()
+            .map(|(name, value)| format!("{name}={value}"))
+            .collect();
         text.push_str(&format!(
             "::: {{{}}}{{{}}}{{{}}}{{{host}}}{{{}}}{{{}}}{{{}}}\n   Hot threads at {now}, interval={watched}, busiestThreads={threads}, ignoreIdleThreads={ignore_idle}:\n   \n",
             node.name,
@@ -228,7 +352,10 @@ async fn hot_threads(app: App, call: Call) -> Result<Response> {
         busy.retain(|(_, time)| of_processors && !(ignore_idle && time.is_zero()));
         for (name, time) in busy.iter().take(usize::try_from(threads).unwrap_or(0)) {
             let percent = 100.0 * time.as_secs_f64() / interval.as_secs_f64().max(f64::EPSILON);
-            text.push_str(&format!("   {percent:.1}% ({} out of {watched}) cpu usage by thread '{name}'\n", format_time(*time)));
+            text.push_str(&format!(
+                "   {percent:.1}% ({} out of {watched}) cpu usage by thread '{name}'\n",
+                format_time(*time)
+            ));
         }
         text.push('\n');
     }
@@ -256,23 +383,56 @@ mod tests {
 
     #[test]
     fn only_the_requested_metrics_are_shown() {
-        let shown = json!(NodeInfoJson::of(&node(), &NodeStats::default(), 100, false, &|metric| metric == "http"));
+        let shown = json!(NodeInfoJson::of(
+            &node(),
+            &NodeStats::default(),
+            100,
+            false,
+            &|metric| metric == "http"
+        ));
         assert_eq!(
             shown["http"],
             json!({"bound_address": ["10.0.0.1:9200"], "publish_address": "10.0.0.1:9200", "max_content_length_in_bytes": 100})
         );
-        assert_eq!((shown.get("transport"), shown.get("plugins"), shown.get("modules")), (None, None, None));
-        let all = json!(NodeInfoJson::of(&node(), &NodeStats::default(), 100, true, &|_| true));
-        assert!(METRICS.iter().filter(|metric| **metric != "indices").all(|metric| all.get(metric).is_some()));
+        assert_eq!(
+            (
+                shown.get("transport"),
+                shown.get("plugins"),
+                shown.get("modules")
+            ),
+            (None, None, None)
+        );
+        let all = json!(NodeInfoJson::of(
+            &node(),
+            &NodeStats::default(),
+            100,
+            true,
+            &|_| true
+        ));
+        assert!(
+            METRICS
+                .iter()
+                .filter(|metric| **metric != "indices")
+                .all(|metric| all.get(metric).is_some())
+        );
         assert_eq!(all["settings"]["client.type"], "node");
-        assert_eq!(all["plugins"][0]["name"], "opensearch-cross-cluster-replication");
+        assert_eq!(
+            all["plugins"][0]["name"],
+            "opensearch-cross-cluster-replication"
+        );
     }
 
     #[test]
     fn an_unresponsive_node_is_listed_as_a_failure() {
-        let responses = [(node(), Ok(NodeStats::default())), (node(), Err(Error::unreachable("gone")))];
+        let responses = [
+            (node(), Ok(NodeStats::default())),
+            (node(), Err(Error::unreachable("gone"))),
+        ];
         let header = json!(header_json(&responses));
-        assert_eq!((&header["total"], &header["successful"], &header["failed"]), (&json!(2), &json!(1), &json!(1)));
+        assert_eq!(
+            (&header["total"], &header["successful"], &header["failed"]),
+            (&json!(2), &json!(1), &json!(1))
+        );
         assert_eq!(header["failures"][0]["caused_by"]["reason"], "gone");
     }
 }

@@ -19,9 +19,16 @@ pub(crate) fn write_series(
 
 /// Renders a label set, with its values escaped.
 pub(crate) fn labels(pairs: &[(&str, &str)]) -> String {
-    let escaped =
-        |text: &str| tandem_common::escape::escaped(text, &['\n']).replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
-    let pairs: Vec<String> = pairs.iter().map(|(name, value)| format!("{name}=\"{}\"", escaped(value))).collect();
+    let escaped = |text: &str| {
+        tandem_common::escape::escaped(text, &['\n'])
+            .replace('\\', "\\\\")
+            .replace('"', "\\\"")
+            .replace('\n', "\\n")
+    };
+    let pairs: Vec<String> = pairs
+        .iter()
+        .map(|(name, value)| format!("{name}=\"{}\"", escaped(value)))
+        .collect();
     format!("{{{}}}", pairs.join(","))
 }
 
@@ -32,7 +39,16 @@ mod tests {
     #[test]
     fn a_series_has_its_header_and_escaped_labels() {
         let mut text = String::new();
-        write_series(&mut text, "m", "gauge", "Help.", [(labels(&[("a", "x\"y\\\n"), ("b", "z")]), 7)]);
-        assert_eq!(text, "# HELP m Help.\n# TYPE m gauge\nm{a=\"x\\\"y\\\\\\n\",b=\"z\"} 7\n");
+        write_series(
+            &mut text,
+            "m",
+            "gauge",
+            "Help.",
+            [(labels(&[("a", "x\"y\\\n"), ("b", "z")]), 7)],
+        );
+        assert_eq!(
+            text,
+            "# HELP m Help.\n# TYPE m gauge\nm{a=\"x\\\"y\\\\\\n\",b=\"z\"} 7\n"
+        );
     }
 }

@@ -21,23 +21,41 @@ const STORES: &[&[&str]] = &[INDICES, &["status"]];
 pub(crate) fn routes() -> Vec<Route> {
     let mut routes = Vec::new();
     for path in ["/_recovery", "/{index}/_recovery"] {
-        routes.push(Route::typed(&[Method::GET], path, Action("indices:monitor/recovery"), RECOVERY, recoveries));
+        routes.push(Route::typed(
+            &[Method::GET],
+            path,
+            Action("indices:monitor/recovery"),
+            RECOVERY,
+            recoveries,
+        ));
     }
     for path in ["/_shard_stores", "/{index}/_shard_stores"] {
-        routes.push(Route::typed(&[Method::GET], path, Action("indices:monitor/shard_stores"), STORES, stores));
+        routes.push(Route::typed(
+            &[Method::GET],
+            path,
+            Action("indices:monitor/shard_stores"),
+            STORES,
+            stores,
+        ));
     }
     routes
 }
 
 async fn recoveries(app: App, call: Call) -> Result<Json<Named<IndexRecoveryJson>>> {
-    let options = IndicesOptions { expand_closed: true, ..IndicesOptions::default() };
+    let options = IndicesOptions {
+        expand_closed: true,
+        ..IndicesOptions::default()
+    };
     let detailed = call.params.bool("detailed", false)?;
     let active_only = call.params.bool("active_only", false)?;
     let human = call.params.bool("human", false)?;
     let found = recovery::execute(&app.services, &call.context, call.indices(options)?).await?;
     let mut shown = Named::new();
     for (index, shards) in found {
-        let shards = shards.iter().filter(|shard| !active_only || !shard.done).map(|shard| RecoveryJson::of(shard, detailed, human));
+        let shards = shards
+            .iter()
+            .filter(|shard| !active_only || !shard.done)
+            .map(|shard| RecoveryJson::of(shard, detailed, human));
         if let Some(shards) = non_empty(shards) {
             shown.insert(index, IndexRecoveryJson { shards });
         }
@@ -47,14 +65,25 @@ async fn recoveries(app: App, call: Call) -> Result<Json<Named<IndexRecoveryJson
 
 /// Formats a percentage as `_recovery` and `_cat/recovery` do. A total of zero gives 0.0%.
 pub(crate) fn percent_text(part: u64, whole: u64) -> String {
-    let share = if whole == 0 { 0.0 } else { part as f64 * 100.0 / whole as f64 };
+    let share = if whole == 0 {
+        0.0
+    } else {
+        part as f64 * 100.0 / whole as f64
+    };
     format!("{share:.1}%")
 }
 
-/// Returns the number of operations to recover, and the share that has arrived. The primary keeps writing, so both are known only at
-/// the end. Until then they are -1, as in OpenSearch.
+/// Returns the number of operations to recover, and the share that has arrived. The primary keeps
+/// writing, so both are known only at the end. Until then they are -1, as in OpenSearch.
 pub(crate) fn translog_total(recovery: &ShardRecovery) -> (i64, &'static str) {
-    if recovery.done { (i64::try_from(recovery.numbers.operations).unwrap_or(i64::MAX), "100.0%") } else { (-1, "-1.0%") }
+    if recovery.done {
+        (
+            i64::try_from(recovery.numbers.operations).unwrap_or(i64::MAX),
+            "100.0%",
+        )
+    } else {
+        (-1, "-1.0%")
+    }
 }
 
 /// The current or last stage of a recovery.
@@ -68,7 +97,11 @@ pub(crate) fn stage(recovery: &ShardRecovery) -> &'static str {
 
 /// Returns the duration of a recovery in milliseconds, or the elapsed time if it is still running.
 pub(crate) fn took(recovery: &ShardRecovery) -> i64 {
-    let end = if recovery.numbers.end_time > 0 { recovery.numbers.end_time } else { tandem_common::env::clock::wall_millis() };
+    let end = if recovery.numbers.end_time > 0 {
+        recovery.numbers.end_time
+    } else {
+        tandem_common::env::clock::wall_millis()
+    };
     end.saturating_sub(recovery.numbers.start_time).max(0)
 }
 
@@ -163,7 +196,11 @@ impl RecoveryJson {
             primary: recovery.primary,
             start_time: human.then(|| iso_time(numbers.start_time)),
             start_time_in_millis: numbers.start_time,
-            stop_time: if human { stop_millis.map(iso_time) } else { None },
+            stop_time: if human {
+                stop_millis.map(iso_time)
+            } else {
+                None
+            },
             stop_time_in_millis: stop_millis,
             total_time_in_millis: took(recovery),
             source: RecoverySourceJson::of(recovery),
@@ -175,7 +212,13 @@ impl RecoveryJson {
                 source_throttle_time_in_millis: 0,
                 target_throttle_time_in_millis: numbers.throttle_millis,
             },
-            translog: RecoveredTranslogJson { recovered: numbers.operations, total, percent, total_on_start: 0, total_time_in_millis: 0 },
+            translog: RecoveredTranslogJson {
+                recovered: numbers.operations,
+                total,
+                percent,
+                total_on_start: 0,
+                total_time_in_millis: 0,
+            },
             verify_index: VerifyIndexJson::default(),
         }
     }
@@ -208,7 +251,10 @@ struct SnapshotSourceJson {
 
 impl RecoverySourceJson {
     fn of(recovery: &ShardRecovery) -> Self {
-        let of_snapshot = |repository: Option<String>, snapshot: &str, index: &str, restore_uuid: &str| SnapshotSourceJson {
+        let of_snapshot = |repository: Option<String>,
+                           snapshot: &str,
+                           index: &str,
+                           restore_uuid: &str| SnapshotSourceJson {
             repository,
             snapshot: snapshot.to_owned(),
             version: VERSION,
@@ -217,13 +263,26 @@ impl RecoverySourceJson {
             ..SnapshotSourceJson::default()
         };
         let snapshot = match &recovery.source {
-            RecoverySource::Leader { index, copy, .. } => of_snapshot(recovery.source.repository(), SNAPSHOT, index, copy.as_str()),
-            RecoverySource::Snapshot(source) => {
-                of_snapshot(Some(source.repository.clone()), &source.snapshot, &source.index, &source.restore)
+            RecoverySource::Leader { index, copy, .. } => {
+                of_snapshot(recovery.source.repository(), SNAPSHOT, index, copy.as_str())
             }
-            _ => return Self { snapshot: None, node: recovery.from.as_ref().map(RecoveryNodeJson::of) },
+            RecoverySource::Snapshot(source) => of_snapshot(
+                Some(source.repository.clone()),
+                &source.snapshot,
+                &source.index,
+                &source.restore,
+            ),
+            _ => {
+                return Self {
+                    snapshot: None,
+                    node: recovery.from.as_ref().map(RecoveryNodeJson::of),
+                };
+            }
         };
-        Self { snapshot: Some(snapshot), node: None }
+        Self {
+            snapshot: Some(snapshot),
+            node: None,
+        }
     }
 }
 
@@ -257,20 +316,43 @@ async fn stores(app: App, call: Call) -> Result<Json<StoresJson>> {
             "green" => wanted.push(HealthStatus::Green),
             "yellow" => wanted.push(HealthStatus::Yellow),
             "red" => wanted.push(HealthStatus::Red),
-            other => return Err(Error::illegal_argument(format!("unknown cluster health status [{other}]"))),
+            other => {
+                return Err(Error::illegal_argument(format!(
+                    "unknown cluster health status [{other}]"
+                )));
+            }
         }
     }
     if wanted.is_empty() {
         wanted = vec![HealthStatus::Yellow, HealthStatus::Red];
     }
-    let options = IndicesOptions { expand_closed: true, ..IndicesOptions::default() };
-    let found = recovery::shard_stores(&app.services.cluster, &call.context, call.indices(options)?, &wanted).await?;
+    let options = IndicesOptions {
+        expand_closed: true,
+        ..IndicesOptions::default()
+    };
+    let found = recovery::shard_stores(
+        &app.services.cluster,
+        &call.context,
+        call.indices(options)?,
+        &wanted,
+    )
+    .await?;
     let mut indices = Named::new();
     for (index, shards) in found {
-        let shards = shards
-            .iter()
-            .map(|(shard, stores)| (shard.to_string(), ShardStoresJson { stores: stores.iter().map(CopyStoreJson::of).collect() }));
-        indices.insert(index, IndexStoresJson { shards: shards.collect() });
+        let shards = shards.iter().map(|(shard, stores)| {
+            (
+                shard.to_string(),
+                ShardStoresJson {
+                    stores: stores.iter().map(CopyStoreJson::of).collect(),
+                },
+            )
+        });
+        indices.insert(
+            index,
+            IndexStoresJson {
+                shards: shards.collect(),
+            },
+        );
     }
     Json::ok(&StoresJson { indices })
 }

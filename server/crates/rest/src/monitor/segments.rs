@@ -33,7 +33,11 @@ pub(crate) fn name_of(segment: &SegmentStats) -> String {
             break;
         }
     }
-    let name: String = digits.iter().rev().map(|digit| char::from(*digit)).collect();
+    let name: String = digits
+        .iter()
+        .rev()
+        .map(|digit| char::from(*digit))
+        .collect();
     format!("_{name}")
 }
 
@@ -43,9 +47,16 @@ async fn index_segments(app: App, call: Call) -> Result<Json<SegmentsJson>> {
     let mut indices: Named<IndexSegmentsJson> = Named::new();
     for shard in &found {
         let index = indices.entry(shard.index.clone()).or_default();
-        index.shards.entry(shard.shard.to_string()).or_default().push(CopySegmentsJson::of(shard));
+        index
+            .shards
+            .entry(shard.shard.to_string())
+            .or_default()
+            .push(CopySegmentsJson::of(shard));
     }
-    Json::ok(&SegmentsJson { _shards: CopiesJson::of(&header), indices })
+    Json::ok(&SegmentsJson {
+        _shards: CopiesJson::of(&header),
+        indices,
+    })
 }
 
 /// The segments of each shard copy.
@@ -105,10 +116,22 @@ impl CopySegmentsJson {
             attributes: EmptyJson {},
         };
         Self {
-            routing: SegmentsRoutingJson { state: "STARTED", primary: shard.primary, node: shard.node.to_string() },
-            num_committed_segments: shard.segments.iter().filter(|segment| segment.committed).count(),
+            routing: SegmentsRoutingJson {
+                state: "STARTED",
+                primary: shard.primary,
+                node: shard.node.to_string(),
+            },
+            num_committed_segments: shard
+                .segments
+                .iter()
+                .filter(|segment| segment.committed)
+                .count(),
             num_search_segments: shard.segments.len(),
-            segments: shard.segments.iter().map(|segment| (name_of(segment), one(segment))).collect(),
+            segments: shard
+                .segments
+                .iter()
+                .map(|segment| (name_of(segment), one(segment)))
+                .collect(),
         }
     }
 }
@@ -119,7 +142,18 @@ mod tests {
 
     #[test]
     fn segments_are_named_by_their_number_in_base_36() {
-        let named = |generation| name_of(&SegmentStats { generation, docs: 0, deleted_docs: 0, bytes: 0, committed: false });
-        assert_eq!([named(0), named(35), named(36), named(1296)], ["_0", "_z", "_10", "_100"]);
+        let named = |generation| {
+            name_of(&SegmentStats {
+                generation,
+                docs: 0,
+                deleted_docs: 0,
+                bytes: 0,
+                committed: false,
+            })
+        };
+        assert_eq!(
+            [named(0), named(35), named(36), named(1296)],
+            ["_0", "_z", "_10", "_100"]
+        );
     }
 }

@@ -3,7 +3,9 @@
 use super::absent::TaskResourcesJson;
 use super::nodes::{NodeHeadJson, attributes_json};
 use crate::framework::routes::Route;
-use crate::framework::typed::{ErrorJson, Json, Named, error_json, node_error_json, non_empty, response};
+use crate::framework::typed::{
+    ErrorJson, Json, Named, error_json, node_error_json, non_empty, response,
+};
 use crate::{App, Call};
 use http::Method;
 use schemars::JsonSchema;
@@ -15,8 +17,23 @@ use tandem_action::monitor::tasks::{self, NodeTasks, Task, TaskId, TaskInfo, Tas
 use tandem_common::{Action, Error, Result};
 
 const GET: &[&[&str]] = &[&["wait_for_completion", "timeout"]];
-const LIST: &[&[&str]] = &[&["nodes", "actions", "detailed", "parent_task_id", "wait_for_completion", "timeout", "group_by"]];
-const CANCEL: &[&[&str]] = &[&["nodes", "actions", "parent_task_id", "task_id", "wait_for_completion", "timeout"]];
+const LIST: &[&[&str]] = &[&[
+    "nodes",
+    "actions",
+    "detailed",
+    "parent_task_id",
+    "wait_for_completion",
+    "timeout",
+    "group_by",
+]];
+const CANCEL: &[&[&str]] = &[&[
+    "nodes",
+    "actions",
+    "parent_task_id",
+    "task_id",
+    "wait_for_completion",
+    "timeout",
+]];
 
 /// The default timeout of `wait_for_completion`.
 const WAIT: Duration = Duration::from_secs(30);
@@ -25,30 +42,69 @@ const WAIT: Duration = Duration::from_secs(30);
 pub(crate) fn routes() -> Vec<Route> {
     let cancel_action = Action("cluster:admin/tasks/cancel");
     vec![
-        Route::typed(&[Method::GET], "/_tasks", Action("cluster:monitor/tasks/lists"), LIST, list),
-        Route::typed(&[Method::GET], "/_tasks/{task_id}", Action("cluster:monitor/task/get"), GET, get),
-        Route::typed(&[Method::POST], "/_tasks/_cancel", cancel_action, CANCEL, cancel),
-        Route::typed(&[Method::POST], "/_tasks/{task_id}/_cancel", cancel_action, CANCEL, cancel),
+        Route::typed(
+            &[Method::GET],
+            "/_tasks",
+            Action("cluster:monitor/tasks/lists"),
+            LIST,
+            list,
+        ),
+        Route::typed(
+            &[Method::GET],
+            "/_tasks/{task_id}",
+            Action("cluster:monitor/task/get"),
+            GET,
+            get,
+        ),
+        Route::typed(
+            &[Method::POST],
+            "/_tasks/_cancel",
+            cancel_action,
+            CANCEL,
+            cancel,
+        ),
+        Route::typed(
+            &[Method::POST],
+            "/_tasks/{task_id}/_cancel",
+            cancel_action,
+            CANCEL,
+            cancel,
+        ),
     ]
 }
 
 fn wait(call: &Call) -> Result<Option<Duration>> {
     let asked = call.params.bool("wait_for_completion", false)?;
-    Ok(if asked { Some(call.params.time("timeout")?.unwrap_or(WAIT)) } else { None })
+    Ok(if asked {
+        Some(call.params.time("timeout")?.unwrap_or(WAIT))
+    } else {
+        None
+    })
 }
 
 /// Reads the task filter of a request.
 pub(crate) fn request(call: &Call) -> Result<TasksRequest> {
-    let parent = call.params.text("parent_task_id").filter(|text| *text != "-1").map(TaskId::parse).transpose()?;
+    let parent = call
+        .params
+        .text("parent_task_id")
+        .filter(|text| *text != "-1")
+        .map(TaskId::parse)
+        .transpose()?;
     let nodes = call.params.text("nodes").unwrap_or_default().to_owned();
-    Ok(TasksRequest { nodes, actions: call.params.list("actions"), parent, wait: wait(call)? })
+    Ok(TasksRequest {
+        nodes,
+        actions: call.params.list("actions"),
+        parent,
+        wait: wait(call)?,
+    })
 }
 
 async fn list(app: App, call: Call) -> Result<Json<TasksJson>> {
     let detailed = call.params.bool("detailed", false)?;
     let group_by = call.params.text("group_by").unwrap_or("nodes");
     if !["nodes", "parents", "none"].contains(&group_by) {
-        let reason = format!("[group_by] must be one of [nodes], [parents] or [none] but was [{group_by}]");
+        let reason =
+            format!("[group_by] must be one of [nodes], [parents] or [none] but was [{group_by}]");
         return Err(Error::illegal_argument(reason));
     }
     let found = tasks::list(&app.services, &call.context, request(&call)?).await;
@@ -58,7 +114,11 @@ async fn list(app: App, call: Call) -> Result<Json<TasksJson>> {
         "parents" => TaskListJson::Named(all.collect()),
         _ => TaskListJson::Listed(all.map(|(_, task)| task).collect()),
     };
-    Json::ok(&TasksJson { node_failures: failures(&found), nodes: None, tasks: Some(tasks) })
+    Json::ok(&TasksJson {
+        node_failures: failures(&found),
+        nodes: None,
+        tasks: Some(tasks),
+    })
 }
 
 async fn get(app: App, call: Call) -> Result<Json<TaskResultJson>> {
@@ -85,7 +145,15 @@ async fn cancel(app: App, call: Call) -> Result<Json<TasksJson>> {
     };
     let found = match asked {
         "" => tasks::cancel(&app.services, &call.context, request(&call)?).await,
-        id => vec![tasks::cancel_one(&app.services, &call.context, &TaskId::parse(id)?, wait(&call)?).await],
+        id => vec![
+            tasks::cancel_one(
+                &app.services,
+                &call.context,
+                &TaskId::parse(id)?,
+                wait(&call)?,
+            )
+            .await,
+        ],
     };
     Json::ok(&by_node(&found, false))
 }
@@ -138,15 +206,28 @@ fn failures(found: &[NodeTasks]) -> Option<Vec<ErrorJson>> {
 
 /// Returns the nodes that responded, each with its tasks.
 pub(crate) fn told(found: &[NodeTasks]) -> impl Iterator<Item = (&NodeDescription, &[TaskInfo])> {
-    found.iter().filter_map(|node| Some((node.node.as_ref().ok()?, node.tasks.as_deref().ok()?)))
+    found
+        .iter()
+        .filter_map(|node| Some((node.node.as_ref().ok()?, node.tasks.as_deref().ok()?)))
 }
 
 /// Returns the tasks of a node, each with its name.
-fn tasks_json(node: &NodeDescription, tasks: &[TaskInfo], detailed: bool) -> impl Iterator<Item = (String, TaskJson)> {
+fn tasks_json(
+    node: &NodeDescription,
+    tasks: &[TaskInfo],
+    detailed: bool,
+) -> impl Iterator<Item = (String, TaskJson)> {
     let id = node.id.as_str();
     tasks.iter().map(move |task| {
         let shown = TaskJson::of(id, task);
-        (format!("{id}:{}", task.id), if detailed { shown.detailed(task) } else { shown })
+        (
+            format!("{id}:{}", task.id),
+            if detailed {
+                shown.detailed(task)
+            } else {
+                shown
+            },
+        )
     })
 }
 
@@ -155,9 +236,20 @@ fn by_node(found: &[NodeTasks], detailed: bool) -> TasksJson {
     let nodes = busy.map(|(node, tasks)| {
         let attributes = non_empty(attributes_json(node));
         let tasks = tasks_json(node, tasks, detailed).collect();
-        (node.id.to_string(), NodeTasksJson { head: NodeHeadJson::of(node), attributes, tasks })
+        (
+            node.id.to_string(),
+            NodeTasksJson {
+                head: NodeHeadJson::of(node),
+                attributes,
+                tasks,
+            },
+        )
     });
-    TasksJson { node_failures: failures(found), nodes: Some(nodes.collect()), tasks: None }
+    TasksJson {
+        node_failures: failures(found),
+        nodes: Some(nodes.collect()),
+        tasks: None,
+    }
 }
 
 #[response]
@@ -198,18 +290,27 @@ impl TaskJson {
             cancellable: task.cancellable,
             cancelled: task.cancelled_millis.is_some(),
             parent_task_id: task.parent_name(),
-            headers: TaskHeadersJson { opaque_id: task.opaque_id.clone() },
+            headers: TaskHeadersJson {
+                opaque_id: task.opaque_id.clone(),
+            },
             cancellation_time_millis: task.cancelled_millis,
             resource_stats: None,
         }
     }
 
     fn described(self, task: &TaskInfo) -> Self {
-        Self { status: task.status.clone(), description: Some(task.description.clone()), ..self }
+        Self {
+            status: task.status.clone(),
+            description: Some(task.description.clone()),
+            ..self
+        }
     }
 
     fn detailed(self, task: &TaskInfo) -> Self {
-        Self { resource_stats: Some(TaskResourcesJson::default()), ..self.described(task) }
+        Self {
+            resource_stats: Some(TaskResourcesJson::default()),
+            ..self.described(task)
+        }
     }
 }
 
@@ -238,6 +339,8 @@ mod tests {
             r#"{"node":"n","id":7,"type":"transport","action":"indices:data/read/search","description":"indices[a]","start_time_in_millis":1,"running_time_in_nanos":5,"cancellable":true,"cancelled":false,"headers":{"X-Opaque-Id":"me"}}"#
         );
         assert!(TaskJson::of("n", &task).description.is_none());
-        assert!(json!(TaskJson::of("n", &task).detailed(&task))["resource_stats"]["total"].is_object());
+        assert!(
+            json!(TaskJson::of("n", &task).detailed(&task))["resource_stats"]["total"].is_object()
+        );
     }
 }

@@ -1,8 +1,9 @@
 //! OpenSearch's thread pools, as reported to clients.
 //!
-//! Tandem has one runtime and one pool for blocking work, both sized by the number of processors. OpenSearch's pools are listed with empty
-//! queues. A request that a node coordinates is counted in the pool of its kind, and as rejected if it is refused for lack of memory.
-//! Only history reads for other clusters have a configured concurrency and a real queue.
+//! Tandem has one runtime and one pool for blocking work, both sized by the number of processors.
+//! OpenSearch's pools are listed with empty queues. A request that a node coordinates is counted in
+//! the pool of its kind, and as rejected if it is refused for lack of memory. Only history reads
+//! for other clusters have a configured concurrency and a real queue.
 
 use crate::framework::typed::{Named, response};
 use tandem_action::monitor::node_stats::NodeStats;
@@ -24,15 +25,29 @@ pub(crate) struct Pool {
 }
 
 const fn scaling(name: &'static str) -> Pool {
-    Pool { name, kind: "scaling", queue_size: -1, counts_waiting: false }
+    Pool {
+        name,
+        kind: "scaling",
+        queue_size: -1,
+        counts_waiting: false,
+    }
 }
 
 const fn fixed(name: &'static str, queue_size: i64) -> Pool {
-    Pool { name, kind: "fixed", queue_size, counts_waiting: false }
+    Pool {
+        name,
+        kind: "fixed",
+        queue_size,
+        counts_waiting: false,
+    }
 }
 
 const fn searching(name: &'static str, queue_size: i64) -> Pool {
-    Pool { kind: "resizable", counts_waiting: true, ..fixed(name, queue_size) }
+    Pool {
+        kind: "resizable",
+        counts_waiting: true,
+        ..fixed(name, queue_size)
+    }
 }
 
 /// Every pool, in the order of their names.
@@ -95,7 +110,11 @@ impl Use {
     /// How busy a pool of a node is.
     pub(crate) fn of(pool: &Pool, stats: &NodeStats) -> Self {
         let readers = stats.leader_readers;
-        let threads = if pool.has_size() { stats.processors.into() } else { 0 };
+        let threads = if pool.has_size() {
+            stats.processors.into()
+        } else {
+            0
+        };
         match pool.name {
             LEADER => Self {
                 threads: readers.size,
@@ -106,9 +125,22 @@ impl Use {
                 completed: readers.completed,
             },
             name => {
-                let rejected = if name == "write" { stats.writes.refused } else { 0 };
-                let mut used = Self { threads, queue_size: pool.queue_size, rejected, ..Self::default() };
-                for (_, usage) in stats.usage.iter().filter(|(action, _)| pool_of(action) == name) {
+                let rejected = if name == "write" {
+                    stats.writes.refused
+                } else {
+                    0
+                };
+                let mut used = Self {
+                    threads,
+                    queue_size: pool.queue_size,
+                    rejected,
+                    ..Self::default()
+                };
+                for (_, usage) in stats
+                    .usage
+                    .iter()
+                    .filter(|(action, _)| pool_of(action) == name)
+                {
                     used.active += usage.running;
                     used.completed += usage.begun.saturating_sub(usage.running);
                 }
@@ -132,7 +164,10 @@ fn pool_of(action: &str) -> &'static str {
         ("cluster:admin/snapshot/", "snapshot"),
         ("cluster:indices/", "replication_follower"),
     ];
-    STARTS.iter().find(|(start, _)| action.starts_with(start)).map_or("management", |(_, pool)| pool)
+    STARTS
+        .iter()
+        .find(|(start, _)| action.starts_with(start))
+        .map_or("management", |(_, pool)| pool)
 }
 
 /// A pool has either a `size`, or `core`, `max` and `keep_alive`.
@@ -149,7 +184,11 @@ pub(super) struct PoolInfoJson {
 /// Renders the pools for nodes info.
 pub(super) fn info_json(stats: &NodeStats) -> Named<PoolInfoJson> {
     let shown = |pool: &Pool| {
-        let Use { threads, queue_size, .. } = Use::of(pool, stats);
+        let Use {
+            threads,
+            queue_size,
+            ..
+        } = Use::of(pool, stats);
         let scales = !pool.has_size();
         PoolInfoJson {
             r#type: pool.kind,
@@ -160,7 +199,10 @@ pub(super) fn info_json(stats: &NodeStats) -> Named<PoolInfoJson> {
             queue_size,
         }
     };
-    POOLS.iter().map(|pool| (pool.name.to_owned(), shown(pool))).collect()
+    POOLS
+        .iter()
+        .map(|pool| (pool.name.to_owned(), shown(pool)))
+        .collect()
 }
 
 #[response]
@@ -177,11 +219,29 @@ pub(super) struct PoolStatsJson {
 /// Renders the pools for nodes stats.
 pub(super) fn stats_json(stats: &NodeStats) -> Named<PoolStatsJson> {
     let shown = |pool: &Pool| {
-        let Use { threads, queue, active, rejected, completed, .. } = Use::of(pool, stats);
+        let Use {
+            threads,
+            queue,
+            active,
+            rejected,
+            completed,
+            ..
+        } = Use::of(pool, stats);
         let total_wait_time_in_nanos = pool.counts_waiting.then_some(0);
-        PoolStatsJson { threads, queue, active, rejected, largest: threads, completed, total_wait_time_in_nanos }
+        PoolStatsJson {
+            threads,
+            queue,
+            active,
+            rejected,
+            largest: threads,
+            completed,
+            total_wait_time_in_nanos,
+        }
     };
-    POOLS.iter().map(|pool| (pool.name.to_owned(), shown(pool))).collect()
+    POOLS
+        .iter()
+        .map(|pool| (pool.name.to_owned(), shown(pool)))
+        .collect()
 }
 
 #[cfg(test)]
@@ -195,7 +255,10 @@ mod tests {
         measured.writes.refused = 3;
         measured.leader_readers.active = 2;
         let stats = stats_json(&measured);
-        assert_eq!((stats["replication_leader"].active, stats["get"].active), (2, 0));
+        assert_eq!(
+            (stats["replication_leader"].active, stats["get"].active),
+            (2, 0)
+        );
         assert_eq!((stats["write"].rejected, stats["search"].rejected), (3, 0));
     }
 }

@@ -18,8 +18,20 @@ const PARAMETERS: &[&[&str]] = &[&["from", "id", "to", "type", "verbose"]];
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        Route::typed(&[Method::GET], "/_insights/top_queries", ACTION, PARAMETERS, list),
-        Route::typed(&[Method::GET], "/_insights/top_queries/{node}", ACTION, PARAMETERS, list),
+        Route::typed(
+            &[Method::GET],
+            "/_insights/top_queries",
+            ACTION,
+            PARAMETERS,
+            list,
+        ),
+        Route::typed(
+            &[Method::GET],
+            "/_insights/top_queries/{node}",
+            ACTION,
+            PARAMETERS,
+            list,
+        ),
     ]
 }
 
@@ -81,12 +93,20 @@ struct TopQueryDetailsJson {
 }
 
 async fn list(app: App, call: Call) -> Result<Json<TopQueriesJson>> {
-    let metric = call.params.text("type").unwrap_or("latency").to_ascii_lowercase();
+    let metric = call
+        .params
+        .text("type")
+        .unwrap_or("latency")
+        .to_ascii_lowercase();
     if !["latency", "cpu", "memory"].contains(&metric.as_str()) {
-        return Err(Error::illegal_argument(format!("request [/_insights/top_queries] contains invalid metric type [{metric}]")));
+        return Err(Error::illegal_argument(format!(
+            "request [/_insights/top_queries] contains invalid metric type [{metric}]"
+        )));
     }
     if metric != "latency" {
-        return Err(Error::illegal_argument(format!("top queries by [{metric}] are not recorded; use the type [latency]")));
+        return Err(Error::illegal_argument(format!(
+            "top queries by [{metric}] are not recorded; use the type [latency]"
+        )));
     }
     let is_verbose = call.params.bool("verbose", true)?;
     let filter = TopQueriesFilter {
@@ -94,7 +114,8 @@ async fn list(app: App, call: Call) -> Result<Json<TopQueriesJson>> {
         to: call.params.text("to").map(parse_time).transpose()?,
         id: call.params.owned("id"),
     };
-    let answers = top_queries::execute(&app.services, &call.context, call.value("node"), &filter).await;
+    let answers =
+        top_queries::execute(&app.services, &call.context, call.value("node"), &filter).await;
     let mut found = Vec::new();
     let mut failures = Vec::new();
     for (node, answer) in answers {
@@ -111,26 +132,52 @@ async fn list(app: App, call: Call) -> Result<Json<TopQueriesJson>> {
             query.tandem.source_excerpt = None;
         }
     }
-    Json::ok(&TopQueriesJson { top_queries: found, tandem: non_empty(failures).map(|failures| TopQueriesFailuresJson { failures }) })
+    Json::ok(&TopQueriesJson {
+        top_queries: found,
+        tandem: non_empty(failures).map(|failures| TopQueriesFailuresJson { failures }),
+    })
 }
 
 fn query_json(node: &NodeId, recorded: &TopQuery) -> TopQueryJson {
     let source: Option<Value> = serde_json::from_str(&recorded.source).ok();
     let source_excerpt = source.is_none().then(|| recorded.source.clone());
     let [query, fetch, expand] = recorded.phases.map(|took| took.as_millis() as u64);
-    let latency = TopQueryLatencyJson { number: recorded.took.as_millis() as u64, count: 1, aggregation_type: "NONE" };
+    let latency = TopQueryLatencyJson {
+        number: recorded.took.as_millis() as u64,
+        count: 1,
+        aggregation_type: "NONE",
+    };
     TopQueryJson {
         timestamp: recorded.timestamp,
         id: recorded.id.clone(),
         node_id: node.to_string(),
-        indices: recorded.indices.split_terminator(',').map(str::to_owned).collect(),
-        search_type: if recorded.is_dfs { "dfs_query_then_fetch" } else { "query_then_fetch" },
+        indices: recorded
+            .indices
+            .split_terminator(',')
+            .map(str::to_owned)
+            .collect(),
+        search_type: if recorded.is_dfs {
+            "dfs_query_then_fetch"
+        } else {
+            "query_then_fetch"
+        },
         total_shards: recorded.total_shards,
         group_by: "NONE",
-        labels: recorded.opaque_id.iter().map(|id| ("X-Opaque-Id".to_owned(), id.clone())).collect(),
+        labels: recorded
+            .opaque_id
+            .iter()
+            .map(|id| ("X-Opaque-Id".to_owned(), id.clone()))
+            .collect(),
         source,
-        phase_latency_map: Some(TopQueryPhasesJson { query, fetch, expand }),
+        phase_latency_map: Some(TopQueryPhasesJson {
+            query,
+            fetch,
+            expand,
+        }),
         measurements: TopQueryMeasurementsJson { latency },
-        tandem: TopQueryDetailsJson { user: recorded.user.clone(), source_excerpt },
+        tandem: TopQueryDetailsJson {
+            user: recorded.user.clone(),
+            source_excerpt,
+        },
     }
 }

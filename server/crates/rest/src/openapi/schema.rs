@@ -7,10 +7,15 @@ const TIME_PATTERN: &str = "^(-1|0|[0-9]+(nanos|micros|ms|s|m|h|d))$";
 
 /// Returns all named schemas.
 pub(super) fn named(shorthands: &Value) -> Map<String, Value> {
-    let mut schemas: Map<String, Value> = entries(shorthands).map(|(name, shorthand)| (name.clone(), expand(shorthand))).collect();
+    let mut schemas: Map<String, Value> = entries(shorthands)
+        .map(|(name, shorthand)| (name.clone(), expand(shorthand)))
+        .collect();
     let of_index = |scope: SettingScope| scope.is_index() && scope != SettingScope::IndexPrivate;
     schemas.insert("IndexSettings".into(), settings(&of_index));
-    schemas.insert("ClusterSettings".into(), settings(&|scope| scope == SettingScope::ClusterDynamic));
+    schemas.insert(
+        "ClusterSettings".into(),
+        settings(&|scope| scope == SettingScope::ClusterDynamic),
+    );
     schemas
 }
 
@@ -23,7 +28,9 @@ pub(super) fn entries(object: &Value) -> impl Iterator<Item = (&String, &Value)>
 pub(super) fn expand(shorthand: &Value) -> Value {
     match shorthand {
         Value::String(text) => of_text(text),
-        Value::Array(items) => json!({"type": "array", "items": items.first().map_or_else(|| json!({}), expand)}),
+        Value::Array(items) => {
+            json!({"type": "array", "items": items.first().map_or_else(|| json!({}), expand)})
+        }
         _ => of_object(shorthand),
     }
 }
@@ -34,7 +41,9 @@ pub(super) fn of_text(text: &str) -> Value {
         return json!({"type": "string", "enum": words.split_whitespace().collect::<Vec<_>>()});
     }
     match text {
-        _ if text.contains('|') => json!({"anyOf": text.split('|').map(of_text).collect::<Vec<_>>()}),
+        _ if text.contains('|') => {
+            json!({"anyOf": text.split('|').map(of_text).collect::<Vec<_>>()})
+        }
         "any" => json!({}),
         "string" | "integer" | "number" | "boolean" | "object" => json!({"type": text}),
         "time" => json!({"type": "string", "pattern": TIME_PATTERN, "examples": ["30s"]}),
@@ -81,7 +90,9 @@ fn of_object(shorthand: &Value) -> Value {
 /// Describes the settings that have an effect, by their flat keys.
 fn settings(is_wanted: &dyn Fn(SettingScope) -> bool) -> Value {
     let mut schema = json!({"type": "object"});
-    for setting in catalogue::all().filter(|setting| setting.effect == Effect::Obeyed && is_wanted(setting.scope)) {
+    for setting in catalogue::all()
+        .filter(|setting| setting.effect == Effect::Obeyed && is_wanted(setting.scope))
+    {
         // A `*` stands for a name that the user chooses.
         if setting.key.contains('*') {
             let pattern = format!("^{}$", setting.key.replace('.', "\\.").replace('*', ".+"));
@@ -130,7 +141,8 @@ mod tests {
             "additionalProperties": {"type": "array", "items": {"$ref": "#/components/schemas/Query"}},
             "propertyNames": {"type": "string", "x-names": "field"},
         });
-        let expanded = expand(&json!({"$or": "boolean", "order!": "= asc desc", "$field": ["Query"]}));
+        let expanded =
+            expand(&json!({"$or": "boolean", "order!": "= asc desc", "$field": ["Query"]}));
         assert_eq!(expanded, json!({"anyOf": [{"type": "boolean"}, object]}));
     }
 }

@@ -75,12 +75,40 @@ pub(crate) fn routes() -> Vec<Route> {
     let update = Action("indices:data/write/update/byquery");
     let delete = Action("indices:data/write/delete/byquery");
     let mut routes = vec![
-        Route::new(POST, "/_reindex", Action("indices:data/write/reindex"), &[TASK, &["require_alias", "pipeline"]], copy),
-        Route::new(POST, "/{index}/_update_by_query", update, &[TASK, QUERY, INDICES, SOURCE, &["pipeline"]], update_by_query),
-        Route::new(POST, "/{index}/_delete_by_query", delete, &[TASK, QUERY, INDICES, SOURCE], delete_by_query),
+        Route::new(
+            POST,
+            "/_reindex",
+            Action("indices:data/write/reindex"),
+            &[TASK, &["require_alias", "pipeline"]],
+            copy,
+        ),
+        Route::new(
+            POST,
+            "/{index}/_update_by_query",
+            update,
+            &[TASK, QUERY, INDICES, SOURCE, &["pipeline"]],
+            update_by_query,
+        ),
+        Route::new(
+            POST,
+            "/{index}/_delete_by_query",
+            delete,
+            &[TASK, QUERY, INDICES, SOURCE],
+            delete_by_query,
+        ),
     ];
-    for path in ["/_reindex/{task_id}/_rethrottle", "/_update_by_query/{task_id}/_rethrottle", "/_delete_by_query/{task_id}/_rethrottle"] {
-        routes.push(Route::new(POST, path, Action("cluster:admin/reindex/rethrottle"), &[&["requests_per_second"]], rethrottle));
+    for path in [
+        "/_reindex/{task_id}/_rethrottle",
+        "/_update_by_query/{task_id}/_rethrottle",
+        "/_delete_by_query/{task_id}/_rethrottle",
+    ] {
+        routes.push(Route::new(
+            POST,
+            path,
+            Action("cluster:admin/reindex/rethrottle"),
+            &[&["requests_per_second"]],
+            rethrottle,
+        ));
     }
     routes
 }
@@ -99,9 +127,16 @@ async fn copy(app: App, call: Call) -> Result<Response> {
 
 async fn update_by_query(app: App, mut call: Call) -> Result<Response> {
     let mut fields = fields(&call)?;
-    let script = fields.shift_remove("script").filter(|script| !script.is_null()).map(|script| body::script(&script)).transpose()?;
+    let script = fields
+        .shift_remove("script")
+        .filter(|script| !script.is_null())
+        .map(|script| body::script(&script))
+        .transpose()?;
     let operation = Operation::Update(call.params.owned("pipeline"));
-    let request = Box::new(ByScrollRequest { script, ..by_query(&mut call, fields, operation)? });
+    let request = Box::new(ByScrollRequest {
+        script,
+        ..by_query(&mut call, fields, operation)?
+    });
     run(app, call, request).await
 }
 
@@ -115,7 +150,10 @@ fn fields(call: &Call) -> Result<Map<String, Value>> {
     match call.json()? {
         None => Ok(Map::new()),
         Some(Value::Object(fields)) => Ok(fields),
-        Some(other) => Err(Error::parsing(format!("Expected [START_OBJECT] but found [{}]", json::token_name(&other)))),
+        Some(other) => Err(Error::parsing(format!(
+            "Expected [START_OBJECT] but found [{}]",
+            json::token_name(&other)
+        ))),
     }
 }
 
@@ -135,21 +173,50 @@ fn request(operation: Operation, search: SearchRequest) -> ByScrollRequest {
     }
 }
 
-/// Parses a by-query request, which is a search with a few more fields. The search itself is left in `call`.
-fn by_query(call: &mut Call, mut fields: Map<String, Value>, operation: Operation) -> Result<ByScrollRequest> {
+/// Parses a by-query request, which is a search with a few more fields. The search itself is left
+/// in `call`.
+fn by_query(
+    call: &mut Call,
+    mut fields: Map<String, Value>,
+    operation: Operation,
+) -> Result<ByScrollRequest> {
     let conflicts = fields.shift_remove("conflicts");
     let max_docs = fields.shift_remove("max_docs");
     // Here `size` is the old name of `max_docs`, and `timeout` applies to the writes.
     let size = call.params.int("size")?;
-    let batch = call.params.int("scroll_size")?.map(Value::from).or_else(|| fields.get("size").cloned());
-    call.params.set("size", batch.as_ref().map_or_else(|| BATCH_SIZE.to_string(), |size| plain_integer(&body::text(size)).into_owned()));
-    call.params.set("timeout", call.params.owned("search_timeout").unwrap_or_default());
+    let batch = call
+        .params
+        .int("scroll_size")?
+        .map(Value::from)
+        .or_else(|| fields.get("size").cloned());
+    call.params.set(
+        "size",
+        batch.as_ref().map_or_else(
+            || BATCH_SIZE.to_string(),
+            |size| plain_integer(&body::text(size)).into_owned(),
+        ),
+    );
+    call.params.set(
+        "timeout",
+        call.params.owned("search_timeout").unwrap_or_default(),
+    );
     call.body = json::to_bytes(&fields)?;
     let mut request = request(operation, parse_search(call)?);
-    if let Some(conflicts) = call.params.get("conflicts").map(str::to_owned).or_else(|| conflicts.as_ref().map(body::text)) {
+    if let Some(conflicts) = call
+        .params
+        .get("conflicts")
+        .map(str::to_owned)
+        .or_else(|| conflicts.as_ref().map(body::text))
+    {
         request.proceeds_on_conflict = body::proceeds(&conflicts)?;
     }
-    for limit in max_docs.as_ref().map(body::integer).transpose()?.into_iter().chain(size) {
+    for limit in max_docs
+        .as_ref()
+        .map(body::integer)
+        .transpose()?
+        .into_iter()
+        .chain(size)
+    {
         body::limit(&mut request, limit)?;
     }
     Ok(request)
@@ -160,7 +227,11 @@ async fn run(app: App, call: Call, mut request: Box<ByScrollRequest>) -> Result<
     let params = &call.params;
     request.refresh = params.bool("refresh", false)?;
     request.wait_for_active_shards = call.active_shards()?;
-    request.requests_per_second = params.get("requests_per_second").map(rate).transpose()?.flatten();
+    request.requests_per_second = params
+        .get("requests_per_second")
+        .map(rate)
+        .transpose()?
+        .flatten();
     request.slices = slices(params)?;
     request.search.scroll = Some(params.time("scroll")?.unwrap_or(KEEP_ALIVE));
     request.search.source.size.get_or_insert(BATCH_SIZE);
@@ -170,7 +241,9 @@ async fn run(app: App, call: Call, mut request: Box<ByScrollRequest>) -> Result<
     }
     if !params.bool("wait_for_completion", true)? {
         let id = reindex::detach(&app.services, &call.context, *request, response::stored)?;
-        return Response::ok(&json!({"task": format!("{}:{id}", app.services.cluster.local_node().id)}));
+        return Response::ok(
+            &json!({"task": format!("{}:{id}", app.services.cluster.local_node().id)}),
+        );
     }
     let omitted: &[&str] = match request.operation {
         Operation::Reindex(_) => &[],
@@ -179,28 +252,45 @@ async fn run(app: App, call: Call, mut request: Box<ByScrollRequest>) -> Result<
     };
     let is_human = params.bool("human", false)?;
     let done = reindex::execute(&app.services, &call.context, *request).await?;
-    Response::json(response::status(&done), &response::json(&done, omitted, is_human))
+    Response::json(
+        response::status(&done),
+        &response::json(&done, omitted, is_human),
+    )
 }
 
 async fn rethrottle(app: App, call: Call) -> Result<Response> {
     let task = TaskId::parse(call.value("task_id"))?;
-    let asked =
-        call.params.get("requests_per_second").ok_or_else(|| Error::illegal_argument("requests_per_second is a required parameter"));
+    let asked = call
+        .params
+        .get("requests_per_second")
+        .ok_or_else(|| Error::illegal_argument("requests_per_second is a required parameter"));
     let rate = rate(asked?)?;
-    Response::ok(&tasks::detailed_json(reindex::rethrottle(&app.services, &call.context, &task, rate).await))
+    Response::ok(&tasks::detailed_json(
+        reindex::rethrottle(&app.services, &call.context, &task, rate).await,
+    ))
 }
 
 /// Parses `requests_per_second`; `None` for no limit.
 fn rate(text: &str) -> Result<Option<f64>> {
     let wrong = |cause| Error::IllegalArgument {
-        reason: "[requests_per_second] must be a float greater than 0. Use -1 to disable throttling.".to_owned(),
+        reason:
+            "[requests_per_second] must be a float greater than 0. Use -1 to disable throttling."
+                .to_owned(),
         cause,
     };
-    let rate: f64 = text.parse().map_err(|_| wrong(Some(Box::new(Error::NumberFormat { input: text.to_owned() }))))?;
+    let rate: f64 = text.parse().map_err(|_| {
+        wrong(Some(Box::new(Error::NumberFormat {
+            input: text.to_owned(),
+        })))
+    })?;
     if rate == -1.0 || rate == f64::INFINITY {
         return Ok(None);
     }
-    if rate > 0.0 { Ok(Some(rate)) } else { Err(wrong(None)) }
+    if rate > 0.0 {
+        Ok(Some(rate))
+    } else {
+        Err(wrong(None))
+    }
 }
 
 fn slices(params: &Params) -> Result<Slices> {
@@ -208,10 +298,16 @@ fn slices(params: &Params) -> Result<Slices> {
     if text == "auto" {
         return Ok(Slices::Auto);
     }
-    let reason = format!("[slices] must be a positive integer or the string \"auto\", but was [{text}]");
+    let reason =
+        format!("[slices] must be a positive integer or the string \"auto\", but was [{text}]");
     match text.parse::<i32>() {
         Ok(count) if count > 0 => Ok(Slices::Count(count.unsigned_abs())),
         Ok(_) => Err(Error::illegal_argument(reason)),
-        Err(_) => Err(Error::IllegalArgument { reason, cause: Some(Box::new(Error::NumberFormat { input: text.to_owned() })) }),
+        Err(_) => Err(Error::IllegalArgument {
+            reason,
+            cause: Some(Box::new(Error::NumberFormat {
+                input: text.to_owned(),
+            })),
+        }),
     }
 }

@@ -13,15 +13,38 @@ use tandem_script::{EXPRESSION_CONTEXTS, contexts, mustache};
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::new(&[Method::GET], "/_script_context", Action("cluster:admin/script_context/get"), &[], list_contexts),
-        Route::new(&[Method::GET], "/_script_language", Action("cluster:admin/script_language/get"), &[], list_languages),
+        Route::new(
+            &[Method::GET],
+            "/_script_context",
+            Action("cluster:admin/script_context/get"),
+            &[],
+            list_contexts,
+        ),
+        Route::new(
+            &[Method::GET],
+            "/_script_language",
+            Action("cluster:admin/script_language/get"),
+            &[],
+            list_languages,
+        ),
     ]
 }
 
 async fn list_contexts(_app: App, _call: Call) -> Result<Response> {
-    let mut all = BTreeMap::from([(TEMPLATE_CONTEXT, methods("java.lang.String", &[("params", "java.util.Map")]))]);
-    all.extend(contexts::ALL.iter().map(|context| (context.name, methods(&context.return_type(), &context.variable_types()))));
-    let all: Value = all.into_iter().map(|(name, methods)| json!({"name": name, "methods": methods})).collect();
+    let mut all = BTreeMap::from([(
+        TEMPLATE_CONTEXT,
+        methods("java.lang.String", &[("params", "java.util.Map")]),
+    )]);
+    all.extend(contexts::ALL.iter().map(|context| {
+        (
+            context.name,
+            methods(&context.return_type(), &context.variable_types()),
+        )
+    }));
+    let all: Value = all
+        .into_iter()
+        .map(|(name, methods)| json!({"name": name, "methods": methods}))
+        .collect();
     Response::ok(&json!({"contexts": all}))
 }
 
@@ -29,8 +52,15 @@ async fn list_contexts(_app: App, _call: Call) -> Result<Response> {
 fn methods(returns: &str, variables: &[(&str, &str)]) -> Value {
     let getter = |name: &str| format!("get{}{}", name[..1].to_uppercase(), &name[1..]);
     let mut methods = BTreeMap::from([("execute".to_owned(), returns)]);
-    methods.extend(variables.iter().map(|(name, returns)| (getter(name), *returns)));
-    methods.into_iter().map(|(name, returns)| json!({"name": name, "return_type": returns, "params": []})).collect()
+    methods.extend(
+        variables
+            .iter()
+            .map(|(name, returns)| (getter(name), *returns)),
+    );
+    methods
+        .into_iter()
+        .map(|(name, returns)| json!({"name": name, "return_type": returns, "params": []}))
+        .collect()
 }
 
 async fn list_languages(_app: App, _call: Call) -> Result<Response> {

@@ -17,12 +17,19 @@ const SETUP_PARSER: &str = "execute_script_context";
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     let action = Action("cluster:admin/scripts/painless/execute");
-    vec![Route::new(&[Method::GET, Method::POST], "/_scripts/painless/_execute", action, &[], execute)]
+    vec![Route::new(
+        &[Method::GET, Method::POST],
+        "/_scripts/painless/_execute",
+        action,
+        &[],
+        execute,
+    )]
 }
 
 async fn execute(app: App, call: Call) -> Result<Response> {
     let (script, script_context) = parse(&call.required_body()?)?;
-    let result = execute_script::execute(&app.services, &call.context, script, script_context).await?;
+    let result =
+        execute_script::execute(&app.services, &call.context, script, script_context).await?;
     Response::ok(&json!({"result": result}))
 }
 
@@ -32,7 +39,12 @@ fn parse(body: &[u8]) -> Result<(Script, ExecuteContext)> {
     let mut setup = Vec::new();
     for field in fields::of_object(body, PARSER)? {
         match field.name.as_str() {
-            "script" => script = Some(Script::from_json(&field.value).map_err(|cause| field.failed(field.node.location, cause))?),
+            "script" => {
+                script = Some(
+                    Script::from_json(&field.value)
+                        .map_err(|cause| field.failed(field.node.location, cause))?,
+                )
+            }
             "context" => name = Some(field.text()?),
             "context_setup" if field.value.is_object() => setup = field.inside(SETUP_PARSER)?,
             "context_setup" => return Err(field.wrong_kind()),
@@ -46,7 +58,9 @@ fn parse(body: &[u8]) -> Result<(Script, ExecuteContext)> {
         Some("score") => Ok((script, ExecuteContext::Score(context_setup(setup)?))),
         Some(other) => Err(Error::XContentParse {
             reason: format!("Failed to build [{PARSER}] after last required field arrived"),
-            cause: Some(Box::new(Error::UnsupportedOperation { reason: format!("unsupported script context name [{other}]") })),
+            cause: Some(Box::new(Error::UnsupportedOperation {
+                reason: format!("unsupported script context name [{other}]"),
+            })),
         }),
     }
 }
@@ -63,8 +77,21 @@ fn context_setup(fields: Vec<Field<'_>>) -> Result<ContextSetup> {
             _ => return Err(field.unknown()),
         }
     }
-    let missing = [index.is_none().then_some("index"), document.is_none().then_some("document")].into_iter().flatten();
-    let reasons = missing.map(|name| format!("{name} is a required parameter for current context")).collect();
-    let (index, document) = index.zip(document).ok_or(Error::ActionRequestValidation { reasons })?;
-    Ok(ContextSetup { index, document, search })
+    let missing = [
+        index.is_none().then_some("index"),
+        document.is_none().then_some("document"),
+    ]
+    .into_iter()
+    .flatten();
+    let reasons = missing
+        .map(|name| format!("{name} is a required parameter for current context"))
+        .collect();
+    let (index, document) = index
+        .zip(document)
+        .ok_or(Error::ActionRequestValidation { reasons })?;
+    Ok(ContextSetup {
+        index,
+        document,
+        search,
+    })
 }

@@ -9,5 +9,11 @@ use crate::framework::routes::Route;
 
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
-    [stored::routes(), execute::routes(), contexts::routes(), templates::routes()].concat()
+    [
+        stored::routes(),
+        execute::routes(),
+        contexts::routes(),
+        templates::routes(),
+    ]
+    .concat()
 }

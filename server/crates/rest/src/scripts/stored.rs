@@ -19,12 +19,32 @@ const PARSER: &str = "stored script source";
 
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
-    let store = |path| Route::new(&[Method::PUT, Method::POST], path, Action("cluster:admin/script/put"), PUT, put);
+    let store = |path| {
+        Route::new(
+            &[Method::PUT, Method::POST],
+            path,
+            Action("cluster:admin/script/put"),
+            PUT,
+            put,
+        )
+    };
     vec![
         store("/_scripts/{id}"),
         store("/_scripts/{id}/{context}"),
-        Route::new(&[Method::GET], "/_scripts/{id}", Action("cluster:admin/script/get"), &[CLUSTER_MANAGER], get),
-        Route::new(&[Method::DELETE], "/_scripts/{id}", Action("cluster:admin/script/delete"), &[CLUSTER_MANAGER], delete),
+        Route::new(
+            &[Method::GET],
+            "/_scripts/{id}",
+            Action("cluster:admin/script/get"),
+            &[CLUSTER_MANAGER],
+            get,
+        ),
+        Route::new(
+            &[Method::DELETE],
+            "/_scripts/{id}",
+            Action("cluster:admin/script/delete"),
+            &[CLUSTER_MANAGER],
+            delete,
+        ),
     ]
 }
 
@@ -32,9 +52,17 @@ async fn put(app: App, call: Call) -> Result<Response> {
     let request = PutScriptRequest {
         id: call.value("id").to_owned(),
         script: parse(&call.required_body()?)?,
-        context: call.values.get("context").cloned().or_else(|| call.params.owned("context")),
+        context: call
+            .values
+            .get("context")
+            .cloned()
+            .or_else(|| call.params.owned("context")),
     };
-    Response::acknowledged(scripts::put(&app.services, &call.context, request).await?.acknowledged)
+    Response::acknowledged(
+        scripts::put(&app.services, &call.context, request)
+            .await?
+            .acknowledged,
+    )
 }
 
 async fn get(app: App, call: Call) -> Result<Response> {
@@ -46,18 +74,37 @@ async fn get(app: App, call: Call) -> Result<Response> {
 }
 
 async fn delete(app: App, call: Call) -> Result<Response> {
-    Response::acknowledged(scripts::delete(&app.services, &call.context, call.value("id").to_owned()).await?.acknowledged)
+    Response::acknowledged(
+        scripts::delete(&app.services, &call.context, call.value("id").to_owned())
+            .await?
+            .acknowledged,
+    )
 }
 
 fn parse(body: &[u8]) -> Result<StoredScript> {
-    let unexpected = |reason, location| Err(Error::Parsing { reason, position: Some(location), cause: None });
+    let unexpected = |reason, location| {
+        Err(Error::Parsing {
+            reason,
+            position: Some(location),
+            cause: None,
+        })
+    };
     match fields::of_object(body, PARSER)?.into_iter().next() {
-        None => Err(Error::illegal_argument("must specify [script] for stored script")),
-        Some(field) if field.name != "script" => {
-            unexpected(format!("unexpected field [{}], expected [script]", field.name), field.node.key_location)
-        }
+        None => Err(Error::illegal_argument(
+            "must specify [script] for stored script",
+        )),
+        Some(field) if field.name != "script" => unexpected(
+            format!("unexpected field [{}], expected [script]", field.name),
+            field.node.key_location,
+        ),
         Some(field) if field.value.is_object() => script(field.inside(PARSER)?),
-        Some(field) => unexpected(format!("unexpected token [{}], expected [{{, <source>]", token_name(&field.value)), field.node.location),
+        Some(field) => unexpected(
+            format!(
+                "unexpected token [{}], expected [{{, <source>]",
+                token_name(&field.value)
+            ),
+            field.node.location,
+        ),
     }
 }
 
@@ -70,24 +117,39 @@ fn script(fields: Vec<Field<'_>>) -> Result<StoredScript> {
             "lang" => lang = Some(field.text()?),
             "source" | "code" if field.value.is_object() => {
                 source = Some(field.value.to_string());
-                options.insert(CONTENT_TYPE_OPTION.to_owned(), "application/json; charset=UTF-8".to_owned());
+                options.insert(
+                    CONTENT_TYPE_OPTION.to_owned(),
+                    "application/json; charset=UTF-8".to_owned(),
+                );
             }
             "source" | "code" => source = Some(field.text()?),
-            "options" => options.append(&mut serde_json::from_value(field.value.clone()).map_err(|_| field.wrong_kind())?),
+            "options" => options.append(
+                &mut serde_json::from_value(field.value.clone()).map_err(|_| field.wrong_kind())?,
+            ),
             // OpenSearch skips other fields, and clients send `params` here.
             _ => {}
         }
     }
     if let Some((key, value)) = options.iter().find(|(key, _)| *key != CONTENT_TYPE_OPTION) {
-        return Err(Error::illegal_argument(format!("illegal compiler options [{{{key}={value}}}] specified")));
+        return Err(Error::illegal_argument(format!(
+            "illegal compiler options [{{{key}={value}}}] specified"
+        )));
     }
-    Ok(StoredScript { lang: required("lang", lang)?, source: required("source", source)?, options })
+    Ok(StoredScript {
+        lang: required("lang", lang)?,
+        source: required("source", source)?,
+        options,
+    })
 }
 
 fn required(name: &str, text: Option<String>) -> Result<String> {
     match text {
-        None => Err(Error::illegal_argument(format!("must specify {name} for stored script"))),
-        Some(text) if text.is_empty() => Err(Error::illegal_argument(format!("{name} cannot be empty"))),
+        None => Err(Error::illegal_argument(format!(
+            "must specify {name} for stored script"
+        ))),
+        Some(text) if text.is_empty() => {
+            Err(Error::illegal_argument(format!("{name} cannot be empty")))
+        }
         Some(text) => Ok(text),
     }
 }

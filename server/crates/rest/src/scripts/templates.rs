@@ -1,4 +1,5 @@
-//! Search templates: each is rendered to a search body, which is then handled like `_search` or `_msearch`.
+//! Search templates: each is rendered to a search body, which is then handled like `_search` or
+//! `_msearch`.
 
 use crate::framework::fields::{self, Field};
 use crate::framework::respond::Response;
@@ -17,9 +18,33 @@ const PARSER: &str = "search_template";
 
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
-    let single = |path| Route::new(METHODS, path, Action("indices:data/read/search/template"), SEARCH, search_one);
-    let multiple = |path| Route::new(METHODS, path, Action("indices:data/read/msearch/template"), MSEARCH, search_many);
-    let rendering = |path| Route::new(METHODS, path, Action("indices:data/read/search/template/render"), &[], render);
+    let single = |path| {
+        Route::new(
+            METHODS,
+            path,
+            Action("indices:data/read/search/template"),
+            SEARCH,
+            search_one,
+        )
+    };
+    let multiple = |path| {
+        Route::new(
+            METHODS,
+            path,
+            Action("indices:data/read/msearch/template"),
+            MSEARCH,
+            search_many,
+        )
+    };
+    let rendering = |path| {
+        Route::new(
+            METHODS,
+            path,
+            Action("indices:data/read/search/template/render"),
+            &[],
+            render,
+        )
+    };
     vec![
         single("/_search/template"),
         single("/{index}/_search/template"),
@@ -31,13 +56,15 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 async fn search_one(app: App, mut call: Call) -> Result<Response> {
-    call.body = to_bytes(&TemplateRequest::parse(&call.body)?.into_search(&app, &Budget::default())?)?;
+    call.body =
+        to_bytes(&TemplateRequest::parse(&call.body)?.into_search(&app, &Budget::default())?)?;
     search::search_with_status(app, call).await
 }
 
 async fn search_many(app: App, call: Call) -> Result<Response> {
     let budget = Budget::default();
-    let prepare = |line: Value| TemplateRequest::parse(&to_bytes(&line)?)?.into_search(&app, &budget);
+    let prepare =
+        |line: Value| TemplateRequest::parse(&to_bytes(&line)?)?.into_search(&app, &budget);
     search::msearch_with(app.clone(), call, Some(&prepare)).await
 }
 
@@ -62,7 +89,9 @@ impl TemplateRequest {
             return Err(Error::parse("request body or source parameter is required"));
         }
         let mut request = Self::default();
-        fields::of_object(body, PARSER)?.iter().try_for_each(|field| request.read(field))?;
+        fields::of_object(body, PARSER)?
+            .iter()
+            .try_for_each(|field| request.read(field))?;
         Ok(request)
     }
 
@@ -71,11 +100,23 @@ impl TemplateRequest {
         match field.name.as_str() {
             "id" => (script.id, script.source) = (Some(field.text()?), None),
             "source" | "inline" | "template" => {
-                let source = if field.value.is_object() { field.value.to_string() } else { field.text()? };
+                let source = if field.value.is_object() {
+                    field.value.to_string()
+                } else {
+                    field.text()?
+                };
                 (script.id, script.source) = (None, Some(source));
             }
-            "params" => script.params = field.value.as_object().cloned().ok_or_else(|| field.wrong_kind())?,
-            "explain" | "profile" => drop(self.flags.insert(field.name.clone(), field.bool()?.into())),
+            "params" => {
+                script.params = field
+                    .value
+                    .as_object()
+                    .cloned()
+                    .ok_or_else(|| field.wrong_kind())?
+            }
+            "explain" | "profile" => {
+                drop(self.flags.insert(field.name.clone(), field.bool()?.into()))
+            }
             _ => return Err(field.unknown()),
         }
         Ok(())
@@ -91,7 +132,9 @@ impl TemplateRequest {
             return Err(Error::ActionRequestValidation { reasons });
         }
         let template = Template::of_script(&self.script, &app.services.cluster.state().scripts)?;
-        json::parse(&json::without_comments(template.render_within(&self.script.params, budget)?.into())?)
+        json::parse(&json::without_comments(
+            template.render_within(&self.script.params, budget)?.into(),
+        )?)
     }
 
     fn into_search(self, app: &App, budget: &Budget) -> Result<Value> {

@@ -23,7 +23,9 @@ pub(super) async fn count(app: App, call: Call) -> Result<Response> {
     if let Some(text) = call.params.text("min_score") {
         let score: f64 = text.parse().map_err(|_| Error::IllegalArgument {
             reason: format!("Failed to parse float parameter [min_score] with value [{text}]"),
-            cause: Some(Box::new(Error::NumberFormat { input: text.to_owned() })),
+            cause: Some(Box::new(Error::NumberFormat {
+                input: text.to_owned(),
+            })),
         })?;
         fields.insert("min_score".into(), score.into());
     }
@@ -34,8 +36,15 @@ pub(super) async fn count(app: App, call: Call) -> Result<Response> {
         ..SearchRequest::new(call.indices(IndicesOptions::default())?, source)
     };
     let counted = count::execute(&app.services, &call.context, request).await?;
-    let mut body = Map::from_iter(counted.terminated_early.map(|early| ("terminated_early".to_owned(), early.into())));
-    body.insert("count".into(), counted.total.map_or(0, |total| total.value).into());
+    let mut body = Map::from_iter(
+        counted
+            .terminated_early
+            .map(|early| ("terminated_early".to_owned(), early.into())),
+    );
+    body.insert(
+        "count".into(),
+        counted.total.map_or(0, |total| total.value).into(),
+    );
     body.insert("_shards".into(), shards_json(&counted.shards));
     Response::ok(&body)
 }
@@ -45,25 +54,40 @@ pub(crate) fn count_source(body: &[u8]) -> Result<SearchSource> {
     if body.is_empty() {
         return Ok(SearchSource::default());
     }
-    let at = |node: &Node<'_>, reason| Error::Parsing { reason, position: Some(node.location), cause: None };
+    let at = |node: &Node<'_>, reason| Error::Parsing {
+        reason,
+        position: Some(node.location),
+        cause: None,
+    };
     let failed = |cause: Error| match cause {
         Error::Parsing { .. } => cause,
         // Any other error is reported as a failure to parse the whole body.
-        cause => Error::Parsing { reason: "Failed to parse".into(), position: Some((1, 1)), cause: Some(Box::new(cause)) },
+        cause => Error::Parsing {
+            reason: "Failed to parse".into(),
+            position: Some((1, 1)),
+            cause: Some(Box::new(cause)),
+        },
     };
     let (root, _) = json::parse_partial(body);
     if let NodeValue::Broken(error) = root.value {
         return Err(failed(*error));
     }
     if !root.is_object() {
-        return Err(at(&root, format!("Expected [START_OBJECT] but found [{}]", root.kind_name())));
+        return Err(at(
+            &root,
+            format!("Expected [START_OBJECT] but found [{}]", root.kind_name()),
+        ));
     }
     let mut source = SearchSource::default();
     for field in root.fields() {
         let (key, node) = field.map_err(failed)?;
         if key != "query" {
             let location = node.key_location;
-            return Err(Error::Parsing { reason: format!("request does not support [{key}]"), position: Some(location), cause: None });
+            return Err(Error::Parsing {
+                reason: format!("request does not support [{key}]"),
+                position: Some(location),
+                cause: None,
+            });
         }
         source.parse_query(node).map_err(failed)?;
     }

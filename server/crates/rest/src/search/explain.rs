@@ -18,8 +18,19 @@ use tandem_common::{Action, Error, Result, budget};
 use tandem_query::SearchSource;
 use tandem_state::resolve::IndicesOptions;
 
-const QUERY: &[&str] = &["q", "df", "analyzer", "analyze_wildcard", "default_operator", "lenient"];
-const EXPLAIN: &[&[&str]] = &[SOURCE, QUERY, &["routing", "parent", "preference", "stored_fields"]];
+const QUERY: &[&str] = &[
+    "q",
+    "df",
+    "analyzer",
+    "analyze_wildcard",
+    "default_operator",
+    "lenient",
+];
+const EXPLAIN: &[&[&str]] = &[
+    SOURCE,
+    QUERY,
+    &["routing", "parent", "preference", "stored_fields"],
+];
 const VALIDATE: &[&[&str]] = &[INDICES, QUERY, &["explain", "rewrite", "all_shards"]];
 const GET_OR_POST: &[Method] = &[Method::GET, Method::POST];
 
@@ -27,9 +38,27 @@ const GET_OR_POST: &[Method] = &[Method::GET, Method::POST];
 pub(crate) fn routes() -> Vec<Route> {
     let validating = Action("indices:admin/validate/query");
     vec![
-        Route::new(GET_OR_POST, "/{index}/_explain/{id}", Action("indices:data/read/explain"), EXPLAIN, explain),
-        Route::new(GET_OR_POST, "/_validate/query", validating, VALIDATE, validate),
-        Route::new(GET_OR_POST, "/{index}/_validate/query", validating, VALIDATE, validate),
+        Route::new(
+            GET_OR_POST,
+            "/{index}/_explain/{id}",
+            Action("indices:data/read/explain"),
+            EXPLAIN,
+            explain,
+        ),
+        Route::new(
+            GET_OR_POST,
+            "/_validate/query",
+            validating,
+            VALIDATE,
+            validate,
+        ),
+        Route::new(
+            GET_OR_POST,
+            "/{index}/_validate/query",
+            validating,
+            VALIDATE,
+            validate,
+        ),
     ]
 }
 
@@ -84,15 +113,34 @@ impl<'a> Embedded<'a> {
 async fn explain(app: App, call: Call) -> Result<Response> {
     let mut document = get::request(&call, call.value("id"))?;
     document.routing = document.routing.or_else(|| call.params.owned("parent"));
-    let response = explain::execute(&app.services, &call.context, ExplainRequest { document, source: query_source(&call)? }).await?;
+    let response = explain::execute(
+        &app.services,
+        &call.context,
+        ExplainRequest {
+            document,
+            source: query_source(&call)?,
+        },
+    )
+    .await?;
     let shown = Explained {
         _index: &response.index,
         _id: call.value("id"),
         matched: response.matched,
         explanation: response.explanation.as_deref(),
-        get: response.document.as_ref().and_then(|got| Some(Embedded::of(got, got.found.as_ref()?))).transpose()?,
+        get: response
+            .document
+            .as_ref()
+            .and_then(|got| Some(Embedded::of(got, got.found.as_ref()?)))
+            .transpose()?,
     };
-    Response::json(if shown.explanation.is_some() { 200 } else { 404 }, &shown)
+    Response::json(
+        if shown.explanation.is_some() {
+            200
+        } else {
+            404
+        },
+        &shown,
+    )
 }
 
 async fn validate(app: App, call: Call) -> Result<Response> {
@@ -100,13 +148,29 @@ async fn validate(app: App, call: Call) -> Result<Response> {
     let all_shards = call.params.bool("all_shards", false)?;
     let is_detailed = call.params.bool("rewrite", false)? || explains || all_shards;
     let source = match query_source(&call) {
-        Ok(source) if source.query.is_none() && !call.body.is_empty() => return Err(Error::invalid_request("query cannot be null")),
+        Ok(source) if source.query.is_none() && !call.body.is_empty() => {
+            return Err(Error::invalid_request("query cannot be null"));
+        }
         Ok(source) => source,
-        Err(error) if explains => return Response::ok(&json!({"valid": false, "error": detailed(&error)})),
+        Err(error) if explains => {
+            return Response::ok(&json!({"valid": false, "error": detailed(&error)}));
+        }
         Err(_) => return Response::ok(&json!({"valid": false})),
     };
-    let indices = call.indices(IndicesOptions { allow_no_indices: false, ..IndicesOptions::default() })?;
-    let response = validate::execute(&app.services, &call.context, ValidateRequest { indices, source, all_shards }).await?;
+    let indices = call.indices(IndicesOptions {
+        allow_no_indices: false,
+        ..IndicesOptions::default()
+    })?;
+    let response = validate::execute(
+        &app.services,
+        &call.context,
+        ValidateRequest {
+            indices,
+            source,
+            all_shards,
+        },
+    )
+    .await?;
     let shards = &response.shards;
     let validations = &response.validations;
     let mut body = json!({
@@ -121,19 +185,36 @@ async fn validate(app: App, call: Call) -> Result<Response> {
             budget::tick();
             let fields = [
                 ("index", shard.as_ref().map(|(index, _)| json!(index))),
-                ("shard", if all_shards { shard.as_ref().map(|(_, number)| json!(number)) } else { None }),
+                (
+                    "shard",
+                    if all_shards {
+                        shard.as_ref().map(|(_, number)| json!(number))
+                    } else {
+                        None
+                    },
+                ),
                 ("valid", Some(outcome.is_ok().into())),
-                ("error", outcome.as_ref().err().map(|error| detailed(error).into())),
-                ("explanation", outcome.as_ref().ok().map(|description| json!(description))),
+                (
+                    "error",
+                    outcome.as_ref().err().map(|error| detailed(error).into()),
+                ),
+                (
+                    "explanation",
+                    outcome.as_ref().ok().map(|description| json!(description)),
+                ),
             ];
-            fields.into_iter().filter_map(|(key, value)| Some((key, value?))).collect::<Value>()
+            fields
+                .into_iter()
+                .filter_map(|(key, value)| Some((key, value?)))
+                .collect::<Value>()
         };
         body["explanations"] = validations.iter().map(shown).collect();
     }
     Response::ok(&body)
 }
 
-/// Prints an error with its causes as OpenSearch's exceptions print themselves: `ParsingException[a]; nested: …[b];`
+/// Prints an error with its causes as OpenSearch's exceptions print themselves:
+/// `ParsingException[a]; nested: …[b];`
 fn detailed(error: &Error) -> String {
     let one = |error: &Error| {
         let mut class = String::new();
@@ -143,9 +224,19 @@ fn detailed(error: &Error) -> String {
         }
         format!("{class}[{}]", errors::cut(error.to_string()))
     };
-    let chain: Vec<String> = std::iter::successors(Some(error), |error| error.cause()).map(one).collect();
-    let index = if let Error::QueryShard { index, uuid, .. } = error { format!("[{index}/{uuid}] ") } else { String::new() };
-    format!("{index}{}{}", chain.join("; nested: "), if chain.len() > 1 { ";" } else { "" })
+    let chain: Vec<String> = std::iter::successors(Some(error), |error| error.cause())
+        .map(one)
+        .collect();
+    let index = if let Error::QueryShard { index, uuid, .. } = error {
+        format!("[{index}/{uuid}] ")
+    } else {
+        String::new()
+    };
+    format!(
+        "{index}{}{}",
+        chain.join("; nested: "),
+        if chain.len() > 1 { ";" } else { "" }
+    )
 }
 
 #[cfg(test)]
@@ -155,6 +246,10 @@ mod tests {
     #[test]
     fn the_detailed_text_of_a_long_error_is_cut() {
         let text = detailed(&Error::illegal_argument("a".repeat(4 << 20)));
-        assert!(text.len() < 2 << 20 && text.starts_with("IllegalArgumentException[aaa") && text.ends_with("a...]"));
+        assert!(
+            text.len() < 2 << 20
+                && text.starts_with("IllegalArgumentException[aaa")
+                && text.ends_with("a...]")
+        );
     }
 }

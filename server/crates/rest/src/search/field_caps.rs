@@ -17,7 +17,15 @@ const PARSER: &str = "field_caps_request";
 
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
-    let route = |path| Route::new(&[Method::GET, Method::POST], path, Action("indices:data/read/field_caps"), PARAMS, describe);
+    let route = |path| {
+        Route::new(
+            &[Method::GET, Method::POST],
+            path,
+            Action("indices:data/read/field_caps"),
+            PARAMS,
+            describe,
+        )
+    };
     vec![route("/_field_caps"), route("/{index}/_field_caps")]
 }
 
@@ -29,12 +37,20 @@ async fn describe(app: App, call: Call) -> Result<Response> {
         index_filter: index_filter(&call.body)?,
     };
     let response = field_caps::execute(&app.services, &call.context, request).await?;
-    let fields: Map<String, Value> = response.fields.into_iter().map(|(name, types)| (name, field_json(&types))).collect();
+    let fields: Map<String, Value> = response
+        .fields
+        .into_iter()
+        .map(|(name, types)| (name, field_json(&types)))
+        .collect();
     Response::ok(&json!({"indices": response.indices, "fields": fields}))
 }
 
 fn index_filter(body: &[u8]) -> Result<Option<Value>> {
-    let mut fields = if body.is_empty() { Vec::new() } else { fields::of_object(body, PARSER)? };
+    let mut fields = if body.is_empty() {
+        Vec::new()
+    } else {
+        fields::of_object(body, PARSER)?
+    };
     match fields.iter().find(|field| field.name != "index_filter") {
         Some(other) => Err(other.unknown()),
         None => Ok(fields.pop().map(|field| field.value)),
@@ -44,12 +60,24 @@ fn index_filter(body: &[u8]) -> Result<Option<Value>> {
 /// Renders the types of one field. Indices are named only where they disagree.
 fn field_json(types: &BTreeMap<String, MergedCapability>) -> Value {
     let mut field = Map::new();
-    for (name, MergedCapability { indices, non_searchable, non_aggregatable, meta }) in types {
+    for (
+        name,
+        MergedCapability {
+            indices,
+            non_searchable,
+            non_aggregatable,
+            meta,
+        },
+    ) in types
+    {
         let mut shown = json!({"type": name, "searchable": non_searchable.is_empty(), "aggregatable": non_aggregatable.is_empty()});
         if types.len() > 1 {
             shown["indices"] = json!(indices);
         }
-        for (key, lacking) in [("non_searchable_indices", non_searchable), ("non_aggregatable_indices", non_aggregatable)] {
+        for (key, lacking) in [
+            ("non_searchable_indices", non_searchable),
+            ("non_aggregatable_indices", non_aggregatable),
+        ] {
             if (1..indices.len()).contains(&lacking.len()) {
                 shown[key] = json!(lacking);
             }

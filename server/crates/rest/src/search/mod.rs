@@ -1,4 +1,5 @@
-//! `_search` and its relatives. URL parameters are converted to the equivalent body fields, so that the query DSL is parsed in one place.
+//! `_search` and its relatives. URL parameters are converted to the equivalent body fields, so that
+//! the query DSL is parsed in one place.
 
 pub(crate) mod analyze;
 mod contexts;
@@ -39,7 +40,13 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::new(GET_OR_POST, "/_search", action, SEARCH, search),
         Route::new(GET_OR_POST, "/{index}/_search", action, SEARCH, search),
         Route::new(GET_OR_POST, "/_count", action, count::COUNT, count::count),
-        Route::new(GET_OR_POST, "/{index}/_count", action, count::COUNT, count::count),
+        Route::new(
+            GET_OR_POST,
+            "/{index}/_count",
+            action,
+            count::COUNT,
+            count::count,
+        ),
         Route::new(GET_OR_POST, "/_msearch", multiple, MSEARCH, msearch),
         Route::new(GET_OR_POST, "/{index}/_msearch", multiple, MSEARCH, msearch),
     ];
@@ -60,7 +67,10 @@ pub(crate) async fn search_with_status(app: App, call: Call) -> Result<Response>
 
 /// Runs a search for another handler, and returns its response.
 pub(crate) async fn search_json(app: &App, call: Call) -> Result<serde_json::Value> {
-    let context = Context { deadline: clock::now() + DEFAULT_TIMEOUT, ..call.context.clone() };
+    let context = Context {
+        deadline: clock::now() + DEFAULT_TIMEOUT,
+        ..call.context.clone()
+    };
     let request = request::parse(&call)?;
     let format = ResponseFormat::of(app, &call.params)?;
     let found = search::execute(&app.services, &context, request).await?;
@@ -77,20 +87,39 @@ impl std::fmt::Display for SearchDescription {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let Self(request) = self;
         let indices = request.indices.names.join(",");
-        let dfs = if request.search_type == SearchType::DfsQueryThenFetch { "DFS_" } else { "" };
-        write!(f, "indices[{indices}], search_type[{dfs}QUERY_THEN_FETCH], source[{}]", request.source.to_json())
+        let dfs = if request.search_type == SearchType::DfsQueryThenFetch {
+            "DFS_"
+        } else {
+            ""
+        };
+        write!(
+            f,
+            "indices[{indices}], search_type[{dfs}QUERY_THEN_FETCH], source[{}]",
+            request.source.to_json()
+        )
     }
 }
 
-async fn respond(app: App, call: Call, finish: fn(Rendered<'_>) -> Rendered<'_>) -> Result<Response> {
+async fn respond(
+    app: App,
+    call: Call,
+    finish: fn(Rendered<'_>) -> Rendered<'_>,
+) -> Result<Response> {
     let request = request::parse(&call)?;
     let format = ResponseFormat::of(&app, &call.params)?;
-    // A search's `timeout` is passed in its body, and shards that reach it return partial results. The call itself gets the default timeout
-    // plus the wait for checkpoints.
-    let arrival = request.source.awaited.as_ref().map(|awaited| awaited.timeout).unwrap_or_default();
+    // A search's `timeout` is passed in its body, and shards that reach it return partial results.
+    // The call itself gets the default timeout plus the wait for checkpoints.
+    let arrival = request
+        .source
+        .awaited
+        .as_ref()
+        .map(|awaited| awaited.timeout)
+        .unwrap_or_default();
     let mut context = call.context.clone();
     context.deadline = clock::now() + DEFAULT_TIMEOUT + arrival;
-    app.services.task_manager.describe(context.task, || SearchDescription(request.clone()));
+    app.services
+        .task_manager
+        .describe(context.task, || SearchDescription(request.clone()));
     let found = search::execute(&app.services, &context, request).await?;
     Response::ok(&finish(Rendered::of(&found, format)))
 }

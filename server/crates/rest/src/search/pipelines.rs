@@ -14,10 +14,28 @@ pub(crate) fn routes() -> Vec<Route> {
     let one = "/_search/pipeline/{id}";
     let read = Action("cluster:admin/search/pipeline/get");
     vec![
-        Route::new(&[Method::GET], "/_search/pipeline", read, &[CLUSTER_MANAGER], get),
+        Route::new(
+            &[Method::GET],
+            "/_search/pipeline",
+            read,
+            &[CLUSTER_MANAGER],
+            get,
+        ),
         Route::new(&[Method::GET], one, read, &[CLUSTER_MANAGER], get),
-        Route::new(&[Method::PUT], one, Action("cluster:admin/search/pipeline/put"), &[CLUSTER_MANAGER], put),
-        Route::new(&[Method::DELETE], one, Action("cluster:admin/search/pipeline/delete"), &[CLUSTER_MANAGER], delete),
+        Route::new(
+            &[Method::PUT],
+            one,
+            Action("cluster:admin/search/pipeline/put"),
+            &[CLUSTER_MANAGER],
+            put,
+        ),
+        Route::new(
+            &[Method::DELETE],
+            one,
+            Action("cluster:admin/search/pipeline/delete"),
+            &[CLUSTER_MANAGER],
+            delete,
+        ),
     ]
 }
 
@@ -27,10 +45,20 @@ async fn get(app: App, call: Call) -> Result<Response> {
 }
 
 async fn put(app: App, call: Call) -> Result<Response> {
-    let stored = search_pipelines::put(&app.services, &call.context, call.value("id").to_owned(), call.required_json()?).await?;
+    let stored = search_pipelines::put(
+        &app.services,
+        &call.context,
+        call.value("id").to_owned(),
+        call.required_json()?,
+    )
+    .await?;
     Response::acknowledged(stored.acknowledged)
 }
 
 async fn delete(app: App, call: Call) -> Result<Response> {
-    Response::acknowledged(search_pipelines::delete(&app.services, &call.context, call.value("id").to_owned()).await?.acknowledged)
+    Response::acknowledged(
+        search_pipelines::delete(&app.services, &call.context, call.value("id").to_owned())
+            .await?
+            .acknowledged,
+    )
 }

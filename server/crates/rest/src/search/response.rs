@@ -9,7 +9,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_action::ShardsHeader;
 use tandem_action::read::contexts::Clusters;
-use tandem_action::read::search::{PhaseTook, SearchResponse, ShardProfile, SuggestedOptions, SuggestionEntry, TotalHits};
+use tandem_action::read::search::{
+    PhaseTook, SearchResponse, ShardProfile, SuggestedOptions, SuggestionEntry, TotalHits,
+};
 use tandem_common::settings::catalogue::PHASE_TOOK_ENABLED;
 use tandem_common::{Checkpoint, Result};
 use tandem_query::{CorrectionEntry, HitFormat, RenderedAggregations, RenderedHit};
@@ -28,7 +30,10 @@ impl ResponseFormat {
         Ok(Self {
             total_as_number: params.bool("rest_total_hits_as_int", false)?,
             typed_keys: params.bool("typed_keys", false)?,
-            phase_took: params.bool("phase_took", PHASE_TOOK_ENABLED.get(&app.services.cluster_settings()))?,
+            phase_took: params.bool(
+                "phase_took",
+                PHASE_TOOK_ENABLED.get(&app.services.cluster_settings()),
+            )?,
         })
     }
 }
@@ -76,10 +81,22 @@ struct Hits<'a> {
 
 impl<'a> Rendered<'a> {
     pub(super) fn of(found: &'a SearchResponse, format: ResponseFormat) -> Self {
-        let hit_format = HitFormat { total_as_number: format.total_as_number, named_scores: found.named_queries_score };
-        let hits = found.hits.iter().map(|(index, hit)| RenderedHit::new(index, hit, hit_format)).collect();
-        let key =
-            |entry: &SuggestionEntry| if format.typed_keys { format!("{}#{}", entry.type_name, entry.name) } else { entry.name.clone() };
+        let hit_format = HitFormat {
+            total_as_number: format.total_as_number,
+            named_scores: found.named_queries_score,
+        };
+        let hits = found
+            .hits
+            .iter()
+            .map(|(index, hit)| RenderedHit::new(index, hit, hit_format))
+            .collect();
+        let key = |entry: &SuggestionEntry| {
+            if format.typed_keys {
+                format!("{}#{}", entry.type_name, entry.name)
+            } else {
+                entry.name.clone()
+            }
+        };
         Self {
             _scroll_id: found.scroll_id.as_deref(),
             pit_id: found.pit_id.as_deref(),
@@ -90,9 +107,23 @@ impl<'a> Rendered<'a> {
             num_reduce_phases: Some(found.reduce_phases).filter(|phases| *phases > 1),
             _shards: shards_json(&found.shards),
             _clusters: found.clusters.map(clusters_json),
-            hits: Hits { total: total_json(found.total, format), max_score: found.max_score, hits },
-            aggregations: found.aggregations.as_deref().map(|part| RenderedAggregations { part, typed_keys: format.typed_keys }),
-            suggest: found.suggestions.iter().map(|entry| (key(entry), Suggestion::of(entry, hit_format))).collect(),
+            hits: Hits {
+                total: total_json(found.total, format),
+                max_score: found.max_score,
+                hits,
+            },
+            aggregations: found
+                .aggregations
+                .as_deref()
+                .map(|part| RenderedAggregations {
+                    part,
+                    typed_keys: format.typed_keys,
+                }),
+            suggest: found
+                .suggestions
+                .iter()
+                .map(|entry| (key(entry), Suggestion::of(entry, hit_format)))
+                .collect(),
             profile: profile_json(&found.profiles),
             processor_results: &found.processor_results,
             tandem: checkpoints_json(&found.checkpoints),
@@ -102,7 +133,10 @@ impl<'a> Rendered<'a> {
 
     /// Adds the status that an item of `_msearch` carries.
     pub(super) fn with_status(self) -> Self {
-        Self { status: Some(200), ..self }
+        Self {
+            status: Some(200),
+            ..self
+        }
     }
 }
 
@@ -144,7 +178,12 @@ impl<'a> Suggestion<'a> {
             contexts: &option.contexts,
         });
         let length = entry.text.encode_utf16().count();
-        Self::Completions([CompletionEntry { text: &entry.text, offset: 0, length, options: options.collect() }])
+        Self::Completions([CompletionEntry {
+            text: &entry.text,
+            offset: 0,
+            length,
+            options: options.collect(),
+        }])
     }
 }
 
@@ -157,7 +196,11 @@ fn clusters_json(Clusters { total, skipped }: Clusters) -> Value {
 }
 
 fn phase_took_json(took: PhaseTook) -> Value {
-    let (query, dfs_query) = if took.dfs.is_some() { (0, millis(took.query)) } else { (millis(took.query), 0) };
+    let (query, dfs_query) = if took.dfs.is_some() {
+        (0, millis(took.query))
+    } else {
+        (millis(took.query), 0)
+    };
     json!({
         "dfs_pre_query": millis(took.dfs.unwrap_or_default()), "query": query, "fetch": millis(took.fetch),
         "dfs_query": dfs_query, "expand": millis(took.expand), "can_match": 0,
@@ -167,10 +210,20 @@ fn phase_took_json(took: PhaseTook) -> Value {
 /// Network times are not measured, but typed clients require them.
 fn profile_json(profiles: &[ShardProfile]) -> Option<Value> {
     let mut shards = BTreeMap::new();
-    for ShardProfile { node, index, shard, profile } in profiles {
+    for ShardProfile {
+        node,
+        index,
+        shard,
+        profile,
+    } in profiles
+    {
         let id = format!("[{node}][{index}][{shard}]");
         let mut entry = json!({"id": id, "inbound_network_time_in_millis": 0, "outbound_network_time_in_millis": 0});
-        profile.as_object().into_iter().flatten().for_each(|(key, value)| entry[key] = value.clone());
+        profile
+            .as_object()
+            .into_iter()
+            .flatten()
+            .for_each(|(key, value)| entry[key] = value.clone());
         shards.insert(id, entry);
     }
     (!shards.is_empty()).then(|| json!({"shards": shards.into_values().collect::<Value>()}))
@@ -185,7 +238,8 @@ pub(super) fn shards_json(shards: &ShardsHeader) -> Value {
     header
 }
 
-/// Renders the checkpoint of each shard that responded. The shard searched exactly the operations of its history up to that checkpoint.
+/// Renders the checkpoint of each shard that responded. The shard searched exactly the operations
+/// of its history up to that checkpoint.
 fn checkpoints_json(checkpoints: &[(String, u32, Checkpoint)]) -> Option<Value> {
     let each = checkpoints.iter().map(|(index, shard, state)| {
         json!({"index": index, "shard": shard, "history_id": state.history.to_string(), "checkpoint": state.seq_no.0})
@@ -218,8 +272,15 @@ mod tests {
             took: Duration::from_millis(3),
             timed_out: false,
             terminated_early: None,
-            shards: ShardsHeader { total: 1, successful: 1, ..ShardsHeader::default() },
-            total: Some(TotalHits { value: 1, relation: TotalRelation::Equal }),
+            shards: ShardsHeader {
+                total: 1,
+                successful: 1,
+                ..ShardsHeader::default()
+            },
+            total: Some(TotalHits {
+                value: 1,
+                relation: TotalRelation::Equal,
+            }),
             max_score: None,
             hits: vec![("i".to_owned(), hit)],
             ..SearchResponse::default()

@@ -17,18 +17,72 @@ const READ: &[Method] = &[Method::GET, Method::POST];
 
 pub(super) fn routes() -> Vec<Route> {
     let mut routes = Vec::new();
-    let dashboards = ["/_plugins/_security/dashboardsinfo", "/_opendistro/_security/kibanainfo"];
+    let dashboards = [
+        "/_plugins/_security/dashboardsinfo",
+        "/_opendistro/_security/kibanainfo",
+    ];
+    routes.extend(both!("authinfo").map(|path| {
+        Route::new(
+            READ,
+            path,
+            Action("security:self/authinfo"),
+            &[&["verbose", "auth_type"]],
+            auth_info,
+        )
+    }));
+    routes.extend(dashboards.map(|path| {
+        Route::new(
+            READ,
+            path,
+            Action("security:self/dashboardsinfo"),
+            &[],
+            dashboards_info,
+        )
+    }));
     routes.extend(
-        both!("authinfo").map(|path| Route::new(READ, path, Action("security:self/authinfo"), &[&["verbose", "auth_type"]], auth_info)),
+        both!("api/account")
+            .map(|path| Route::new(GET, path, Action("security:self/account"), &[], get_account)),
     );
-    routes.extend(dashboards.map(|path| Route::new(READ, path, Action("security:self/dashboardsinfo"), &[], dashboards_info)));
-    routes.extend(both!("api/account").map(|path| Route::new(GET, path, Action("security:self/account"), &[], get_account)));
-    routes.extend(both!("api/account").map(|path| Route::new(&[Method::PUT], path, Action("security:self/account"), &[], put_account)));
-    routes
-        .extend(both!("api/permissionsinfo").map(|path| Route::new(GET, path, Action("security:self/permissionsinfo"), &[], permissions)));
-    routes.extend(both!("tenantinfo").map(|path| Route::new(READ, path, Action("security:api/tenantinfo"), &[], tenant_info)));
-    routes.extend(both!("health").map(|path| Route::new(READ, path, Action("security:open/health"), &[&["mode"]], health)));
-    routes.extend(both!("whoami").map(|path| Route::new(READ, path, Action("security:open/whoami"), &[], who_am_i)));
+    routes.extend(both!("api/account").map(|path| {
+        Route::new(
+            &[Method::PUT],
+            path,
+            Action("security:self/account"),
+            &[],
+            put_account,
+        )
+    }));
+    routes.extend(both!("api/permissionsinfo").map(|path| {
+        Route::new(
+            GET,
+            path,
+            Action("security:self/permissionsinfo"),
+            &[],
+            permissions,
+        )
+    }));
+    routes.extend(both!("tenantinfo").map(|path| {
+        Route::new(
+            READ,
+            path,
+            Action("security:api/tenantinfo"),
+            &[],
+            tenant_info,
+        )
+    }));
+    routes.extend(both!("health").map(|path| {
+        Route::new(
+            READ,
+            path,
+            Action("security:open/health"),
+            &[&["mode"]],
+            health,
+        )
+    }));
+    routes.extend(
+        both!("whoami")
+            .map(|path| Route::new(READ, path, Action("security:open/whoami"), &[], who_am_i)),
+    );
     routes
 }
 
@@ -70,7 +124,9 @@ async fn get_account(app: App, call: Call) -> Result<Response> {
 
 async fn put_account(app: App, call: Call) -> Result<Response> {
     let outcome = match body(&call) {
-        Ok(body) => account::change_password(&app.services, &call.context, body).await.and_then(replied),
+        Ok(body) => account::change_password(&app.services, &call.context, body)
+            .await
+            .and_then(replied),
         Err(refusal) => Err(refusal),
     };
     render(&app, &call, outcome)
@@ -124,31 +180,66 @@ async fn tenant_info(app: App, call: Call) -> Result<Response> {
 }
 
 async fn health(app: App, call: Call) -> Result<Response> {
-    let mode = if call.params.get("mode") == Some("lenient") { "lenient" } else { "strict" };
+    let mode = if call.params.get("mode") == Some("lenient") {
+        "lenient"
+    } else {
+        "strict"
+    };
     let is_down = mode == "strict" && app.services.cluster.state().security.is_none();
-    let (status, name, text) = if is_down { (503, "DOWN", Some("Not initialized")) } else { (200, "UP", None) };
+    let (status, name, text) = if is_down {
+        (503, "DOWN", Some("Not initialized"))
+    } else {
+        (200, "UP", None)
+    };
     let minutes = tandem_common::settings::catalogue::SIGN_IN_CACHE_MINUTES;
     let settings = json!({minutes.key: minutes.get(&app.services.settings)});
-    Response::json(status, &json!({"message": text, "mode": mode, "status": name, "settings": settings}))
+    Response::json(
+        status,
+        &json!({"message": text, "mode": mode, "status": name, "settings": settings}),
+    )
 }
 
 async fn who_am_i(app: App, _call: Call) -> Result<Response> {
     let subject = Connection::current().certificate;
-    let is_admin = subject.as_ref().is_some_and(|subject| app.services.authenticator.is_admin_dn(subject));
+    let is_admin = subject
+        .as_ref()
+        .is_some_and(|subject| app.services.authenticator.is_admin_dn(subject));
     // On the REST port, a node's certificate has no special status.
-    Response::ok(&json!({"dn": subject, "is_admin": is_admin, "is_node_certificate_request": false}))
+    Response::ok(
+        &json!({"dn": subject, "is_admin": is_admin, "is_node_certificate_request": false}),
+    )
 }
 
 fn described(user: &User, connection: &Connection) -> String {
-    let roles = user.backend_roles.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
-    format!("User [name={}, backend_roles=[{roles}], requestedTenant={}]", user.name, connection.tenant.as_deref().unwrap_or("null"))
+    let roles = user
+        .backend_roles
+        .iter()
+        .map(String::as_str)
+        .collect::<Vec<_>>()
+        .join(", ");
+    format!(
+        "User [name={}, backend_roles=[{roles}], requestedTenant={}]",
+        user.name,
+        connection.tenant.as_deref().unwrap_or("null")
+    )
 }
 
 fn tenancy_of(state: &ClusterState) -> Tenancy<'_> {
-    Tenancy::of(state.security.as_ref().map_or(&Value::Null, |document| &document.config))
+    Tenancy::of(
+        state
+            .security
+            .as_ref()
+            .map_or(&Value::Null, |document| &document.config),
+    )
 }
 
 /// Returns a value of the sign-in configuration.
 fn configured(app: &App, pointer: &str, default: Value) -> Value {
-    app.services.cluster.state().security.as_ref().and_then(|document| document.config.pointer(pointer).cloned()).unwrap_or(default)
+    app.services
+        .cluster
+        .state()
+        .security
+        .as_ref()
+        .and_then(|document| document.config.pointer(pointer).cloned())
+        .unwrap_or(default)
 }

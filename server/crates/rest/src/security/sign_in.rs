@@ -13,7 +13,8 @@ use tandem_security::authentication::{Rejection, Request, SignedIn};
 use tandem_tls::PeerCertificate;
 
 tokio::task_local! {
-    /// Set while a route of the security API is served. No other handler needs to know the connection.
+    /// Set while a route of the security API is served. No other handler needs to know the
+    /// connection.
     static CONNECTION: Connection;
 }
 
@@ -48,14 +49,18 @@ impl Door<'_> {
     /// Returns the connection if the request is for the security API.
     pub(crate) fn connection(&self) -> Option<Connection> {
         below_security(self.path).map(|_| Connection {
-            port: self.head.extensions.get::<SocketAddr>().map_or(0, SocketAddr::port),
+            port: self
+                .head
+                .extensions
+                .get::<SocketAddr>()
+                .map_or(0, SocketAddr::port),
             certificate: self.certificate().map(str::to_owned),
             tenant: requested_tenant(&self.head.headers),
         })
     }
 
-    /// Whether the request needs no authentication. These exceptions expose no other route: none has the method OPTIONS, and a literal path
-    /// takes precedence over every pattern.
+    /// Whether the request needs no authentication. These exceptions expose no other route: none
+    /// has the method OPTIONS, and a literal path takes precedence over every pattern.
     fn is_open(&self) -> bool {
         self.head.method == Method::OPTIONS
             || matches!(self.path, "/_health/live" | "/_health/ready")
@@ -63,9 +68,13 @@ impl Door<'_> {
             || crate::console::is_open(self.path)
     }
 
-    /// Whether a load balancer may be asking if this cluster leads a group: the request brings no password.
+    /// Whether a load balancer may be asking if this cluster leads a group: the request brings no
+    /// password.
     fn asks_for_leader(&self) -> bool {
-        let group = self.path.strip_prefix("/_plugins/_replication/_group/").and_then(|rest| rest.strip_suffix("/_leader"));
+        let group = self
+            .path
+            .strip_prefix("/_plugins/_replication/_group/")
+            .and_then(|rest| rest.strip_suffix("/_leader"));
         group.is_some_and(|name| !name.contains('/'))
             && matches!(self.head.method, Method::GET | Method::HEAD)
             && !self.head.headers.contains_key(AUTHORIZATION)
@@ -74,50 +83,85 @@ impl Door<'_> {
 
 /// Returns the tenant of Dashboards that a request names.
 pub(crate) fn requested_tenant(headers: &HeaderMap) -> Option<String> {
-    let bytes = headers.get("securitytenant").or_else(|| headers.get("security_tenant"))?.as_bytes();
+    let bytes = headers
+        .get("securitytenant")
+        .or_else(|| headers.get("security_tenant"))?
+        .as_bytes();
     // Node.js, and so Dashboards, writes headers in Latin-1.
-    Some(String::from_utf8(bytes.to_vec()).unwrap_or_else(|_| bytes.iter().copied().map(char::from).collect()))
+    Some(
+        String::from_utf8(bytes.to_vec())
+            .unwrap_or_else(|_| bytes.iter().copied().map(char::from).collect()),
+    )
 }
 
 fn below_security(path: &str) -> Option<&str> {
-    path.strip_prefix("/_plugins/_security/").or_else(|| path.strip_prefix("/_opendistro/_security/"))
+    path.strip_prefix("/_plugins/_security/")
+        .or_else(|| path.strip_prefix("/_opendistro/_security/"))
 }
 
 /// Returns the user, or `None` for a request that needs none.
 ///
 /// # Errors
 /// The response that rejects the request.
-pub(crate) async fn sign_in(services: &Services, door: &Door<'_>) -> Result<Option<SignedIn>, Response> {
+pub(crate) async fn sign_in(
+    services: &Services,
+    door: &Door<'_>,
+) -> Result<Option<SignedIn>, Response> {
     if door.path == "/_health/ready" && services.cluster.state().security.is_none() {
         return Err(refusal(&services.cluster, Rejection::NotInitialized));
     }
-    // Without credentials there is no attempt, which would be audited at each health check. A parameter may be a token.
-    let is_bare = || door.certificate().is_none() && door.params.iter().all(|(name, _)| name == "index");
+    // Without credentials there is no attempt, which would be audited at each health check. A
+    // parameter may be a token.
+    let is_bare =
+        || door.certificate().is_none() && door.params.iter().all(|(name, _)| name == "index");
     if door.is_open() || (door.asks_for_leader() && is_bare()) {
         return Ok(None);
     }
-    let signed_in = services.authenticator.sign_in(&services.access, &services.tasks, door).await;
-    signed_in.map(Some).or_else(|rejection| if door.asks_for_leader() { Ok(None) } else { Err(refusal(&services.cluster, rejection)) })
+    let signed_in = services
+        .authenticator
+        .sign_in(&services.access, &services.tasks, door)
+        .await;
+    signed_in.map(Some).or_else(|rejection| {
+        if door.asks_for_leader() {
+            Ok(None)
+        } else {
+            Err(refusal(&services.cluster, rejection))
+        }
+    })
 }
 
 fn refusal(cluster: &ClusterService, rejection: Rejection) -> Response {
     match rejection {
         Rejection::NotInitialized => {
-            let why = if cluster.manager_known() { "" } else { " Cluster manager not present" };
-            Response::plain(503, format!("OpenSearch Security not initialized.{why}")).with_header(RETRY_AFTER, "1")
+            let why = if cluster.manager_known() {
+                ""
+            } else {
+                " Cluster manager not present"
+            };
+            Response::plain(503, format!("OpenSearch Security not initialized.{why}"))
+                .with_header(RETRY_AFTER, "1")
         }
-        Rejection::Basic => Response::plain(401, "Unauthorized").with_header(WWW_AUTHENTICATE, "Basic realm=\"OpenSearch Security\""),
-        Rejection::Bearer => Response::plain(401, "").with_header(WWW_AUTHENTICATE, "Bearer realm=\"OpenSearch Security\""),
+        Rejection::Basic => Response::plain(401, "Unauthorized")
+            .with_header(WWW_AUTHENTICATE, "Basic realm=\"OpenSearch Security\""),
+        Rejection::Bearer => Response::plain(401, "")
+            .with_header(WWW_AUTHENTICATE, "Bearer realm=\"OpenSearch Security\""),
         Rejection::Failed => Response::plain(401, "Authentication finally failed"),
-        Rejection::Busy => Response::plain(429, "Too many passwords wait to be checked").with_header(RETRY_AFTER, "1"),
-        Rejection::RolesUnknown => Response::plain(503, "The roles of the user cannot be read from LDAP").with_header(RETRY_AFTER, "10"),
+        Rejection::Busy => Response::plain(429, "Too many passwords wait to be checked")
+            .with_header(RETRY_AFTER, "1"),
+        Rejection::RolesUnknown => {
+            Response::plain(503, "The roles of the user cannot be read from LDAP")
+                .with_header(RETRY_AFTER, "10")
+        }
         Rejection::Forbidden(reason) => Response::failure(403, "security_exception", &reason),
     }
 }
 
 impl Request for Door<'_> {
     fn line(&self) -> RequestLine<'_> {
-        RequestLine { method: self.head.method.as_str(), path: self.path }
+        RequestLine {
+            method: self.head.method.as_str(),
+            path: self.path,
+        }
     }
 
     fn headers(&self, name: &str) -> Vec<&str> {
@@ -125,7 +169,11 @@ impl Request for Door<'_> {
     }
 
     fn headers_below(&self, prefix: &str) -> Vec<(&str, &str)> {
-        self.head.headers.iter().filter_map(|(name, value)| Some((name.as_str().strip_prefix(prefix)?, text(value)))).collect()
+        self.head
+            .headers
+            .iter()
+            .filter_map(|(name, value)| Some((name.as_str().strip_prefix(prefix)?, text(value))))
+            .collect()
     }
 
     fn parameter(&self, name: &str) -> Option<&str> {
@@ -137,7 +185,10 @@ impl Request for Door<'_> {
     }
 
     fn certificate(&self) -> Option<&str> {
-        self.head.extensions.get::<PeerCertificate>().map(|certificate| certificate.subject_dn.as_str())
+        self.head
+            .extensions
+            .get::<PeerCertificate>()
+            .map(|certificate| certificate.subject_dn.as_str())
     }
 }
 

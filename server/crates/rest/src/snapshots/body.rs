@@ -45,16 +45,33 @@ pub(super) fn repository(body: &Value) -> Result<RepositoryMetadata> {
         Some(other) => other.to_string(),
     };
     if body.get("crypto_settings").is_some() {
-        return Err(Error::illegal_argument("[crypto_settings] is not supported; use the encryption of the store"));
+        return Err(Error::illegal_argument(
+            "[crypto_settings] is not supported; use the encryption of the store",
+        ));
     }
-    Ok(RepositoryMetadata { kind, settings: settings(body, "settings", "Malformed settings section, should include an inner object")? })
+    Ok(RepositoryMetadata {
+        kind,
+        settings: settings(
+            body,
+            "settings",
+            "Malformed settings section, should include an inner object",
+        )?,
+    })
 }
 
 pub(super) fn create(call: &Call) -> Result<CreateSnapshotRequest> {
     let body = call.json_map()?.unwrap_or_default();
-    let metadata = body.get("metadata").filter(|metadata| !metadata.is_null()).cloned();
-    if metadata.as_ref().is_some_and(|metadata| !metadata.is_object()) {
-        return Err(Error::illegal_argument("malformed metadata, should be an object"));
+    let metadata = body
+        .get("metadata")
+        .filter(|metadata| !metadata.is_null())
+        .cloned();
+    if metadata
+        .as_ref()
+        .is_some_and(|metadata| !metadata.is_object())
+    {
+        return Err(Error::illegal_argument(
+            "malformed metadata, should be an object",
+        ));
     }
     Ok(CreateSnapshotRequest {
         repository: call.value("repository").to_owned(),
@@ -69,24 +86,43 @@ pub(super) fn create(call: &Call) -> Result<CreateSnapshotRequest> {
 
 pub(super) fn restore(call: &Call) -> Result<RestoreRequest> {
     let body = call.json_map()?.unwrap_or_default();
-    if let Some(key) = body.as_object().and_then(|fields| fields.keys().find(|key| !RESTORE_KEYS.contains(&key.as_str()))) {
+    if let Some(key) = body.as_object().and_then(|fields| {
+        fields
+            .keys()
+            .find(|key| !RESTORE_KEYS.contains(&key.as_str()))
+    }) {
         return Err(Error::illegal_argument(format!("Unknown parameter {key}")));
     }
     match text(&body, "storage_type")? {
         None | Some("local") => {}
-        Some("remote_snapshot") => return Err(Error::illegal_argument("storage_type [remote_snapshot] is not supported")),
-        Some(other) => return Err(Error::illegal_argument(format!("Invalid storage_type: {other}"))),
+        Some("remote_snapshot") => {
+            return Err(Error::illegal_argument(
+                "storage_type [remote_snapshot] is not supported",
+            ));
+        }
+        Some(other) => {
+            return Err(Error::illegal_argument(format!(
+                "Invalid storage_type: {other}"
+            )));
+        }
     }
-    let strips_write_index = match text(&body, "alias_write_index_policy")?.map(str::to_lowercase).as_deref() {
+    let strips_write_index = match text(&body, "alias_write_index_policy")?
+        .map(str::to_lowercase)
+        .as_deref()
+    {
         None | Some("preserve") => false,
         Some("strip_write_index") => true,
         Some(other) => {
-            let reason = format!("Unknown alias_write_index_policy [{other}]. Valid values are: [PRESERVE, STRIP_WRITE_INDEX]");
+            let reason = format!(
+                "Unknown alias_write_index_policy [{other}]. Valid values are: [PRESERVE, STRIP_WRITE_INDEX]"
+            );
             return Err(Error::illegal_argument(reason));
         }
     };
     let rule = |pattern: &str, replacement: &str| -> Result<Option<(String, String)>> {
-        Ok(text(&body, pattern)?.map(str::to_owned).zip(text(&body, replacement)?.map(str::to_owned)))
+        Ok(text(&body, pattern)?
+            .map(str::to_owned)
+            .zip(text(&body, replacement)?.map(str::to_owned)))
     };
     Ok(RestoreRequest {
         repository: call.value("repository").to_owned(),
@@ -94,7 +130,8 @@ pub(super) fn restore(call: &Call) -> Result<RestoreRequest> {
         indices: indices(&body, DEFAULT_OPTIONS)?,
         rename: rule("rename_pattern", "rename_replacement")?,
         rename_aliases: rule("rename_alias_pattern", "rename_alias_replacement")?,
-        index_settings: settings(&body, "index_settings", "malformed index_settings section")?.with_index_prefix(),
+        index_settings: settings(&body, "index_settings", "malformed index_settings section")?
+            .with_index_prefix(),
         ignore_index_settings: list(&body, "ignore_index_settings")?,
         include_aliases: flag(&body, "include_aliases", true)?,
         strips_write_index,
@@ -118,14 +155,26 @@ pub(super) fn indices(body: &Value, defaults: IndicesOptions) -> Result<IndexNam
         ..defaults
     };
     let kinds = list(body, "expand_wildcards")?;
-    if let Some(unknown) = kinds.iter().find(|kind| !["open", "closed", "hidden", "all", "none"].contains(&kind.as_str())) {
-        return Err(Error::illegal_argument(format!("No valid expand wildcard value [{unknown}]")));
+    if let Some(unknown) = kinds
+        .iter()
+        .find(|kind| !["open", "closed", "hidden", "all", "none"].contains(&kind.as_str()))
+    {
+        return Err(Error::illegal_argument(format!(
+            "No valid expand wildcard value [{unknown}]"
+        )));
     }
     if !kinds.is_empty() {
         let has = |wanted: &str| kinds.iter().any(|kind| kind == wanted || kind == "all");
-        (options.expand_open, options.expand_closed, options.expand_hidden) = (has("open"), has("closed"), has("hidden"));
+        (
+            options.expand_open,
+            options.expand_closed,
+            options.expand_hidden,
+        ) = (has("open"), has("closed"), has("hidden"));
     }
-    let names = list(body, "indices")?.into_iter().map(|name| date_math_names(name, clock::wall_millis)).collect::<Result<_>>()?;
+    let names = list(body, "indices")?
+        .into_iter()
+        .map(|name| date_math_names(name, clock::wall_millis))
+        .collect::<Result<_>>()?;
     Ok(IndexNames { names, options })
 }
 
@@ -137,11 +186,20 @@ pub(super) fn flag(body: &Value, key: &str, default: bool) -> Result<bool> {
         Some(Value::String(text)) => parse_bool(text),
         Some(other) => parse_bool(&other.to_string()),
     };
-    parsed.map_err(|cause| Error::IllegalArgument { reason: format!("Could not convert [{key}] to boolean"), cause: Some(Box::new(cause)) })
+    parsed.map_err(|cause| Error::IllegalArgument {
+        reason: format!("Could not convert [{key}] to boolean"),
+        cause: Some(Box::new(cause)),
+    })
 }
 
 fn text<'a>(body: &'a Value, key: &str) -> Result<Option<&'a str>> {
-    body.get(key).map(|value| value.as_str().ok_or_else(|| Error::illegal_argument(format!("malformed {key}")))).transpose()
+    body.get(key)
+        .map(|value| {
+            value
+                .as_str()
+                .ok_or_else(|| Error::illegal_argument(format!("malformed {key}")))
+        })
+        .transpose()
 }
 
 /// Reads an array of strings, or one string with commas.
@@ -149,10 +207,17 @@ fn list(body: &Value, key: &str) -> Result<Vec<String>> {
     let found = match body.get(key) {
         None => Some(Vec::new()),
         Some(Value::String(text)) => Some(split_list(text)),
-        Some(Value::Array(items)) => items.iter().map(|item| item.as_str().map(str::to_owned)).collect(),
+        Some(Value::Array(items)) => items
+            .iter()
+            .map(|item| item.as_str().map(str::to_owned))
+            .collect(),
         Some(_) => None,
     };
-    found.ok_or_else(|| Error::illegal_argument(format!("malformed {key} section, should be an array of strings")))
+    found.ok_or_else(|| {
+        Error::illegal_argument(format!(
+            "malformed {key} section, should be an array of strings"
+        ))
+    })
 }
 
 fn settings(body: &Value, key: &str, malformed: &str) -> Result<Settings> {

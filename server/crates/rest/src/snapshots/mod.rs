@@ -31,10 +31,34 @@ pub(crate) fn routes() -> Vec<Route> {
     let list = Action("cluster:admin/repository/get");
     let watch = Action("cluster:admin/snapshot/status");
     let mut routes = vec![
-        Route::new(&[Method::GET], "/_snapshot", list, &[CLUSTER_MANAGER, &["local"]], get_repositories),
-        Route::new(&[Method::GET], repository, list, &[CLUSTER_MANAGER, &["local"]], get_repositories),
-        Route::new(PUT_OR_POST, repository, Action("cluster:admin/repository/put"), &[CLUSTER_MANAGER, &["verify"]], put_repository),
-        Route::new(&[Method::DELETE], repository, Action("cluster:admin/repository/delete"), &[CLUSTER_MANAGER], delete_repositories),
+        Route::new(
+            &[Method::GET],
+            "/_snapshot",
+            list,
+            &[CLUSTER_MANAGER, &["local"]],
+            get_repositories,
+        ),
+        Route::new(
+            &[Method::GET],
+            repository,
+            list,
+            &[CLUSTER_MANAGER, &["local"]],
+            get_repositories,
+        ),
+        Route::new(
+            PUT_OR_POST,
+            repository,
+            Action("cluster:admin/repository/put"),
+            &[CLUSTER_MANAGER, &["verify"]],
+            put_repository,
+        ),
+        Route::new(
+            &[Method::DELETE],
+            repository,
+            Action("cluster:admin/repository/delete"),
+            &[CLUSTER_MANAGER],
+            delete_repositories,
+        ),
         Route::new(
             &[Method::POST],
             "/_snapshot/{repository}/_verify",
@@ -49,7 +73,13 @@ pub(crate) fn routes() -> Vec<Route> {
             &[CLUSTER_MANAGER],
             cleanup,
         ),
-        Route::new(PUT_OR_POST, snapshot, Action("cluster:admin/snapshot/create"), &[CLUSTER_MANAGER, WAIT], create_snapshot),
+        Route::new(
+            PUT_OR_POST,
+            snapshot,
+            Action("cluster:admin/snapshot/create"),
+            &[CLUSTER_MANAGER, WAIT],
+            create_snapshot,
+        ),
         Route::new(
             &[Method::GET],
             snapshot,
@@ -57,7 +87,13 @@ pub(crate) fn routes() -> Vec<Route> {
             &[CLUSTER_MANAGER, LENIENT, &["verbose"]],
             get_snapshots,
         ),
-        Route::new(&[Method::DELETE], snapshot, Action("cluster:admin/snapshot/delete"), &[CLUSTER_MANAGER], delete_snapshots),
+        Route::new(
+            &[Method::DELETE],
+            snapshot,
+            Action("cluster:admin/snapshot/delete"),
+            &[CLUSTER_MANAGER],
+            delete_snapshots,
+        ),
         Route::new(
             &[Method::PUT],
             "/_snapshot/{repository}/{snapshot}/_clone/{target_snapshot}",
@@ -84,10 +120,17 @@ pub(crate) fn routes() -> Vec<Route> {
         "/_snapshot/_status",
         "/_snapshot/{repository}/_status",
         "/_snapshot/{repository}/{snapshot}/_status",
-        // These are indices of the snapshot, not of the cluster, so the placeholder is not `{index}`.
+        // These are indices of the snapshot, not of the cluster, so the placeholder is not
+        // `{index}`.
         "/_snapshot/{repository}/{snapshot}/{indices}/_status",
     ] {
-        routes.push(Route::new(&[Method::GET], path, watch, &[CLUSTER_MANAGER, LENIENT], snapshot_status));
+        routes.push(Route::new(
+            &[Method::GET],
+            path,
+            watch,
+            &[CLUSTER_MANAGER, LENIENT],
+            snapshot_status,
+        ));
     }
     routes.extend(cat::routes());
     routes.extend(policies::routes());
@@ -95,14 +138,26 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 async fn get_repositories(app: App, call: Call) -> Result<Response> {
-    let found = repositories::get(&app.services.cluster.state(), &split_list(call.value("repository")))?;
-    Response::ok(&found.into_iter().map(|(name, metadata)| (name, render::repository(&metadata))).collect::<Map<String, Value>>())
+    let found = repositories::get(
+        &app.services.cluster.state(),
+        &split_list(call.value("repository")),
+    )?;
+    Response::ok(
+        &found
+            .into_iter()
+            .map(|(name, metadata)| (name, render::repository(&metadata)))
+            .collect::<Map<String, Value>>(),
+    )
 }
 
 async fn put_repository(app: App, call: Call) -> Result<Response> {
     let given = call.required_json()?;
     let verifies = call.params.bool("verify", true)? && body::flag(&given, "verify", true)?;
-    let verification = if verifies { Verification::AllNodes } else { Verification::None };
+    let verification = if verifies {
+        Verification::AllNodes
+    } else {
+        Verification::None
+    };
     let name = call.value("repository");
     let metadata = body::repository(&given)?;
     tandem_state::archive_place::check_change(&app.services.cluster.state(), name, &metadata)?;
@@ -111,18 +166,33 @@ async fn put_repository(app: App, call: Call) -> Result<Response> {
 }
 
 async fn delete_repositories(app: App, call: Call) -> Result<Response> {
-    Response::acknowledged(repositories::delete(&app.services, &call.context, &split_list(call.value("repository"))).await?.acknowledged)
+    Response::acknowledged(
+        repositories::delete(
+            &app.services,
+            &call.context,
+            &split_list(call.value("repository")),
+        )
+        .await?
+        .acknowledged,
+    )
 }
 
 async fn verify(app: App, call: Call) -> Result<Response> {
-    let nodes = repositories::verify(&app.services, &call.context, call.value("repository")).await?;
-    let nodes: Map<String, Value> = nodes.into_iter().map(|node| (node.id.to_string(), json!({"name": node.name}))).collect();
+    let nodes =
+        repositories::verify(&app.services, &call.context, call.value("repository")).await?;
+    let nodes: Map<String, Value> = nodes
+        .into_iter()
+        .map(|node| (node.id.to_string(), json!({"name": node.name})))
+        .collect();
     Response::ok(&json!({"nodes": nodes}))
 }
 
 async fn cleanup(app: App, call: Call) -> Result<Response> {
-    let removed = repositories::cleanup(&app.services, &call.context, call.value("repository")).await?;
-    Response::ok(&json!({"results": {"deleted_bytes": removed.bytes, "deleted_blobs": removed.files}}))
+    let removed =
+        repositories::cleanup(&app.services, &call.context, call.value("repository")).await?;
+    Response::ok(
+        &json!({"results": {"deleted_bytes": removed.bytes, "deleted_blobs": removed.files}}),
+    )
 }
 
 async fn create_snapshot(app: App, call: Call) -> Result<Response> {
@@ -141,13 +211,35 @@ async fn get_snapshots(app: App, call: Call) -> Result<Response> {
     let names = split_list(call.value("snapshot"));
     let lenient = call.params.bool("ignore_unavailable", false)?;
     let verbose = call.params.bool("verbose", true)?;
-    let found = get::execute(&app.services, &call.context, call.value("repository"), &names, lenient).await?;
-    let shown: Vec<Value> = found.iter().map(|info| if verbose { render::snapshot(info) } else { render::brief(info) }).collect();
+    let found = get::execute(
+        &app.services,
+        &call.context,
+        call.value("repository"),
+        &names,
+        lenient,
+    )
+    .await?;
+    let shown: Vec<Value> = found
+        .iter()
+        .map(|info| {
+            if verbose {
+                render::snapshot(info)
+            } else {
+                render::brief(info)
+            }
+        })
+        .collect();
     Response::ok(&json!({"snapshots": shown}))
 }
 
 async fn delete_snapshots(app: App, call: Call) -> Result<Response> {
-    delete::execute(&app.services, &call.context, call.value("repository"), &split_list(call.value("snapshot"))).await?;
+    delete::execute(
+        &app.services,
+        &call.context,
+        call.value("repository"),
+        &split_list(call.value("snapshot")),
+    )
+    .await?;
     Response::acknowledged(true)
 }
 
@@ -155,7 +247,15 @@ async fn clone_snapshot(app: App, call: Call) -> Result<Response> {
     let indices = body::indices(&call.required_json()?, create::DEFAULT_OPTIONS)?;
     let source = call.value("snapshot");
     let target = call.value("target_snapshot");
-    create::clone(&app.services, &call.context, call.value("repository"), source, target, indices).await?;
+    create::clone(
+        &app.services,
+        &call.context,
+        call.value("repository"),
+        source,
+        target,
+        indices,
+    )
+    .await?;
     Response::acknowledged(true)
 }
 
@@ -176,7 +276,14 @@ async fn restore_snapshot(app: App, mut call: Call) -> Result<Response> {
 
 async fn verify_snapshot(app: App, call: Call) -> Result<Response> {
     let key = body::key(&call.json_map()?.unwrap_or_default())?;
-    let found = verify::execute(&app.services, &call.context, call.value("repository"), call.value("snapshot"), key).await?;
+    let found = verify::execute(
+        &app.services,
+        &call.context,
+        call.value("repository"),
+        call.value("snapshot"),
+        key,
+    )
+    .await?;
     let damage = |one: &Damage| json!({"index": one.index, "shard": one.shard, "object": one.key, "reason": one.fault.to_string()});
     Response::ok(&json!({
         "snapshot": call.value("snapshot"),
@@ -188,7 +295,11 @@ async fn verify_snapshot(app: App, call: Call) -> Result<Response> {
 }
 
 async fn snapshot_status(app: App, call: Call) -> Result<Response> {
-    let named = |name: &str| Some(split_list(call.value(name))).filter(|names| *names != ["_all"]).unwrap_or_default();
+    let named = |name: &str| {
+        Some(split_list(call.value(name)))
+            .filter(|names| *names != ["_all"])
+            .unwrap_or_default()
+    };
     let request = StatusRequest {
         repository: Some(call.value("repository").to_owned()).filter(|name| !name.is_empty()),
         snapshots: named("snapshot"),

@@ -22,26 +22,72 @@ const SCHEMA_VERSION: u32 = 21;
 
 const SORT_FIELDS: &[SortField<(String, Arc<SnapshotPolicy>)>] = &[
     ("sm_policy.name", |(name, _)| name.clone()),
-    ("sm_policy.description", |(_, policy)| policy.definition["description"].as_str().unwrap_or_default().to_owned()),
-    ("sm_policy.last_updated_time", |(_, policy)| format!("{:020}", policy.updated_millis)),
+    ("sm_policy.description", |(_, policy)| {
+        policy.definition["description"]
+            .as_str()
+            .unwrap_or_default()
+            .to_owned()
+    }),
+    ("sm_policy.last_updated_time", |(_, policy)| {
+        format!("{:020}", policy.updated_millis)
+    }),
 ];
 
 pub(super) fn routes() -> Vec<Route> {
     macro_rules! action {
         ($verb:literal) => {
-            Action(concat!("cluster:admin/opensearch/snapshot_management/policy/", $verb))
+            Action(concat!(
+                "cluster:admin/opensearch/snapshot_management/policy/",
+                $verb
+            ))
         };
     }
     let one = "/_plugins/_sm/policies/{name}";
     vec![
-        Route::new(&[Method::GET], "/_plugins/_sm/policies", action!("search"), &[listing::PARAMS], list),
+        Route::new(
+            &[Method::GET],
+            "/_plugins/_sm/policies",
+            action!("search"),
+            &[listing::PARAMS],
+            list,
+        ),
         Route::new(&[Method::GET], one, action!("get"), &[], get),
         Route::new(&[Method::POST], one, action!("write"), &[REFRESH], create),
-        Route::new(&[Method::PUT], one, action!("write"), &[&["if_seq_no", "if_primary_term"], REFRESH], update),
-        Route::new(&[Method::DELETE], one, action!("delete"), &[REFRESH], delete),
-        Route::new(&[Method::GET], "/_plugins/_sm/policies/{name}/_explain", action!("explain"), &[], explain),
-        Route::new(&[Method::POST], "/_plugins/_sm/policies/{name}/_start", action!("start"), &[], start),
-        Route::new(&[Method::POST], "/_plugins/_sm/policies/{name}/_stop", action!("stop"), &[], stop),
+        Route::new(
+            &[Method::PUT],
+            one,
+            action!("write"),
+            &[&["if_seq_no", "if_primary_term"], REFRESH],
+            update,
+        ),
+        Route::new(
+            &[Method::DELETE],
+            one,
+            action!("delete"),
+            &[REFRESH],
+            delete,
+        ),
+        Route::new(
+            &[Method::GET],
+            "/_plugins/_sm/policies/{name}/_explain",
+            action!("explain"),
+            &[],
+            explain,
+        ),
+        Route::new(
+            &[Method::POST],
+            "/_plugins/_sm/policies/{name}/_start",
+            action!("start"),
+            &[],
+            start,
+        ),
+        Route::new(
+            &[Method::POST],
+            "/_plugins/_sm/policies/{name}/_stop",
+            action!("stop"),
+            &[],
+            stop,
+        ),
     ]
 }
 
@@ -50,7 +96,8 @@ fn render(name: &str, policy: &SnapshotPolicy) -> Value {
     for (key, value) in policy.definition.as_object().into_iter().flatten() {
         shown[key] = value.clone();
     }
-    shown["schedule"] = json!({"interval": {"start_time": policy.updated_millis, "period": 1, "unit": "Minutes"}});
+    shown["schedule"] =
+        json!({"interval": {"start_time": policy.updated_millis, "period": 1, "unit": "Minutes"}});
     shown["enabled"] = policy.enabled_millis.is_some().into();
     shown["last_updated_time"] = policy.updated_millis.into();
     shown["enabled_time"] = policy.enabled_millis.into();
@@ -62,7 +109,13 @@ async fn create(app: App, call: Call) -> Result<Response> {
 }
 
 async fn update(app: App, call: Call) -> Result<Response> {
-    let number = |name| Ok::<_, Error>(call.params.long(name)?.and_then(|number| u64::try_from(number).ok()));
+    let number = |name| {
+        Ok::<_, Error>(
+            call.params
+                .long(name)?
+                .and_then(|number| u64::try_from(number).ok()),
+        )
+    };
     let (seq_no, term) = number("if_seq_no")?.zip(number("if_primary_term")?).ok_or_else(|| {
         Error::invalid_request("Sequence number and primary term must be provided when updating a snapshot management policy")
     })?;
@@ -72,24 +125,51 @@ async fn update(app: App, call: Call) -> Result<Response> {
 async fn put(app: &App, call: &Call, expected: Expected, status: u16) -> Result<Response> {
     call.refresh()?;
     let sent = with_plain_integers(call.required_json()?);
-    let stored = policies::put(&app.services, &call.context, call.value("name"), &sent, expected).await?;
+    let stored = policies::put(
+        &app.services,
+        &call.context,
+        call.value("name"),
+        &sent,
+        expected,
+    )
+    .await?;
     Response::json(status, &render(call.value("name"), &stored))
 }
 
 async fn get(app: App, call: Call) -> Result<Response> {
-    Response::ok(&render(call.value("name"), app.services.cluster.state().snapshots.policy(call.value("name"))?))
+    Response::ok(&render(
+        call.value("name"),
+        app.services
+            .cluster
+            .state()
+            .snapshots
+            .policy(call.value("name"))?,
+    ))
 }
 
 async fn list(app: App, call: Call) -> Result<Response> {
     let listing = Listing::of(&call)?;
-    let found: Vec<_> =
-        app.services.cluster.state().snapshots.policies.clone().into_iter().filter(|(name, _)| listing.matches(name)).collect();
+    let found: Vec<_> = app
+        .services
+        .cluster
+        .state()
+        .snapshots
+        .policies
+        .clone()
+        .into_iter()
+        .filter(|(name, _)| listing.matches(name))
+        .collect();
     let total = found.len();
-    let shown: Vec<Value> = listing.page(found, SORT_FIELDS)?.iter().map(|(name, policy)| render(name, policy)).collect();
+    let shown: Vec<Value> = listing
+        .page(found, SORT_FIELDS)?
+        .iter()
+        .map(|(name, policy)| render(name, policy))
+        .collect();
     Response::ok(&json!({"policies": shown, "total_policies": total}))
 }
 
-/// OpenSearch keeps policies in an index, so clients expect the same response as for deleting a document.
+/// OpenSearch keeps policies in an index, so clients expect the same response as for deleting a
+/// document.
 async fn delete(app: App, call: Call) -> Result<Response> {
     call.refresh()?;
     let deleted = policies::delete(&app.services, &call.context, call.value("name")).await?;
@@ -119,9 +199,17 @@ async fn explain(app: App, call: Call) -> Result<Response> {
     let state = app.services.cluster.state();
     let wanted = split_list(call.value("name"));
     let mut shown = Vec::new();
-    for (name, policy) in state.snapshots.policies.iter().filter(|(name, _)| wanted.iter().any(|wanted| pattern::matches(wanted, name))) {
+    for (name, policy) in state
+        .snapshots
+        .policies
+        .iter()
+        .filter(|(name, _)| wanted.iter().any(|wanted| pattern::matches(wanted, name)))
+    {
         let mut entry = json!({"name": name});
-        for (key, workflow) in [("creation", Workflow::Creation), ("deletion", Workflow::Deletion)] {
+        for (key, workflow) in [
+            ("creation", Workflow::Creation),
+            ("deletion", Workflow::Deletion),
+        ] {
             if let Some(progress) = progress(&state, name, workflow) {
                 entry[key] = progress;
             }
@@ -145,7 +233,9 @@ fn progress(state: &ClusterState, name: &str, workflow: Workflow) -> Option<Valu
         (Workflow::Deletion, _) => "DELETION_START",
     };
     let mut shown = json!({"current_state": current_state, "trigger": {"time": policies::next_time(state, name, workflow)?}});
-    let Some(latest) = latest else { return Some(shown) };
+    let Some(latest) = latest else {
+        return Some(shown);
+    };
     let mut execution = json!({"status": latest.status, "start_time": latest.start_millis});
     if let Some(end) = latest.end_millis {
         execution["end_time"] = end.into();
@@ -156,7 +246,8 @@ fn progress(state: &ClusterState, name: &str, workflow: Workflow) -> Option<Valu
     }
     shown["latest_execution"] = execution;
     if latest.status == ExecutionStatus::Retrying {
-        shown["retry"] = json!({"count": (policies::RETRIES_MAX + 1).saturating_sub(latest.failures)});
+        shown["retry"] =
+            json!({"count": (policies::RETRIES_MAX + 1).saturating_sub(latest.failures)});
     }
     Some(shown)
 }

@@ -9,7 +9,9 @@ use tandem_common::env::clock;
 use tandem_common::units::iso_time;
 use tandem_indices::recovery::progress::rate;
 use tandem_state::ClusterState;
-use tandem_state::snapshots::{FileCount, RepositoryMetadata, RunningSnapshot, ShardOutcome, ShardSnapshotStats};
+use tandem_state::snapshots::{
+    FileCount, RepositoryMetadata, RunningSnapshot, ShardOutcome, ShardSnapshotStats,
+};
 
 pub(super) fn repository(metadata: &RepositoryMetadata) -> Value {
     json!({"type": metadata.kind, "settings": metadata.settings.to_nested_json()})
@@ -39,11 +41,17 @@ pub(super) fn snapshot(info: &SnapshotInfo) -> Value {
     if let Some(reason) = &info.reason {
         shown["reason"] = reason.as_str().into();
     }
-    for (name, millis) in [("start_time", header.start_millis), ("end_time", info.end_millis.unwrap_or(0))] {
+    for (name, millis) in [
+        ("start_time", header.start_millis),
+        ("end_time", info.end_millis.unwrap_or(0)),
+    ] {
         shown[name] = iso_time(millis).into();
         shown[format!("{name}_in_millis")] = millis.into();
     }
-    shown["duration_in_millis"] = info.end_millis.map_or(0, |end| end.saturating_sub(header.start_millis).max(0)).into();
+    shown["duration_in_millis"] = info
+        .end_millis
+        .map_or(0, |end| end.saturating_sub(header.start_millis).max(0))
+        .into();
     let failures = info.failures.iter().map(|missing| {
         json!({
             "index": missing.index, "index_uuid": missing.index, "shard_id": missing.shard, "reason": missing.reason, "node_id": missing.node,
@@ -57,14 +65,30 @@ pub(super) fn snapshot(info: &SnapshotInfo) -> Value {
 
 pub(super) fn status(status: &SnapshotStatus) -> Value {
     let header = &status.info.header;
-    let all = status.indices.values().flatten().collect::<Vec<&ShardStatus>>();
+    let all = status
+        .indices
+        .values()
+        .flatten()
+        .collect::<Vec<&ShardStatus>>();
     let mut indices = Map::new();
     for (name, shards) in &status.indices {
         let shards: Vec<&ShardStatus> = shards.iter().collect();
-        let each: Map<String, Value> = shards.iter().enumerate().map(|(number, shard)| (number.to_string(), shard_status(shard))).collect();
-        indices.insert(name.clone(), json!({"shards_stats": stages(&shards), "stats": stats(&sum(&shards)), "shards": each}));
+        let each: Map<String, Value> = shards
+            .iter()
+            .enumerate()
+            .map(|(number, shard)| (number.to_string(), shard_status(shard)))
+            .collect();
+        indices.insert(
+            name.clone(),
+            json!({"shards_stats": stages(&shards), "stats": stats(&sum(&shards)), "shards": each}),
+        );
     }
-    let millis = status.info.end_millis.unwrap_or_else(clock::wall_millis).saturating_sub(header.start_millis).max(0);
+    let millis = status
+        .info
+        .end_millis
+        .unwrap_or_else(clock::wall_millis)
+        .saturating_sub(header.start_millis)
+        .max(0);
     json!({
         "snapshot": header.name, "repository": status.repository, "uuid": header.uuid, "state": status.state,
         "include_global_state": header.include_global_state, "shards_stats": stages(&all),
@@ -99,7 +123,12 @@ fn stages(shards: &[&ShardStatus]) -> Value {
 
 /// Adds up the figures of shards. The time runs from the first start to the last end.
 fn sum(shards: &[&ShardStatus]) -> ShardSnapshotStats {
-    let begun = || shards.iter().map(|shard| shard.stats).filter(|stats| stats.start_millis > 0);
+    let begun = || {
+        shards
+            .iter()
+            .map(|shard| shard.stats)
+            .filter(|stats| stats.start_millis > 0)
+    };
     let add = |part: fn(ShardSnapshotStats) -> FileCount| {
         let plus = |sum: FileCount, one: FileCount| FileCount {
             files: sum.files.saturating_add(one.files),
@@ -108,7 +137,10 @@ fn sum(shards: &[&ShardStatus]) -> ShardSnapshotStats {
         begun().map(part).fold(FileCount::default(), plus)
     };
     let start_millis = begun().map(|stats| stats.start_millis).min().unwrap_or(0);
-    let end_millis = begun().map(|stats| stats.start_millis.saturating_add(stats.millis)).max().unwrap_or(0);
+    let end_millis = begun()
+        .map(|stats| stats.start_millis.saturating_add(stats.millis))
+        .max()
+        .unwrap_or(0);
     ShardSnapshotStats {
         total: add(|stats| stats.total),
         incremental: add(|stats| stats.incremental),
@@ -134,14 +166,23 @@ fn stats(stats: &ShardSnapshotStats) -> Value {
 
 /// The `metadata.repositories` of the cluster state API.
 pub(crate) fn repositories_json(state: &ClusterState) -> Value {
-    Value::Object(state.snapshots.repositories.iter().map(|(name, metadata)| (name.clone(), repository(metadata))).collect())
+    Value::Object(
+        state
+            .snapshots
+            .repositories
+            .iter()
+            .map(|(name, metadata)| (name.clone(), repository(metadata)))
+            .collect(),
+    )
 }
 
 /// The work in progress, as top-level sections of the cluster state API. Empty ones are left out.
 pub(crate) fn in_progress_json(state: &ClusterState) -> Map<String, Value> {
     let all = &state.snapshots;
     let running = all.running.values().map(|snapshot| running_json(snapshot));
-    let deletions = all.deletions.values().map(|deletion| json!({"repository": deletion.repository, "snapshots": deletion.snapshots}));
+    let deletions = all.deletions.values().map(
+        |deletion| json!({"repository": deletion.repository, "snapshots": deletion.snapshots}),
+    );
     let restores = all.restores.values().map(|restore| {
         let indices: Vec<&str> =
             restore.indices.keys().filter_map(|uuid| state.index_by_uuid(uuid)).map(|index| index.name.as_str()).collect();
@@ -149,11 +190,19 @@ pub(crate) fn in_progress_json(state: &ClusterState) -> Map<String, Value> {
     });
     let sections: [(&str, &str, Vec<Value>); 3] = [
         ("snapshots", "snapshots", running.collect()),
-        ("snapshot_deletions", "snapshot_deletions", deletions.collect()),
+        (
+            "snapshot_deletions",
+            "snapshot_deletions",
+            deletions.collect(),
+        ),
         ("restore", "snapshots", restores.collect()),
     ];
-    let filled = sections.into_iter().filter(|(_, _, entries)| !entries.is_empty());
-    filled.map(|(section, list, entries)| (section.to_owned(), json!({list: entries}))).collect()
+    let filled = sections
+        .into_iter()
+        .filter(|(_, _, entries)| !entries.is_empty());
+    filled
+        .map(|(section, list, entries)| (section.to_owned(), json!({list: entries})))
+        .collect()
 }
 
 fn running_json(snapshot: &RunningSnapshot) -> Value {

@@ -11,5 +11,11 @@ use crate::framework::routes::Route;
 
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
-    [data_streams::routes(), reshape::routes(), maintenance::routes(), workload::routes()].concat()
+    [
+        data_streams::routes(),
+        reshape::routes(),
+        maintenance::routes(),
+        workload::routes(),
+    ]
+    .concat()
 }

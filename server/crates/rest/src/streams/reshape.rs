@@ -1,4 +1,5 @@
-//! The APIs that create a new index from an existing one: `_rollover`, `_shrink`, `_split` and `_clone`.
+//! The APIs that create a new index from an existing one: `_rollover`, `_shrink`, `_split` and
+//! `_clone`.
 
 use crate::framework::call::{CLUSTER_MANAGER, TIMEOUT_MAX};
 use crate::framework::respond::Response;
@@ -16,8 +17,15 @@ use tandem_common::{Action, Error, Result};
 use tandem_mapping::field_types::date_math_names;
 
 const ROLLOVER: &[&[&str]] = &[CLUSTER_MANAGER, &["dry_run", "wait_for_active_shards"]];
-const RESIZE: &[&[&str]] =
-    &[CLUSTER_MANAGER, &["copy_settings", "wait_for_active_shards", "wait_for_completion", "task_execution_timeout"]];
+const RESIZE: &[&[&str]] = &[
+    CLUSTER_MANAGER,
+    &[
+        "copy_settings",
+        "wait_for_active_shards",
+        "wait_for_completion",
+        "task_execution_timeout",
+    ],
+];
 const PUT_OR_POST: &[Method] = &[Method::PUT, Method::POST];
 
 /// The default of `task_execution_timeout`.
@@ -26,10 +34,30 @@ const TASK_TIMEOUT: Duration = Duration::from_secs(3600);
 pub(super) fn routes() -> Vec<Route> {
     let rollover_action = Action("indices:admin/rollover");
     let resize_action = Action("indices:admin/resize");
-    let resizing = |path, kind| Route::new(PUT_OR_POST, path, resize_action, RESIZE, move |app, call| resize_index(app, call, kind));
+    let resizing = |path, kind| {
+        Route::new(
+            PUT_OR_POST,
+            path,
+            resize_action,
+            RESIZE,
+            move |app, call| resize_index(app, call, kind),
+        )
+    };
     vec![
-        Route::new(&[Method::POST], "/{index}/_rollover", rollover_action, ROLLOVER, roll_over),
-        Route::new(&[Method::POST], "/{index}/_rollover/{new_index}", rollover_action, ROLLOVER, roll_over),
+        Route::new(
+            &[Method::POST],
+            "/{index}/_rollover",
+            rollover_action,
+            ROLLOVER,
+            roll_over,
+        ),
+        Route::new(
+            &[Method::POST],
+            "/{index}/_rollover/{new_index}",
+            rollover_action,
+            ROLLOVER,
+            roll_over,
+        ),
         resizing("/{index}/_shrink/{target}", ResizeKind::Shrink),
         resizing("/{index}/_split/{target}", ResizeKind::Split),
         resizing("/{index}/_clone/{target}", ResizeKind::Clone),
@@ -46,7 +74,11 @@ async fn roll_over(app: App, call: Call) -> Result<Response> {
         only_from: None,
     };
     let done = rollover::execute(&app.services, &call.context, request).await?;
-    let conditions: Map<String, Value> = done.conditions.into_iter().map(|(condition, is_met)| (condition, is_met.into())).collect();
+    let conditions: Map<String, Value> = done
+        .conditions
+        .into_iter()
+        .map(|(condition, is_met)| (condition, is_met.into()))
+        .collect();
     Response::ok(&json!({
         "acknowledged": done.rolled_over, "shards_acknowledged": done.shards_acknowledged,
         "old_index": done.old_index, "new_index": done.new_index,
@@ -56,7 +88,9 @@ async fn roll_over(app: App, call: Call) -> Result<Response> {
 
 async fn resize_index(app: App, mut call: Call, kind: ResizeKind) -> Result<Response> {
     if !call.params.bool("copy_settings", true)? {
-        return Err(Error::illegal_argument("parameter [copy_settings] can not be explicitly set to [false]"));
+        return Err(Error::illegal_argument(
+            "parameter [copy_settings] can not be explicitly set to [false]",
+        ));
     }
     let request = ResizeRequest {
         kind,
@@ -72,12 +106,27 @@ async fn resize_index(app: App, mut call: Call, kind: ResizeKind) -> Result<Resp
     };
     let description = format!("{verb} from [{}] to [{}]", request.source, request.target);
     if call.params.bool("wait_for_completion", true)? {
-        app.services.task_manager.describe(call.context.task, || description);
-        return Response::ok(&created_json(&resize::execute(&app.services, &call.context, request).await?));
+        app.services
+            .task_manager
+            .describe(call.context.task, || description);
+        return Response::ok(&created_json(
+            &resize::execute(&app.services, &call.context, request).await?,
+        ));
     }
     request.validate()?;
-    call.context.timeout = call.params.time("task_execution_timeout")?.unwrap_or(TASK_TIMEOUT).min(TIMEOUT_MAX);
-    detached(&app, &call, description, move |services, context| async move {
-        Ok(created_json(&resize::execute(&services, &context, request).await?))
-    })
+    call.context.timeout = call
+        .params
+        .time("task_execution_timeout")?
+        .unwrap_or(TASK_TIMEOUT)
+        .min(TIMEOUT_MAX);
+    detached(
+        &app,
+        &call,
+        description,
+        move |services, context| async move {
+            Ok(created_json(
+                &resize::execute(&services, &context, request).await?,
+            ))
+        },
+    )
 }

@@ -15,7 +15,11 @@ impl Compiler<'_> {
             if token.text == "[" {
                 let index = self.expression()?;
                 self.expect("]")?;
-                self.mark = if matches!(value.node, Node::Constant(Value::Doc)) { index.start } else { token.at };
+                self.mark = if matches!(value.node, Node::Constant(Value::Doc)) {
+                    index.start
+                } else {
+                    token.at
+                };
                 value = self.index(value, index, token.at)?;
                 continue;
             }
@@ -24,26 +28,51 @@ impl Compiler<'_> {
             self.mark = token.at;
             value = if self.accept("(") {
                 let arguments = self.arguments()?;
-                self.invocation(value, Invocation { methods: Overloads::named(name, arguments.len()), arguments, is_null_safe }, token.at)?
+                self.invocation(
+                    value,
+                    Invocation {
+                        methods: Overloads::named(name, arguments.len()),
+                        arguments,
+                        is_null_safe,
+                    },
+                    token.at,
+                )?
             } else {
-                self.member(value, Member { key: Key::named(name), getters: Overloads::getters(name), is_null_safe }, token.at)?
+                self.member(
+                    value,
+                    Member {
+                        key: Key::named(name),
+                        getters: Overloads::getters(name),
+                        is_null_safe,
+                    },
+                    token.at,
+                )?
             };
         }
         Ok(value)
     }
 
     pub(super) fn field(&mut self, name: Expression) -> Field {
-        Field { site: allot(&mut self.program.counts.fields), name: name.into() }
+        Field {
+            site: allot(&mut self.program.counts.fields),
+            name: name.into(),
+        }
     }
 
     fn index(&mut self, holder: Expression, index: Expression, at: usize) -> Flow<Expression> {
-        let kind = if let Type::Array(Some(element)) = holder.kind { Type::Primitive(element) } else { Type::Def };
+        let kind = if let Type::Array(Some(element)) = holder.kind {
+            Type::Primitive(element)
+        } else {
+            Type::Def
+        };
         if reads_first_value(&holder, &index) {
             return self.node(first_value(holder), kind, at);
         }
         let node = match (&holder.node, &index.node) {
             (Node::Constant(Value::Doc), _) => Node::Field(self.field(index), FieldPart::All),
-            (Node::Params, Node::Constant(Value::Text(name))) if !matches!(&**name, "_source" | "doc" | "_doc") => {
+            (Node::Params, Node::Constant(Value::Text(name)))
+                if !matches!(&**name, "_source" | "doc" | "_doc") =>
+            {
                 Node::Param(allot(&mut self.program.counts.params), Key::named(name))
             }
             _ => Node::Index(holder.into(), index.into()),
@@ -53,7 +82,9 @@ impl Compiler<'_> {
 
     fn member(&mut self, holder: Expression, member: Member, at: usize) -> Flow<Expression> {
         let name = member.key.name();
-        if matches!(holder.node, Node::Params | Node::Constant(Value::Doc)) && member.getters.on(family::MAP).is_none() {
+        if matches!(holder.node, Node::Params | Node::Constant(Value::Doc))
+            && member.getters.on(family::MAP).is_none()
+        {
             let name = self.constant(name.into(), at);
             return self.index(holder, name, at);
         }
@@ -61,25 +92,58 @@ impl Compiler<'_> {
         if families & (family::MAP | family::LIST) == 0 && !member.getters.exists_on(holder.kind) {
             refuse!(at, "field [{}, {name}] not found", holder.kind);
         }
-        let kind = if member.is_null_safe { Type::Def } else { member.getters.result_type(holder.kind) };
+        let kind = if member.is_null_safe {
+            Type::Def
+        } else {
+            member.getters.result_type(holder.kind)
+        };
         let node = match (field_part(&member.getters), holder) {
-            (Some(part), Expression { node: Node::Field(field, FieldPart::All), .. }) => Node::Field(field, part),
+            (
+                Some(part),
+                Expression {
+                    node: Node::Field(field, FieldPart::All),
+                    ..
+                },
+            ) => Node::Field(field, part),
             (_, holder) => Node::Member(holder.into(), member.into()),
         };
         self.node(node, kind, at)
     }
 
-    fn invocation(&mut self, receiver: Expression, mut call: Invocation, at: usize) -> Flow<Expression> {
+    fn invocation(
+        &mut self,
+        receiver: Expression,
+        mut call: Invocation,
+        at: usize,
+    ) -> Flow<Expression> {
         if !call.methods.exists_on(receiver.kind) {
-            refuse!(at, "member method [{}, {}] not found", receiver.kind, call.methods.signature);
+            refuse!(
+                at,
+                "member method [{}, {}] not found",
+                receiver.kind,
+                call.methods.signature
+            );
         }
-        let is_shortcut = |key| matches!(receiver.node, Node::Params | Node::Constant(Value::Doc)) || reads_first_value(&receiver, key);
+        let is_shortcut = |key| {
+            matches!(receiver.node, Node::Params | Node::Constant(Value::Doc))
+                || reads_first_value(&receiver, key)
+        };
         if call.methods.signature == "get/1" && call.arguments.first().is_some_and(is_shortcut) {
             return self.index(receiver, call.arguments.remove(0), at);
         }
-        let kind = if call.is_null_safe { Type::Def } else { call.methods.result_type(receiver.kind) };
+        let kind = if call.is_null_safe {
+            Type::Def
+        } else {
+            call.methods.result_type(receiver.kind)
+        };
         let node = match (field_part(&call.methods), receiver) {
-            (Some(part), Expression { node: Node::Field(field, FieldPart::All), .. }) => Node::Field(field, part),
+            (
+                Some(part),
+                Expression {
+                    node: Node::Field(field, FieldPart::All),
+                    ..
+                },
+            ) => Node::Field(field, part),
             (_, receiver) => Node::Invoke(receiver.into(), call.into()),
         };
         self.node(node, kind, at)
@@ -92,7 +156,13 @@ fn reads_first_value(holder: &Expression, index: &Expression) -> bool {
         Node::Cast(_, values) if matches!(holder.kind, Type::Class("java.util.List", _)) => values,
         _ => holder,
     };
-    matches!((&values.node, &index.node), (Node::Field(_, FieldPart::All), Node::Constant(Value::Int(0))))
+    matches!(
+        (&values.node, &index.node),
+        (
+            Node::Field(_, FieldPart::All),
+            Node::Constant(Value::Int(0))
+        )
+    )
 }
 
 /// Rewrites the `holder` of [`reads_first_value`].

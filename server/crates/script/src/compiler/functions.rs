@@ -36,16 +36,30 @@ pub(super) struct Frame<'s> {
 
 impl<'s> Frame<'s> {
     pub(super) fn new(returns: Type) -> Self {
-        Frame { locals: Vec::new(), captures: Vec::new(), returns, open_loops: 0, size: 0 }
+        Frame {
+            locals: Vec::new(),
+            captures: Vec::new(),
+            returns,
+            open_loops: 0,
+            size: 0,
+        }
     }
 
     /// Finds a variable, capturing it from the enclosing frames if necessary.
     pub(super) fn find(&mut self, name: &str, outer: &mut [Frame<'s>]) -> Option<Local<'s>> {
-        let own = self.locals.iter().chain(self.captures.iter().map(|(local, _)| local)).find(|local| local.name == name).copied();
+        let own = self
+            .locals
+            .iter()
+            .chain(self.captures.iter().map(|(local, _)| local))
+            .find(|local| local.name == name)
+            .copied();
         own.or_else(|| {
             let (enclosing, rest) = outer.split_last_mut()?;
             let original = enclosing.find(name, rest)?;
-            let copy = Local { slot: allot(&mut self.size), ..original };
+            let copy = Local {
+                slot: allot(&mut self.size),
+                ..original
+            };
             self.captures.push((copy, original.slot));
             Some(copy)
         })
@@ -69,32 +83,56 @@ impl<'s> Compiler<'s> {
             return Err(self.unexpected(Some("<EOF>")));
         }
         if body.is_empty() {
-            refuse!(0, "invalid function definition: found no statements for function [execute] with [0] parameters");
+            refuse!(
+                0,
+                "invalid function definition: found no statements for function [execute] with [0] parameters"
+            );
         }
         self.program.main = self.finish(body, &[], main)?;
         Ok(())
     }
 
     pub(super) fn declare(&mut self, name: Token<'s>, declared: Type) -> Flow<usize> {
-        if self.frame.locals.iter().any(|local| local.name == name.text) {
+        if self
+            .frame
+            .locals
+            .iter()
+            .any(|local| local.name == name.text)
+        {
             refuse!(name.at, "variable [{}] is already defined", name.text);
         }
         let slot = allot(&mut self.frame.size);
-        self.frame.locals.push(Local { name: name.text, declared, slot });
+        self.frame.locals.push(Local {
+            name: name.text,
+            declared,
+            slot,
+        });
         Ok(slot)
     }
 
     /// Reads the head of a function, if one follows, and skips its body.
     fn signature(&mut self) -> Flow<Option<Signature<'s>>> {
         let at = self.peek(0).at;
-        let returns = if self.sees("void") { Some((Type::Void, 1)) } else { self.type_at(0) };
-        let is_head = |(_, length): &(Type, usize)| self.peek(*length).kind == TokenKind::Name && self.peek(length + 1).text == "(";
-        let Some((returns, length)) = returns.filter(is_head) else { return Ok(None) };
+        let returns = if self.sees("void") {
+            Some((Type::Void, 1))
+        } else {
+            self.type_at(0)
+        };
+        let is_head = |(_, length): &(Type, usize)| {
+            self.peek(*length).kind == TokenKind::Name && self.peek(length + 1).text == "("
+        };
+        let Some((returns, length)) = returns.filter(is_head) else {
+            return Ok(None);
+        };
         self.next += length;
         let name = self.advance().text;
         let parameters = self.parameters()?;
         if self.function_named(name, parameters.len()).is_some() {
-            refuse!(at, "invalid function definition: found duplicate function [{name}/{}].", parameters.len());
+            refuse!(
+                at,
+                "invalid function definition: found duplicate function [{name}/{}].",
+                parameters.len()
+            );
         }
         let body = self.next;
         let mut open = 1;
@@ -107,11 +145,19 @@ impl<'s> Compiler<'s> {
                 _ => {}
             }
         }
-        Ok(Some(Signature { name, parameters, returns, at, body }))
+        Ok(Some(Signature {
+            name,
+            parameters,
+            returns,
+            at,
+            body,
+        }))
     }
 
     pub(super) fn function_named(&self, name: &str, arity: usize) -> Option<usize> {
-        self.signatures.iter().position(|known| known.name == name && known.parameters.len() == arity)
+        self.signatures
+            .iter()
+            .position(|known| known.name == name && known.parameters.len() == arity)
     }
 
     fn parameters(&mut self) -> Flow<Vec<(Token<'s>, Type)>> {
@@ -121,7 +167,11 @@ impl<'s> Compiler<'s> {
             if !parameters.is_empty() {
                 self.expect(",")?;
             }
-            let declared = if matches!(self.peek(1).text, "," | ")") { Type::Def } else { self.declared_type()? };
+            let declared = if matches!(self.peek(1).text, "," | ")") {
+                Type::Def
+            } else {
+                self.declared_type()?
+            };
             parameters.push((self.name()?, declared));
         }
         Ok(parameters)
@@ -131,8 +181,15 @@ impl<'s> Compiler<'s> {
         (self.next, self.frame) = (signature.body, Frame::new(signature.returns));
         let function = self.body(&signature.parameters)?;
         if signature.returns != Type::Void && !always_leaves(&function.body) {
-            let which = format!("function [{}] with [{}] parameters", signature.name, signature.parameters.len());
-            refuse!(signature.at, "invalid function definition: not all paths provide a return value for {which}");
+            let which = format!(
+                "function [{}] with [{}] parameters",
+                signature.name,
+                signature.parameters.len()
+            );
+            refuse!(
+                signature.at,
+                "invalid function definition: not all paths provide a return value for {which}"
+            );
         }
         Ok(function)
     }
@@ -151,11 +208,21 @@ impl<'s> Compiler<'s> {
         self.finish(body, parameters, first)
     }
 
-    fn finish(&mut self, mut body: Vec<Statement>, parameters: &[(Token<'s>, Type)], first_token: usize) -> Flow<Function> {
+    fn finish(
+        &mut self,
+        mut body: Vec<Statement>,
+        parameters: &[(Token<'s>, Type)],
+        first_token: usize,
+    ) -> Flow<Function> {
         self.settle(&mut body)?;
         Ok(Function {
             parameters: parameters.iter().map(|(_, declared)| *declared).collect(),
-            captures: self.frame.captures.iter().map(|(local, _)| local.slot).collect(),
+            captures: self
+                .frame
+                .captures
+                .iter()
+                .map(|(local, _)| local.slot)
+                .collect(),
             frame_size: self.frame.size,
             body,
             fallback: self.frame.returns.zero(),
@@ -165,10 +232,18 @@ impl<'s> Compiler<'s> {
 
     pub(super) fn sees_lambda(&self) -> bool {
         if !self.sees("(") {
-            return self.peek(1).text == "->" || self.type_at(0).is_some_and(|(_, length)| self.peek(length + 1).text == "->");
+            return self.peek(1).text == "->"
+                || self
+                    .type_at(0)
+                    .is_some_and(|(_, length)| self.peek(length + 1).text == "->");
         }
-        let is_inside = |token: &Token<'_>| token.kind == TokenKind::Name || matches!(token.text, "," | "." | "[" | "]");
-        let inside = (1..).map(|ahead| self.peek(ahead)).take_while(is_inside).count();
+        let is_inside = |token: &Token<'_>| {
+            token.kind == TokenKind::Name || matches!(token.text, "," | "." | "[" | "]")
+        };
+        let inside = (1..)
+            .map(|ahead| self.peek(ahead))
+            .take_while(is_inside)
+            .count();
         self.peek(inside + 1).text == ")" && self.peek(inside + 2).text == "->"
     }
 
@@ -177,16 +252,34 @@ impl<'s> Compiler<'s> {
         let parameters = if self.sees("(") {
             self.parameters()?
         } else {
-            let declared = if self.peek(1).text == "->" { Type::Def } else { self.declared_type()? };
+            let declared = if self.peek(1).text == "->" {
+                Type::Def
+            } else {
+                self.declared_type()?
+            };
             vec![(self.name()?, declared)]
         };
         self.expect("->")?;
-        self.outer_frames.push(std::mem::replace(&mut self.frame, Frame::new(Type::Def)));
+        self.outer_frames
+            .push(std::mem::replace(&mut self.frame, Frame::new(Type::Def)));
         let function = self.body(&parameters)?;
-        let own = std::mem::replace(&mut self.frame, self.outer_frames.pop().expect("the enclosing frame was pushed above"));
-        let captured = own.captures.iter().map(|(_, slot)| self.node(Node::Local(*slot), Type::Def, start)).collect::<Flow<_>>()?;
+        let own = std::mem::replace(
+            &mut self.frame,
+            self.outer_frames
+                .pop()
+                .expect("the enclosing frame was pushed above"),
+        );
+        let captured = own
+            .captures
+            .iter()
+            .map(|(_, slot)| self.node(Node::Local(*slot), Type::Def, start))
+            .collect::<Flow<_>>()?;
         self.program.functions.push(function);
         self.mark = start;
-        self.node(Node::Row(ListKind::Lambda(self.program.functions.len() - 1), captured), Type::Def, start)
+        self.node(
+            Node::Row(ListKind::Lambda(self.program.functions.len() - 1), captured),
+            Type::Def,
+            start,
+        )
     }
 }

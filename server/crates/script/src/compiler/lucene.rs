@@ -1,4 +1,5 @@
-//! The language `expression`: one formula in JavaScript's syntax, in which everything is a double. It compiles to the same tree.
+//! The language `expression`: one formula in JavaScript's syntax, in which everything is a double.
+//! It compiles to the same tree.
 
 use super::lexer::{self, Token, TokenKind};
 use super::operators::precedence;
@@ -38,9 +39,18 @@ impl<'s> Compiler<'s> {
         self.double(Node::AsDouble(value.into()))
     }
 
-    fn compared(&mut self, value: Expression, comparison: Comparison, number: f64) -> Flow<Expression> {
+    fn compared(
+        &mut self,
+        value: Expression,
+        comparison: Comparison,
+        number: f64,
+    ) -> Flow<Expression> {
         let number = self.constant(number.into(), self.mark);
-        self.node(Node::Compare(comparison, value.into(), number.into()), Type::BOOLEAN, self.mark)
+        self.node(
+            Node::Compare(comparison, value.into(), number.into()),
+            Type::BOOLEAN,
+            self.mark,
+        )
     }
 
     fn truth(&mut self, value: Expression) -> Flow<Expression> {
@@ -48,7 +58,12 @@ impl<'s> Compiler<'s> {
     }
 
     fn bits(&mut self, value: Expression) -> Flow<Box<Expression>> {
-        self.node(Node::Cast(Cast::Explicit, value.into()), Type::Primitive(Primitive::Long), self.mark).map(Box::new)
+        self.node(
+            Node::Cast(Cast::Explicit, value.into()),
+            Type::Primitive(Primitive::Long),
+            self.mark,
+        )
+        .map(Box::new)
     }
 
     fn formula(&mut self) -> Flow<Expression> {
@@ -69,12 +84,18 @@ impl<'s> Compiler<'s> {
         while let Some(level) = precedence(self.peek(0).text).filter(|level| *level >= lowest) {
             let symbol = self.advance();
             let right = self.nested(|compiler| compiler.terms(level + 1))?;
-            let node = match (symbol.text, Operator::of(symbol.text), Comparison::of(symbol.text)) {
+            let node = match (
+                symbol.text,
+                Operator::of(symbol.text),
+                Comparison::of(symbol.text),
+            ) {
                 ("+" | "-" | "*" | "/" | "%", Some(operator), _) => {
                     left = self.double(Node::Binary(operator, left.into(), right.into()))?;
                     continue;
                 }
-                (_, Some(operator), _) => Node::Binary(operator, self.bits(left)?, self.bits(right)?),
+                (_, Some(operator), _) => {
+                    Node::Binary(operator, self.bits(left)?, self.bits(right)?)
+                }
                 (_, _, Some(comparison)) => Node::Compare(comparison, left.into(), right.into()),
                 ("&&", ..) => Node::And(self.truth(left)?.into(), self.truth(right)?.into()),
                 ("||", ..) => Node::Or(self.truth(left)?.into(), self.truth(right)?.into()),
@@ -90,20 +111,40 @@ impl<'s> Compiler<'s> {
         self.mark = token.at;
         let node = match (token.kind, token.text) {
             (TokenKind::Number, text) => {
-                let Some(number) = lexer::number("", text).map_or_else(|_| text.parse().ok(), |number| number.as_f64()) else {
+                let Some(number) = lexer::number("", text)
+                    .map_or_else(|_| text.parse().ok(), |number| number.as_f64())
+                else {
                     refuse!(token.at, "Invalid constant [{text}].");
                 };
                 return Ok(self.constant(number.into(), token.at));
             }
-            (_, "(") => return self.formula().and_then(|inner| self.expect(")").map(|()| inner)),
+            (_, "(") => {
+                return self
+                    .formula()
+                    .and_then(|inner| self.expect(")").map(|()| inner));
+            }
             (_, "+") => return self.nested(Self::factor),
             (_, "-") => Node::Unary(Unary::Minus, self.nested(Self::factor)?.into()),
-            (_, "~") => Node::Unary(Unary::Complement, self.nested(Self::factor).and_then(|operand| self.bits(operand))?),
-            (_, "!") => Node::Not(self.nested(Self::factor).and_then(|operand| self.truth(operand))?.into()),
+            (_, "~") => Node::Unary(
+                Unary::Complement,
+                self.nested(Self::factor)
+                    .and_then(|operand| self.bits(operand))?,
+            ),
+            (_, "!") => Node::Not(
+                self.nested(Self::factor)
+                    .and_then(|operand| self.truth(operand))?
+                    .into(),
+            ),
             (_, "doc") if self.context.access >= Access::Fields => self.field_variable()?,
             (TokenKind::Name, _) if self.accept("(") => self.math_function(token)?,
-            (TokenKind::Name, name) if name == "_score" || self.context.variables.contains(&name) => self.variable_named(token)?.node,
-            (TokenKind::Name, name) => Node::Param(allot(&mut self.program.counts.params), Key::named(name)),
+            (TokenKind::Name, name)
+                if name == "_score" || self.context.variables.contains(&name) =>
+            {
+                self.variable_named(token)?.node
+            }
+            (TokenKind::Name, name) => {
+                Node::Param(allot(&mut self.program.counts.params), Key::named(name))
+            }
             (_, text) => refuse!(token.at, "invalid sequence of tokens near ['{text}']."),
         };
         self.converted(node)
@@ -117,19 +158,33 @@ impl<'s> Compiler<'s> {
         self.expect(")")?;
         let java_name = if name.text == "ln" { "log" } else { name.text };
         let own = library::static_method(&format!("expression.{}/{}", name.text, arguments.len()));
-        Ok(match (arguments.len(), math::unary(java_name), math::binary(java_name), own) {
-            (1, Some(function), ..) => Node::Math(function, arguments.remove(0).into()),
-            (2, _, Some(function), _) => Node::Math2(function, arguments.remove(0).into(), arguments.remove(0).into()),
-            (.., Some(method)) => Node::Static(method, arguments),
-            _ => refuse!(name.at, "Unrecognized function call ({}).", name.text),
-        })
+        Ok(
+            match (
+                arguments.len(),
+                math::unary(java_name),
+                math::binary(java_name),
+                own,
+            ) {
+                (1, Some(function), ..) => Node::Math(function, arguments.remove(0).into()),
+                (2, _, Some(function), _) => Node::Math2(
+                    function,
+                    arguments.remove(0).into(),
+                    arguments.remove(0).into(),
+                ),
+                (.., Some(method)) => Node::Static(method, arguments),
+                _ => refuse!(name.at, "Unrecognized function call ({}).", name.text),
+            },
+        )
     }
 
     /// `['field']` and its members, after `doc`. A missing value counts as 0.
     fn field_variable(&mut self) -> Flow<Node> {
         self.expect("[")?;
         if self.peek(0).kind != TokenKind::Text {
-            refuse!(self.mark, "Variable 'doc' must be used with a specific field like: doc['myfield']");
+            refuse!(
+                self.mark,
+                "Variable 'doc' must be used with a specific field like: doc['myfield']"
+            );
         }
         let field = lexer::unquoted(self.advance().text);
         let mut member = "value";
@@ -147,15 +202,26 @@ impl<'s> Compiler<'s> {
         };
         let is_empty = read(FieldPart::IsEmpty)?;
         let key = member.trim_start_matches("get").to_lowercase();
-        let present = match (key.as_str(), library::static_method(&format!("field.{key}/1"))) {
+        let present = match (
+            key.as_str(),
+            library::static_method(&format!("field.{key}/1")),
+        ) {
             ("empty" | "isempty", _) => return Ok(is_empty.node),
             ("length" | "size" | "count", _) => read(FieldPart::Size)?,
             ("value" | "min", _) => read(FieldPart::First)?,
             ("lat", _) => read(FieldPart::Latitude)?,
             ("lon", _) => read(FieldPart::Longitude)?,
-            (_, Some(method)) => read(FieldPart::All).and_then(|values| self.double(Node::Static(method, vec![values])))?,
-            _ => refuse!(self.mark, "Member [{member}] does not exist for field [{field}]."),
+            (_, Some(method)) => read(FieldPart::All)
+                .and_then(|values| self.double(Node::Static(method, vec![values])))?,
+            _ => refuse!(
+                self.mark,
+                "Member [{member}] does not exist for field [{field}]."
+            ),
         };
-        Ok(Node::Conditional(is_empty.into(), self.constant(0.0.into(), self.mark).into(), present.into()))
+        Ok(Node::Conditional(
+            is_empty.into(),
+            self.constant(0.0.into(), self.mark).into(),
+            present.into(),
+        ))
     }
 }

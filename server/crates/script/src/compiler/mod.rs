@@ -1,6 +1,7 @@
 //! Compiles in one pass: the parser resolves names and checks types as it goes.
 //!
-//! Most library methods have the static result type `def`, so some type errors that OpenSearch reports at compile time occur at run time.
+//! Most library methods have the static result type `def`, so some type errors that OpenSearch
+//! reports at compile time occur at run time.
 
 mod access;
 mod calls;
@@ -41,7 +42,11 @@ pub(crate) enum Language {
     Expression,
 }
 
-pub(crate) fn compile(source: &str, language: Language, context: &'static ScriptContext) -> Flow<Program> {
+pub(crate) fn compile(
+    source: &str,
+    language: Language,
+    context: &'static ScriptContext,
+) -> Flow<Program> {
     if source.len() > SOURCE_BYTES_MAX {
         refuse!(0, "Scripts may be no longer than {SOURCE_BYTES_MAX} bytes.");
     }
@@ -80,7 +85,8 @@ struct Compiler<'s> {
     outer_frames: Vec<Frame<'s>>,
     /// False in the script's own functions, which see only their arguments.
     sees_context: bool,
-    /// The offset of the last access or call. OpenSearch reports a runtime error there, even if a later operator fails.
+    /// The offset of the last access or call. OpenSearch reports a runtime error there, even if a
+    /// later operator fails.
     mark: usize,
     nesting: usize,
     /// An upper bound of the height of what the current [`Compiler::nested`] has parsed.
@@ -97,14 +103,19 @@ impl<'s> Compiler<'s> {
         self.tokens[(self.next + ahead).min(self.tokens.len() - 1)]
     }
 
-    /// Token filter scripts that an earlier release accepted must still compile, or their index could not be opened.
+    /// Token filter scripts that an earlier release accepted must still compile, or their index
+    /// could not be opened.
     fn is_token_filter(&self) -> bool {
         self.context.name == "analysis"
     }
 
-    /// Returns the cost in steps of the source from `first_token` to here. Its length counts too, because names are hashed and compared.
+    /// Returns the cost in steps of the source from `first_token` to here. Its length counts too,
+    /// because names are hashed and compared.
     fn cost_since(&self, first_token: usize) -> usize {
-        let characters = self.tokens.get(first_token).map_or(0, |first| self.peek(0).at - first.at);
+        let characters = self
+            .tokens
+            .get(first_token)
+            .map_or(0, |first| self.peek(0).at - first.at);
         self.next - first_token + characters / 64
     }
 
@@ -125,19 +136,33 @@ impl<'s> Compiler<'s> {
     }
 
     fn expect(&mut self, symbol: &str) -> Flow<()> {
-        if self.accept(symbol) { Ok(()) } else { Err(self.unexpected(Some(&format!("'{symbol}'")))) }
+        if self.accept(symbol) {
+            Ok(())
+        } else {
+            Err(self.unexpected(Some(&format!("'{symbol}'"))))
+        }
     }
 
     fn name(&mut self) -> Flow<Token<'s>> {
-        if self.peek(0).kind == TokenKind::Name { Ok(self.advance()) } else { Err(self.unexpected(Some("ID"))) }
+        if self.peek(0).kind == TokenKind::Name {
+            Ok(self.advance())
+        } else {
+            Err(self.unexpected(Some("ID")))
+        }
     }
 
     fn unexpected(&self, expected: Option<&str>) -> Box<Fault> {
         let Token { kind, text, at } = self.peek(0);
         let fault = match expected {
             _ if kind == TokenKind::End => fault!(IllegalArgument, "unexpected end of script."),
-            Some(expected) => fault!(IllegalArgument, "unexpected token ['{text}'] was expecting one of [{expected}]."),
-            None => fault!(IllegalArgument, "invalid sequence of tokens near ['{text}']."),
+            Some(expected) => fault!(
+                IllegalArgument,
+                "unexpected token ['{text}'] was expecting one of [{expected}]."
+            ),
+            None => fault!(
+                IllegalArgument,
+                "invalid sequence of tokens near ['{text}']."
+            ),
         };
         fault.at(at)
     }
@@ -145,7 +170,10 @@ impl<'s> Compiler<'s> {
     /// Every recursion of the parser goes through here.
     fn nested<T>(&mut self, parse: impl FnOnce(&mut Self) -> Flow<T>) -> Flow<T> {
         if allot(&mut self.nesting) >= NESTING_MAX {
-            refuse!(self.peek(0).at, "The script is nested more than [{NESTING_MAX}] levels deep.");
+            refuse!(
+                self.peek(0).at,
+                "The script is nested more than [{NESTING_MAX}] levels deep."
+            );
         }
         let siblings = std::mem::take(&mut self.height);
         let parsed = parse(self);
@@ -155,9 +183,13 @@ impl<'s> Compiler<'s> {
     }
 
     fn node(&mut self, node: Node, kind: Type, start: usize) -> Flow<Expression> {
-        // A cast is not counted: each node has at most a few above it, but a long array has one for every element.
+        // A cast is not counted: each node has at most a few above it, but a long array has one for
+        // every element.
         if !matches!(node, Node::Cast(..)) && allot(&mut self.height) >= HEIGHT_MAX {
-            refuse!(start, "The expression has a chain of more than [{HEIGHT_MAX}] operations.");
+            refuse!(
+                start,
+                "The expression has a chain of more than [{HEIGHT_MAX}] operations."
+            );
         }
         Ok(self.numbered(node, kind, start))
     }
@@ -174,17 +206,31 @@ impl<'s> Compiler<'s> {
     }
 
     fn constant(&mut self, value: Value, start: usize) -> Expression {
-        let kind = value.primitive().map_or(if value.as_str().is_some() { Type::STRING } else { Type::Def }, Type::Primitive);
+        let kind = value.primitive().map_or(
+            if value.as_str().is_some() {
+                Type::STRING
+            } else {
+                Type::Def
+            },
+            Type::Primitive,
+        );
         self.numbered(Node::Constant(value), kind, start)
     }
 
-    /// Returns the class or primitive type whose name starts `ahead` tokens from here, and the number of tokens in the name.
+    /// Returns the class or primitive type whose name starts `ahead` tokens from here, and the
+    /// number of tokens in the name.
     fn class_at(&self, ahead: usize) -> Option<(Type, usize)> {
         let first = Some(self.peek(ahead)).filter(|token| token.kind == TokenKind::Name)?;
         let mut name = first.text.to_owned();
         let mut found = Type::named(first.text).map(|class| (class, 1));
-        if matches!(first.text, "java" | "org" | "Map" | "AbstractMap" | "Base64" | "Normalizer") {
-            for dot in (1..12).step_by(2).take_while(|dot| self.peek(ahead + dot).text == ".") {
+        if matches!(
+            first.text,
+            "java" | "org" | "Map" | "AbstractMap" | "Base64" | "Normalizer"
+        ) {
+            for dot in (1..12)
+                .step_by(2)
+                .take_while(|dot| self.peek(ahead + dot).text == ".")
+            {
                 name = format!("{name}.{}", self.peek(ahead + dot + 1).text);
                 found = Type::named(&name).map(|class| (class, dot + 2)).or(found);
             }
@@ -202,7 +248,9 @@ impl<'s> Compiler<'s> {
     }
 
     fn declared_type(&mut self) -> Flow<Type> {
-        let Some((found, length)) = self.type_at(0) else { refuse!(self.peek(0).at, "Not a type [{}].", self.peek(0).text) };
+        let Some((found, length)) = self.type_at(0) else {
+            refuse!(self.peek(0).at, "Not a type [{}].", self.peek(0).text)
+        };
         self.next += length;
         Ok(found)
     }

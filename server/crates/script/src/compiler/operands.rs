@@ -16,15 +16,23 @@ const DIMENSIONS_MAX: usize = 255;
 impl<'s> Compiler<'s> {
     pub(super) fn operand(&mut self) -> Flow<Expression> {
         let token = self.peek(0);
-        let patterns_max = if self.is_token_filter() { TOKEN_FILTER_PATTERNS_MAX } else { PATTERNS_MAX };
+        let patterns_max = if self.is_token_filter() {
+            TOKEN_FILTER_PATTERNS_MAX
+        } else {
+            PATTERNS_MAX
+        };
         let literal = match (token.kind, token.text) {
             (TokenKind::Name, _) => return self.named(),
             (TokenKind::Number, text) => lexer::number("", text),
             (TokenKind::Text, text) => Ok(lexer::unquoted(text).into()),
             (TokenKind::Regex, _) if allot(&mut self.program.counts.patterns) >= patterns_max => {
-                refuse!(token.at, "The script has more than [{patterns_max}] regular expressions.")
+                refuse!(
+                    token.at,
+                    "The script has more than [{patterns_max}] regular expressions."
+                )
             }
-            (TokenKind::Regex, text) => Pattern::of_literal(text).and_then(|pattern| Object::Pattern(pattern.into()).value()),
+            (TokenKind::Regex, text) => Pattern::of_literal(text)
+                .and_then(|pattern| Object::Pattern(pattern.into()).value()),
             (_, "true" | "false") => Ok(Value::Bool(token.text == "true")),
             (_, "null") => Ok(Value::Null),
             (_, "[") => return self.collection(),
@@ -57,11 +65,21 @@ impl<'s> Compiler<'s> {
     }
 
     pub(super) fn variable_named(&mut self, name: Token<'s>) -> Flow<Expression> {
-        let local = self.frame.find(name.text, &mut self.outer_frames).map(|local| (Node::Local(local.slot), local.declared));
+        let local = self
+            .frame
+            .find(name.text, &mut self.outer_frames)
+            .map(|local| (Node::Local(local.slot), local.declared));
         let Some((node, kind)) = local.or_else(|| self.context_variable(name.text)) else {
             match (self.peek(0), self.peek(2).text) {
-                (Token { text: ".", at, .. }, "(") => refuse!(at, "cannot resolve symbol [{}]", name.text),
-                (Token { text: ".", at, .. }, _) => refuse!(at, "cannot resolve symbol [{}.{}]", name.text, self.peek(1).text),
+                (Token { text: ".", at, .. }, "(") => {
+                    refuse!(at, "cannot resolve symbol [{}]", name.text)
+                }
+                (Token { text: ".", at, .. }, _) => refuse!(
+                    at,
+                    "cannot resolve symbol [{}.{}]",
+                    name.text,
+                    self.peek(1).text
+                ),
                 _ => refuse!(name.at, "cannot resolve symbol [{}]", name.text),
             }
         };
@@ -80,7 +98,15 @@ impl<'s> Compiler<'s> {
                 (Node::Score, Type::DOUBLE)
             }
             "token" if self.context.variables == ["token"] => (Node::Variable(0), Type::TOKEN),
-            _ => (Node::Variable(self.context.variables.iter().position(|known| *known == name)?), Type::Def),
+            _ => (
+                Node::Variable(
+                    self.context
+                        .variables
+                        .iter()
+                        .position(|known| *known == name)?,
+                ),
+                Type::Def,
+            ),
         })
     }
 
@@ -91,7 +117,9 @@ impl<'s> Compiler<'s> {
             self.mark = dot;
             return self.static_call(class, name, dot);
         }
-        let Some(value) = library::constant(class.simple_name(), name) else { refuse!(dot, "field [{class}, {name}] not found") };
+        let Some(value) = library::constant(class.simple_name(), name) else {
+            refuse!(dot, "field [{class}, {name}] not found")
+        };
         Ok(self.constant(value, dot))
     }
 
@@ -114,16 +142,25 @@ impl<'s> Compiler<'s> {
         }
         self.expect("]")?;
         let is_map = is_empty_map || !entries.is_empty();
-        let (node, class) = if is_map { (Node::Map(entries), "HashMap") } else { (Node::Row(ListKind::List, items), "ArrayList") };
+        let (node, class) = if is_map {
+            (Node::Map(entries), "HashMap")
+        } else {
+            (Node::Row(ListKind::List, items), "ArrayList")
+        };
         self.node(node, Type::named(class).unwrap_or(Type::Def), start)
     }
 
     fn construction(&mut self) -> Flow<Expression> {
         let start = self.advance().at;
-        let Some((class, length)) = self.class_at(0) else { refuse!(start, "Not a type [{}].", self.peek(0).text) };
+        let Some((class, length)) = self.class_at(0) else {
+            refuse!(start, "Not a type [{}].", self.peek(0).text)
+        };
         (self.next, self.mark) = (self.next + length, start);
         if self.accept("(") {
-            return Ok(Expression { kind: class, ..self.static_call(class, "new", start)? });
+            return Ok(Expression {
+                kind: class,
+                ..self.static_call(class, "new", start)?
+            });
         }
         self.expect("[")?;
         let mut items = Vec::new();
@@ -135,7 +172,11 @@ impl<'s> Compiler<'s> {
                 }
                 items.push(self.expression_of(class)?);
             }
-            return self.node(Node::Row(ListKind::Array(class.primitive()), items), Type::Array(class.primitive()), start);
+            return self.node(
+                Node::Row(ListKind::Array(class.primitive()), items),
+                Type::Array(class.primitive()),
+                start,
+            );
         }
         while items.is_empty() || self.accept("[") {
             items.push(self.expression_of(Type::INT)?);
@@ -144,7 +185,11 @@ impl<'s> Compiler<'s> {
         if items.len() > DIMENSIONS_MAX {
             refuse!(start, "An array has at most [{DIMENSIONS_MAX}] dimensions.");
         }
-        let primitive = if items.len() == 1 { class.primitive() } else { None };
+        let primitive = if items.len() == 1 {
+            class.primitive()
+        } else {
+            None
+        };
         let kind = Type::Array(primitive);
         self.node(Node::NewArray(class, items), kind, start)
     }

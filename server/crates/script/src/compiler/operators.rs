@@ -26,7 +26,12 @@ pub(super) fn precedence(symbol: &str) -> Option<u8> {
 }
 
 fn cannot_cast(value: &Expression, target: Type) -> Box<Fault> {
-    fault!(ClassCast, "Cannot cast from [{}] to [{target}].", value.kind).at(value.start)
+    fault!(
+        ClassCast,
+        "Cannot cast from [{}] to [{target}].",
+        value.kind
+    )
+    .at(value.start)
 }
 
 /// The static type of an operation on numbers.
@@ -51,12 +56,20 @@ impl Compiler<'_> {
             if compiler.accept("?") {
                 return compiler.conditional(left);
             }
-            let operator = compiler.peek(0).text.strip_suffix('=').and_then(Operator::of);
+            let operator = compiler
+                .peek(0)
+                .text
+                .strip_suffix('=')
+                .and_then(Operator::of);
             if operator.is_none() && !compiler.sees("=") {
                 return Ok(left);
             }
             compiler.advance();
-            let value = if operator.is_some() { compiler.expression()? } else { compiler.expression_of(left.kind)? };
+            let value = if operator.is_some() {
+                compiler.expression()?
+            } else {
+                compiler.expression_of(left.kind)?
+            };
             compiler.assignment(left, operator, value)
         })
     }
@@ -75,13 +88,21 @@ impl Compiler<'_> {
         let (kind, promoted) = if yes.kind == no.kind {
             (yes.kind, yes.kind)
         } else {
-            (Type::Def, result_type(Operator::Add, &yes, &no).unwrap_or(Type::Def))
+            (
+                Type::Def,
+                result_type(Operator::Add, &yes, &no).unwrap_or(Type::Def),
+            )
         };
-        let choice = self.node(Node::Conditional(condition.into(), yes.into(), no.into()), kind, start)?;
+        let choice = self.node(
+            Node::Conditional(condition.into(), yes.into(), no.into()),
+            kind,
+            start,
+        )?;
         self.coerce(choice, promoted)
     }
 
-    /// Converts a value for a variable. In a `def` the branches of a conditional keep their own types.
+    /// Converts a value for a variable. In a `def` the branches of a conditional keep their own
+    /// types.
     pub(super) fn stored(&mut self, value: Expression, declared: Type) -> Flow<Expression> {
         match value.node {
             Node::Cast(Cast::Implicit, choice) if declared == Type::Def => Ok(*choice),
@@ -91,27 +112,59 @@ impl Compiler<'_> {
 
     /// An element of a literal, or an argument.
     pub(super) fn element(&mut self) -> Flow<Expression> {
-        self.expression().and_then(|value| self.stored(value, Type::Def))
+        self.expression()
+            .and_then(|value| self.stored(value, Type::Def))
     }
 
-    fn assignment(&mut self, target: Expression, operator: Option<Operator>, value: Expression) -> Flow<Expression> {
+    fn assignment(
+        &mut self,
+        target: Expression,
+        operator: Option<Operator>,
+        value: Expression,
+    ) -> Flow<Expression> {
         let declared = target.kind;
         let start = target.start;
         let place = match target.node {
-            Node::Local(slot) => match self.frame.captures.iter().find(|(local, _)| local.slot == slot) {
+            Node::Local(slot) => match self
+                .frame
+                .captures
+                .iter()
+                .find(|(local, _)| local.slot == slot)
+            {
                 Some((local, _)) => refuse!(start, "Variable [{}] is read-only.", local.name),
                 None => Place::Local(slot),
             },
-            Node::Variable(index) => refuse!(start, "Variable [{}] is read-only.", self.context.variables[index]),
-            Node::Param(_, key) => Place::Member(self.node(Node::Params, Type::Def, start)?.into(), key),
-            Node::Member(holder, member) if !member.is_null_safe => Place::Member(holder, member.key),
+            Node::Variable(index) => refuse!(
+                start,
+                "Variable [{}] is read-only.",
+                self.context.variables[index]
+            ),
+            Node::Param(_, key) => {
+                Place::Member(self.node(Node::Params, Type::Def, start)?.into(), key)
+            }
+            Node::Member(holder, member) if !member.is_null_safe => {
+                Place::Member(holder, member.key)
+            }
             Node::Index(holder, index) => Place::Index(holder, index),
-            _ => refuse!(start, "invalid assignment: cannot assign a value to this expression"),
+            _ => refuse!(
+                start,
+                "invalid assignment: cannot assign a value to this expression"
+            ),
         };
         if !matches!(place, Place::Local(_)) {
             self.mark = start;
         }
-        self.node(Node::Assign(Box::new(Assignment { place, declared, operator, value, is_postfix: false })), declared, start)
+        self.node(
+            Node::Assign(Box::new(Assignment {
+                place,
+                declared,
+                operator,
+                value,
+                is_postfix: false,
+            })),
+            declared,
+            start,
+        )
     }
 
     /// `++x` or `--x`.
@@ -140,32 +193,62 @@ impl Compiler<'_> {
         Ok(left)
     }
 
-    fn operation(&mut self, symbol: &str, left: Expression, right: Expression, start: usize) -> Flow<Expression> {
+    fn operation(
+        &mut self,
+        symbol: &str,
+        left: Expression,
+        right: Expression,
+        start: usize,
+    ) -> Flow<Expression> {
         let (node, kind) = match (symbol, Operator::of(symbol), Comparison::of(symbol)) {
-            ("+", ..) if left.kind == Type::STRING || right.kind == Type::STRING => (Node::Join(left.into(), right.into()), Type::STRING),
+            ("+", ..) if left.kind == Type::STRING || right.kind == Type::STRING => {
+                (Node::Join(left.into(), right.into()), Type::STRING)
+            }
             (_, Some(operator), _) => {
                 let kind = result_type(operator, &left, &right)?;
-                if let (Node::Constant(a), Node::Constant(b), Type::Primitive(_)) = (&left.node, &right.node, kind)
+                if let (Node::Constant(a), Node::Constant(b), Type::Primitive(_)) =
+                    (&left.node, &right.node, kind)
                     && !self.is_token_filter()
                 {
-                    return Ok(self.constant(operator.apply(a, b).map_err(|fault| fault.at(start))?, start));
+                    return Ok(self.constant(
+                        operator.apply(a, b).map_err(|fault| fault.at(start))?,
+                        start,
+                    ));
                 }
                 (Node::Binary(operator, left.into(), right.into()), kind)
             }
             (_, _, Some(comparison)) => {
-                let are_numbers = [&left, &right].iter().any(|side| side.kind.primitive().is_some_and(|kind| kind != Primitive::Boolean));
+                let are_numbers = [&left, &right].iter().any(|side| {
+                    side.kind
+                        .primitive()
+                        .is_some_and(|kind| kind != Primitive::Boolean)
+                });
                 if are_numbers || symbol.starts_with(['<', '>']) {
                     result_type(Operator::Subtract, &left, &right)?;
                 }
-                (Node::Compare(comparison, left.into(), right.into()), Type::BOOLEAN)
+                (
+                    Node::Compare(comparison, left.into(), right.into()),
+                    Type::BOOLEAN,
+                )
             }
             ("&&" | "||", ..) => {
                 let left = self.coerce(left, Type::BOOLEAN)?.into();
                 let right = self.coerce(right, Type::BOOLEAN)?.into();
-                (if symbol == "&&" { Node::And(left, right) } else { Node::Or(left, right) }, Type::BOOLEAN)
+                (
+                    if symbol == "&&" {
+                        Node::And(left, right)
+                    } else {
+                        Node::Or(left, right)
+                    },
+                    Type::BOOLEAN,
+                )
             }
             ("?:", ..) => (Node::Elvis(left.into(), right.into()), Type::Def),
-            _ => return self.coerce(left, Type::STRING).and_then(|text| self.function_call(symbol, vec![text, right], start)),
+            _ => {
+                return self
+                    .coerce(left, Type::STRING)
+                    .and_then(|text| self.function_call(symbol, vec![text, right], start));
+            }
         };
         self.node(node, kind, start)
     }
@@ -186,20 +269,27 @@ impl Compiler<'_> {
         }
         self.advance();
         if symbol == "-" && self.peek(0).kind == TokenKind::Number && self.peek(1).text != "." {
-            let number = lexer::number("-", self.advance().text).map_err(|fault| fault.at(start))?;
+            let number =
+                lexer::number("-", self.advance().text).map_err(|fault| fault.at(start))?;
             return Ok(self.constant(number, start));
         }
         let operand = self.nested(Self::unary)?;
         let unary = match symbol {
             "!" => {
-                return self.coerce(operand, Type::BOOLEAN).and_then(|operand| self.node(Node::Not(operand.into()), Type::BOOLEAN, start));
+                return self.coerce(operand, Type::BOOLEAN).and_then(|operand| {
+                    self.node(Node::Not(operand.into()), Type::BOOLEAN, start)
+                });
             }
             "~" => Unary::Complement,
             "+" => Unary::Plus,
             "-" => Unary::Minus,
             _ => return self.step(symbol, operand),
         };
-        let kind = result_type(unary.as_binary().0, &operand, &self.constant(Value::Int(1), start))?;
+        let kind = result_type(
+            unary.as_binary().0,
+            &operand,
+            &self.constant(Value::Int(1), start),
+        )?;
         self.node(Node::Unary(unary, operand.into()), kind, start)
     }
 
@@ -223,19 +313,31 @@ impl Compiler<'_> {
         let start = value.start;
         let at = value.at;
         match (&value.node, target) {
-            _ if value.kind == target || (target == Type::Def && cast == Cast::Implicit && value.kind != Type::Void) => return Ok(value),
-            (Node::Constant(Value::Null), Type::Primitive(_)) => refuse!(start, "Cannot cast null to a primitive type [{target}]."),
+            _ if value.kind == target
+                || (target == Type::Def && cast == Cast::Implicit && value.kind != Type::Void) =>
+            {
+                return Ok(value);
+            }
+            (Node::Constant(Value::Null), Type::Primitive(_)) => {
+                refuse!(start, "Cannot cast null to a primitive type [{target}].")
+            }
             // An `int` constant is narrowed implicitly if it fits.
             (Node::Constant(number @ Value::Int(_)), Type::Primitive(narrow))
-                if number.to_primitive(narrow, Cast::Explicit).is_ok_and(|narrowed| narrowed.as_i64() == number.as_i64()) =>
+                if number
+                    .to_primitive(narrow, Cast::Explicit)
+                    .is_ok_and(|narrowed| narrowed.as_i64() == number.as_i64()) =>
             {
                 cast = Cast::Explicit
             }
             _ => {}
         }
         let may_succeed = match (value.kind, target) {
-            (Type::Primitive(source) | Type::Boxed(source), Type::Primitive(goal) | Type::Boxed(goal)) => source.casts_to(goal, cast),
-            (Type::STRING, Type::Primitive(Primitive::Char)) | (Type::Primitive(Primitive::Char), Type::STRING) => cast == Cast::Explicit,
+            (
+                Type::Primitive(source) | Type::Boxed(source),
+                Type::Primitive(goal) | Type::Boxed(goal),
+            ) => source.casts_to(goal, cast),
+            (Type::STRING, Type::Primitive(Primitive::Char))
+            | (Type::Primitive(Primitive::Char), Type::STRING) => cast == Cast::Explicit,
             (Type::CHAR_SEQUENCE, Type::STRING) => cast == Cast::Explicit,
             (source, _) => source.families() & target.families() != 0,
         };
@@ -243,8 +345,16 @@ impl Compiler<'_> {
             return Err(cannot_cast(&value, target));
         }
         if let (Node::Constant(constant), Type::Primitive(goal)) = (&value.node, target) {
-            return Ok(self.constant(constant.to_primitive(goal, cast).map_err(|fault| fault.at(start))?, start));
+            return Ok(self.constant(
+                constant
+                    .to_primitive(goal, cast)
+                    .map_err(|fault| fault.at(start))?,
+                start,
+            ));
         }
-        Ok(Expression { at, ..self.node(Node::Cast(cast, value.into()), target, start)? })
+        Ok(Expression {
+            at,
+            ..self.node(Node::Cast(cast, value.into()), target, start)?
+        })
     }
 }

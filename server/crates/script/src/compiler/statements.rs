@@ -13,7 +13,15 @@ impl Compiler<'_> {
         let start = self.peek(0).at;
         let mut body = Vec::new();
         while !matches!(self.peek(0).text, "}" | "") {
-            if matches!(body.last(), Some(Statement::Return(_) | Statement::Throw(_) | Statement::Break | Statement::Continue)) {
+            if matches!(
+                body.last(),
+                Some(
+                    Statement::Return(_)
+                        | Statement::Throw(_)
+                        | Statement::Break
+                        | Statement::Continue
+                )
+            ) {
                 refuse!(start, "invalid block: unreachable statement");
             }
             body.push(self.nested(Self::statement)?);
@@ -50,7 +58,11 @@ impl Compiler<'_> {
             "return" | "throw" | "break" | "continue" => self.jump()?,
             _ => self.simple_statement()?,
         };
-        if self.accept(";") || matches!(self.peek(0).text, "}" | "") { Ok(statement) } else { Err(self.unexpected(Some("{<EOF>, ';'}"))) }
+        if self.accept(";") || matches!(self.peek(0).text, "}" | "") {
+            Ok(statement)
+        } else {
+            Err(self.unexpected(Some("{<EOF>, ';'}")))
+        }
     }
 
     fn jump(&mut self) -> Flow<Statement> {
@@ -66,7 +78,9 @@ impl Compiler<'_> {
                 Statement::Return(self.expression_of(returns)?)
             }
             "throw" => Statement::Throw(self.expression_of(Type::Exception(Exception::Any))?),
-            keyword if self.frame.open_loops == 0 => refuse!(at, "invalid {keyword} statement: not inside loop"),
+            keyword if self.frame.open_loops == 0 => {
+                refuse!(at, "invalid {keyword} statement: not inside loop")
+            }
             "break" => Statement::Break,
             _ => Statement::Continue,
         })
@@ -74,16 +88,27 @@ impl Compiler<'_> {
 
     /// A declaration or an expression.
     fn simple_statement(&mut self) -> Flow<Statement> {
-        if self.type_at(0).is_some_and(|(_, length)| self.peek(length).kind == TokenKind::Name) {
+        if self
+            .type_at(0)
+            .is_some_and(|(_, length)| self.peek(length).kind == TokenKind::Name)
+        {
             let declared = self.declared_type()?;
             let mut variables = vec![self.variable(declared)?];
             while self.accept(",") {
                 variables.push(self.nested(|compiler| compiler.variable(declared))?);
             }
-            return Ok(if variables.len() == 1 { variables.remove(0) } else { Statement::Block(variables) });
+            return Ok(if variables.len() == 1 {
+                variables.remove(0)
+            } else {
+                Statement::Block(variables)
+            });
         }
         if self.peek(0).kind == TokenKind::Name && self.peek(1).kind == TokenKind::Name {
-            refuse!(self.peek(1).at, "invalid declaration: cannot resolve type [{}]", self.peek(0).text);
+            refuse!(
+                self.peek(1).at,
+                "invalid declaration: cannot resolve type [{}]",
+                self.peek(0).text
+            );
         }
         self.begin_statement();
         self.expression().map(Statement::Evaluate)
@@ -93,13 +118,20 @@ impl Compiler<'_> {
         let at = self.begin_statement();
         let name = self.name()?;
         let value = if self.accept("=") {
-            self.expression().and_then(|value| self.stored(value, declared))?
+            self.expression()
+                .and_then(|value| self.stored(value, declared))?
         } else {
             self.constant(declared.zero(), at)
         };
-        let assignment =
-            Assignment { place: Place::Local(self.declare(name, declared)?), declared, operator: None, value, is_postfix: false };
-        self.node(Node::Assign(Box::new(assignment)), Type::Void, at).map(Statement::Evaluate)
+        let assignment = Assignment {
+            place: Place::Local(self.declare(name, declared)?),
+            declared,
+            operator: None,
+            value,
+            is_postfix: false,
+        };
+        self.node(Node::Assign(Box::new(assignment)), Type::Void, at)
+            .map(Statement::Evaluate)
     }
 
     fn condition(&mut self) -> Flow<Expression> {
@@ -128,38 +160,74 @@ impl Compiler<'_> {
         let scope = self.frame.locals.len();
         let mut statements = Vec::new();
         let head = match self.advance().text {
-            "while" => Some(LoopKind::While { condition: Some(self.condition()?), step: None }),
+            "while" => Some(LoopKind::While {
+                condition: Some(self.condition()?),
+                step: None,
+            }),
             "for" => Some(self.for_head(&mut statements)?),
             _ => None,
         };
         self.frame.open_loops += 1;
-        let body = if self.accept(";") { Vec::new() } else { self.block()? };
+        let body = if self.accept(";") {
+            Vec::new()
+        } else {
+            self.block()?
+        };
         self.frame.open_loops -= 1;
         let kind = match head {
             Some(kind) => kind,
-            None => self.expect("while").and_then(|()| self.condition()).map(LoopKind::DoWhile)?,
+            None => self
+                .expect("while")
+                .and_then(|()| self.condition())
+                .map(LoopKind::DoWhile)?,
         };
         self.frame.locals.truncate(scope);
-        statements.push(Statement::Loop(Box::new(Loop { kind, body, at, cost: self.cost_since(first_token) })));
+        statements.push(Statement::Loop(Box::new(Loop {
+            kind,
+            body,
+            at,
+            cost: self.cost_since(first_token),
+        })));
         Ok(Statement::Block(statements))
     }
 
     fn for_head(&mut self, initializers: &mut Vec<Statement>) -> Flow<LoopKind> {
         self.expect("(")?;
-        let is_typed = self.type_at(0).is_some_and(|(_, length)| self.peek(length + 1).text == ":");
+        let is_typed = self
+            .type_at(0)
+            .is_some_and(|(_, length)| self.peek(length + 1).text == ":");
         let kind = if is_typed || self.peek(1).text == "in" {
-            let declared = if is_typed { self.declared_type()? } else { Type::Def };
+            let declared = if is_typed {
+                self.declared_type()?
+            } else {
+                Type::Def
+            };
             let name = self.name()?;
             self.advance();
-            LoopKind::Each { collection: self.expression()?, slot: self.declare(name, declared)?, declared }
+            LoopKind::Each {
+                collection: self.expression()?,
+                slot: self.declare(name, declared)?,
+                declared,
+            }
         } else {
             if !self.sees(";") {
                 initializers.push(self.simple_statement()?);
             }
             self.expect(";")?;
-            let condition = if self.sees(";") { None } else { Some(self.expression_of(Type::BOOLEAN)?) };
+            let condition = if self.sees(";") {
+                None
+            } else {
+                Some(self.expression_of(Type::BOOLEAN)?)
+            };
             self.expect(";")?;
-            LoopKind::While { condition, step: if self.sees(")") { None } else { Some(self.expression()?) } }
+            LoopKind::While {
+                condition,
+                step: if self.sees(")") {
+                    None
+                } else {
+                    Some(self.expression()?)
+                },
+            }
         };
         self.expect(")")?;
         Ok(kind)
@@ -176,9 +244,15 @@ impl Compiler<'_> {
             self.expect("(")?;
             let declared = self.declared_type()?;
             let name = self.name()?;
-            let Type::Exception(class) = declared else { refuse!(at, "Not an exception type [{declared}].") };
+            let Type::Exception(class) = declared else {
+                refuse!(at, "Not an exception type [{declared}].")
+            };
             self.expect(")")?;
-            catches.push(Catch { class, slot: self.declare(name, declared)?, body: self.block()? });
+            catches.push(Catch {
+                class,
+                slot: self.declare(name, declared)?,
+                body: self.block()?,
+            });
             self.frame.locals.pop();
         }
         Ok(Statement::Try(body, catches))

@@ -1,4 +1,5 @@
-//! Reads and sets the fields of dates: `ChronoField`, `IsoFields`, `WeekFields` and `TemporalAdjusters`.
+//! Reads and sets the fields of dates: `ChronoField`, `IsoFields`, `WeekFields` and
+//! `TemporalAdjusters`.
 
 use super::date_units::{DAY, HOUR, MINUTE, MONTHS, SECOND, Unit, WEEK, YEARS, shift_local};
 use super::dates::{WITH_DATE, WITH_TIME, time};
@@ -6,23 +7,42 @@ use super::enums::{self, DAY_OF_WEEK, MONTH, camel_case};
 use super::{Call, Members, Statics, locales};
 use crate::fault::{Flow, fault, throw};
 use crate::value::family::{
-    ADJUSTER, CONSTANT, DURATION, INSTANT, LOCAL_DATE, LOCAL_TIME, MONTH_DAY, RANGE, TEMPORAL, WEEK_FIELD, WEEK_FIELDS, YEAR, YEAR_MONTH,
+    ADJUSTER, CONSTANT, DURATION, INSTANT, LOCAL_DATE, LOCAL_TIME, MONTH_DAY, RANGE, TEMPORAL,
+    WEEK_FIELD, WEEK_FIELDS, YEAR, YEAR_MONTH,
 };
 use crate::value::{Class, NANOS, Time, TimeKind, Value};
 use jiff::civil::{Date, Weekday};
 use tandem_common::locale::Week;
 
 /// The first day of the week, and the minimal days of the first week.
-static WEEKS: Class = Class { name: "java.time.temporal.WeekFields", family: WEEK_FIELDS, text: None };
+static WEEKS: Class = Class {
+    name: "java.time.temporal.WeekFields",
+    family: WEEK_FIELDS,
+    text: None,
+};
 /// The same, and the name of the method that made it.
-static FIELD_OF_WEEKS: Class = Class { name: "java.time.temporal.TemporalField", family: WEEK_FIELD, text: None };
+static FIELD_OF_WEEKS: Class = Class {
+    name: "java.time.temporal.TemporalField",
+    family: WEEK_FIELD,
+    text: None,
+};
 /// The name of the method that made it, and its arguments.
-static ADJUSTERS: Class = Class { name: "java.time.temporal.TemporalAdjuster", family: ADJUSTER, text: None };
+static ADJUSTERS: Class = Class {
+    name: "java.time.temporal.TemporalAdjuster",
+    family: ADJUSTER,
+    text: None,
+};
 /// The minimum and the maximum.
 static VALUE_RANGE: Class = Class {
     name: "java.time.temporal.ValueRange",
     family: RANGE,
-    text: Some(|range| Ok(format!("{} - {}", range.field(0)?.long()?, range.field(1)?.long()?))),
+    text: Some(|range| {
+        Ok(format!(
+            "{} - {}",
+            range.field(0)?.long()?,
+            range.field(1)?.long()?
+        ))
+    }),
 };
 
 /// Each field with the unit that it counts, and its bounds.
@@ -64,44 +84,102 @@ const FIELDS: [(&str, Unit, i64, i64); 34] = [
 ];
 
 pub(super) const MEMBERS: Members = &[
-    (WITH_DATE | YEAR_MONTH, "getYear/0 getMonthValue/0 lengthOfMonth/0 lengthOfYear/0", int_field),
+    (
+        WITH_DATE | YEAR_MONTH,
+        "getYear/0 getMonthValue/0 lengthOfMonth/0 lengthOfYear/0",
+        int_field,
+    ),
     (WITH_DATE, "getDayOfMonth/0 getDayOfYear/0", int_field),
     (MONTH_DAY, "getMonthValue/0 getDayOfMonth/0", int_field),
     (YEAR, "getValue/0 length/0", int_field),
     (WITH_TIME, "getHour/0 getMinute/0 getSecond/0", int_field),
-    (WITH_TIME | INSTANT | DURATION, "getNano/0", |call| Ok(time(call.this)?.nanos.into())),
+    (WITH_TIME | INSTANT | DURATION, "getNano/0", |call| {
+        Ok(time(call.this)?.nanos.into())
+    }),
     (WITH_DATE | YEAR_MONTH | MONTH_DAY, "getMonth/0", |call| {
-        Ok(Value::Constant(&MONTH, field(time(call.this)?, "MONTH_OF_YEAR")? as usize - 1))
+        Ok(Value::Constant(
+            &MONTH,
+            field(time(call.this)?, "MONTH_OF_YEAR")? as usize - 1,
+        ))
     }),
     (WITH_DATE, "getDayOfWeek/0 getDayOfWeekEnum/0", |call| {
-        Ok(Value::Constant(&DAY_OF_WEEK, field(time(call.this)?, "DAY_OF_WEEK")? as usize - 1))
+        Ok(Value::Constant(
+            &DAY_OF_WEEK,
+            field(time(call.this)?, "DAY_OF_WEEK")? as usize - 1,
+        ))
     }),
-    (LOCAL_DATE | YEAR_MONTH | YEAR, "isLeapYear/0 isLeap/0", |call| Ok(time(call.this)?.local()?.in_leap_year().into())),
-    (LOCAL_DATE, "toEpochDay/0", |call| Ok(field(time(call.this)?, "EPOCH_DAY")?.into())),
+    (
+        LOCAL_DATE | YEAR_MONTH | YEAR,
+        "isLeapYear/0 isLeap/0",
+        |call| Ok(time(call.this)?.local()?.in_leap_year().into()),
+    ),
+    (LOCAL_DATE, "toEpochDay/0", |call| {
+        Ok(field(time(call.this)?, "EPOCH_DAY")?.into())
+    }),
     (LOCAL_TIME, "toSecondOfDay/0", int_field),
-    (LOCAL_TIME, "toNanoOfDay/0", |call| Ok(field(time(call.this)?, "NANO_OF_DAY")?.into())),
-    (TEMPORAL, "get/1", |call| match (read(call.this, &call.args[0])?, call.args[0].string()?.as_str()) {
-        (_, name @ ("NanoOfDay" | "MicroOfDay" | "EpochDay" | "ProlepticMonth" | "InstantSeconds")) => {
-            throw!(UnsupportedTemporalType, "Invalid field '{name}' for get() method, use getLong() instead")
-        }
-        (number, _) => Ok(Value::Int(number as i32)),
+    (LOCAL_TIME, "toNanoOfDay/0", |call| {
+        Ok(field(time(call.this)?, "NANO_OF_DAY")?.into())
     }),
-    (TEMPORAL, "getLong/1", |call| Ok(read(call.this, &call.args[0])?.into())),
-    (CONSTANT | WEEK_FIELD, "getFrom/1", |call| Ok(read(&call.args[0], call.this)?.into())),
+    (TEMPORAL, "get/1", |call| {
+        match (
+            read(call.this, &call.args[0])?,
+            call.args[0].string()?.as_str(),
+        ) {
+            (
+                _,
+                name @ ("NanoOfDay" | "MicroOfDay" | "EpochDay" | "ProlepticMonth"
+                | "InstantSeconds"),
+            ) => {
+                throw!(
+                    UnsupportedTemporalType,
+                    "Invalid field '{name}' for get() method, use getLong() instead"
+                )
+            }
+            (number, _) => Ok(Value::Int(number as i32)),
+        }
+    }),
+    (TEMPORAL, "getLong/1", |call| {
+        Ok(read(call.this, &call.args[0])?.into())
+    }),
+    (CONSTANT | WEEK_FIELD, "getFrom/1", |call| {
+        Ok(read(&call.args[0], call.this)?.into())
+    }),
     (TEMPORAL, "isSupported/1", |call| {
         let kind = time(call.this)?.kind;
-        Ok(Value::Bool(Unit::of(&call.args[0]).map_or_else(|_| read(call.this, &call.args[0]).is_ok(), |unit| unit.check(kind).is_ok())))
+        Ok(Value::Bool(Unit::of(&call.args[0]).map_or_else(
+            |_| read(call.this, &call.args[0]).is_ok(),
+            |unit| unit.check(kind).is_ok(),
+        )))
     }),
     (TEMPORAL, "range/1", |call| {
         let time = time(call.this)?;
         let name = enums::name(&call.args[0])?;
-        VALUE_RANGE.of(vec![supported(time.kind, name)?.1.into(), maximum(time, name)?.into()])
+        VALUE_RANGE.of(vec![
+            supported(time.kind, name)?.1.into(),
+            maximum(time, name)?.into(),
+        ])
     }),
-    (RANGE, "getMinimum/0 getMaximum/0", |call| call.this.field(usize::from(call.name == "getMaximum"))),
-    (RANGE, "isValidValue/1", |call| Ok((call.this.field(0)?.long()?..=call.this.field(1)?.long()?).contains(&call.long(0)?).into())),
-    (TEMPORAL, "with/1", |call| adjusted(time(call.this)?, &call.args[0]).map(Value::Time)),
-    (WITH_DATE | YEAR_MONTH | MONTH_DAY, "withYear/1 withMonth/1 withDayOfMonth/1 withDayOfYear/1", with_named),
-    (WITH_TIME, "withHour/1 withMinute/1 withSecond/1 withNano/1", with_named),
+    (RANGE, "getMinimum/0 getMaximum/0", |call| {
+        call.this.field(usize::from(call.name == "getMaximum"))
+    }),
+    (RANGE, "isValidValue/1", |call| {
+        Ok((call.this.field(0)?.long()?..=call.this.field(1)?.long()?)
+            .contains(&call.long(0)?)
+            .into())
+    }),
+    (TEMPORAL, "with/1", |call| {
+        adjusted(time(call.this)?, &call.args[0]).map(Value::Time)
+    }),
+    (
+        WITH_DATE | YEAR_MONTH | MONTH_DAY,
+        "withYear/1 withMonth/1 withDayOfMonth/1 withDayOfYear/1",
+        with_named,
+    ),
+    (
+        WITH_TIME,
+        "withHour/1 withMinute/1 withSecond/1 withNano/1",
+        with_named,
+    ),
     (TEMPORAL, "with/2", |call| {
         let time = time(call.this)?;
         let which = &call.args[0];
@@ -111,33 +189,76 @@ pub(super) const MEMBERS: Members = &[
         }
         let distance = i128::from(value) - i128::from(read(call.this, which)?);
         let moved = match which.field(2)?.text()? {
-            "dayOfWeek" if !(1..=7).contains(&value) => throw!(DateTime, "Invalid value for DayOfWeek (valid values 1 - 7): {value}"),
+            "dayOfWeek" if !(1..=7).contains(&value) => throw!(
+                DateTime,
+                "Invalid value for DayOfWeek (valid values 1 - 7): {value}"
+            ),
             "dayOfWeek" => shift_local(time, distance, DAY),
             "weekBasedYear" => in_week_year(time, weeks(which)?, value),
             _ => shift_local(time, distance, WEEK),
         };
         moved.map(Value::Time)
     }),
-    (WEEK_FIELDS, "dayOfWeek/0 weekOfMonth/0 weekOfYear/0 weekOfWeekBasedYear/0 weekBasedYear/0", |call| {
-        FIELD_OF_WEEKS.of(vec![call.this.field(0)?, call.this.field(1)?, call.name.into()])
+    (
+        WEEK_FIELDS,
+        "dayOfWeek/0 weekOfMonth/0 weekOfYear/0 weekOfWeekBasedYear/0 weekBasedYear/0",
+        |call| {
+            FIELD_OF_WEEKS.of(vec![
+                call.this.field(0)?,
+                call.this.field(1)?,
+                call.name.into(),
+            ])
+        },
+    ),
+    (WEEK_FIELDS, "getFirstDayOfWeek/0", |call| {
+        Ok(Value::Constant(
+            &DAY_OF_WEEK,
+            weeks(call.this)?.first_day as usize - 1,
+        ))
     }),
-    (WEEK_FIELDS, "getFirstDayOfWeek/0", |call| Ok(Value::Constant(&DAY_OF_WEEK, weeks(call.this)?.first_day as usize - 1))),
-    (WEEK_FIELDS, "getMinimalDaysInFirstWeek/0", |call| Ok(Value::Int(weeks(call.this)?.minimal_days as i32))),
+    (WEEK_FIELDS, "getMinimalDaysInFirstWeek/0", |call| {
+        Ok(Value::Int(weeks(call.this)?.minimal_days as i32))
+    }),
 ];
 
 pub(super) const STATICS: Statics = &[
-    ("WeekFields", "of/1", |call| WEEKS.of(week_fields(locales::locale(&call.args[0])?.week()))),
+    ("WeekFields", "of/1", |call| {
+        WEEKS.of(week_fields(locales::locale(&call.args[0])?.week()))
+    }),
     ("WeekFields", "of/2", |call| match call.int(1)? {
-        days @ 1..=7 => {
-            WEEKS.of(week_fields(Week { first_day: weekday(&call.args[0])?.to_monday_one_offset().into(), minimal_days: days.into() }))
-        }
+        days @ 1..=7 => WEEKS.of(week_fields(Week {
+            first_day: weekday(&call.args[0])?.to_monday_one_offset().into(),
+            minimal_days: days.into(),
+        })),
         _ => throw!(IllegalArgument, "Minimal number of days is invalid"),
     }),
-    ("TemporalAdjusters", "firstDayOfMonth/0 lastDayOfMonth/0 firstDayOfNextMonth/0 firstDayOfYear/0 lastDayOfYear/0", adjuster),
-    ("TemporalAdjusters", "firstDayOfNextYear/0 firstInMonth/1 lastInMonth/1 dayOfWeekInMonth/2", adjuster),
-    ("TemporalAdjusters", "next/1 nextOrSame/1 previous/1 previousOrSame/1", adjuster),
-    ("DayOfWeek", "from/1", |call| Ok(Value::Constant(&DAY_OF_WEEK, checked(time(&call.args[0])?, "DAY_OF_WEEK")? as usize - 1))),
-    ("Month", "from/1", |call| Ok(Value::Constant(&MONTH, checked(time(&call.args[0])?, "MONTH_OF_YEAR")? as usize - 1))),
+    (
+        "TemporalAdjusters",
+        "firstDayOfMonth/0 lastDayOfMonth/0 firstDayOfNextMonth/0 firstDayOfYear/0 lastDayOfYear/0",
+        adjuster,
+    ),
+    (
+        "TemporalAdjusters",
+        "firstDayOfNextYear/0 firstInMonth/1 lastInMonth/1 dayOfWeekInMonth/2",
+        adjuster,
+    ),
+    (
+        "TemporalAdjusters",
+        "next/1 nextOrSame/1 previous/1 previousOrSame/1",
+        adjuster,
+    ),
+    ("DayOfWeek", "from/1", |call| {
+        Ok(Value::Constant(
+            &DAY_OF_WEEK,
+            checked(time(&call.args[0])?, "DAY_OF_WEEK")? as usize - 1,
+        ))
+    }),
+    ("Month", "from/1", |call| {
+        Ok(Value::Constant(
+            &MONTH,
+            checked(time(&call.args[0])?, "MONTH_OF_YEAR")? as usize - 1,
+        ))
+    }),
 ];
 
 pub(super) fn constant(class: &str, name: &str) -> Option<Value> {
@@ -153,11 +274,16 @@ fn week_fields(week: Week) -> Vec<Value> {
 }
 
 fn weeks(value: &Value) -> Flow<Week> {
-    Ok(Week { first_day: value.field(0)?.long()?, minimal_days: value.field(1)?.long()? })
+    Ok(Week {
+        first_day: value.field(0)?.long()?,
+        minimal_days: value.field(1)?.long()?,
+    })
 }
 
 fn weekday(value: &Value) -> Flow<Weekday> {
-    Ok(Weekday::from_monday_zero_offset(DAY_OF_WEEK.ordinal(value)? as i8)?)
+    Ok(Weekday::from_monday_zero_offset(
+        DAY_OF_WEEK.ordinal(value)? as i8,
+    )?)
 }
 
 /// The unit and the bounds of a field that the class has.
@@ -173,7 +299,13 @@ pub(super) fn supported(kind: TimeKind, name: &str) -> Flow<(Unit, i64, i64)> {
             }
     });
     row.map(|(_, unit, low, high)| (*unit, *low, *high))
-        .ok_or_else(|| fault!(UnsupportedTemporalType, "Unsupported field: {}", camel_case(name)))
+        .ok_or_else(|| {
+            fault!(
+                UnsupportedTemporalType,
+                "Unsupported field: {}",
+                camel_case(name)
+            )
+        })
 }
 
 /// Checks a value against the bounds that its field has on any date.
@@ -187,7 +319,11 @@ pub(super) fn in_bounds(name: &str, value: i64) -> Flow<i64> {
         "DAY_OF_YEAR" => "365/",
         _ => "",
     };
-    throw!(DateTime, "Invalid value for {} (valid values {low} - {shortest}{high}): {value}", camel_case(name))
+    throw!(
+        DateTime,
+        "Invalid value for {} (valid values {low} - {shortest}{high}): {value}",
+        camel_case(name)
+    )
 }
 
 /// The last value of a field in the month or the year of a date.
@@ -197,7 +333,9 @@ pub(super) fn maximum(time: Time, name: &str) -> Flow<i64> {
         "DAY_OF_MONTH" => local.days_in_month().into(),
         "DAY_OF_YEAR" => local.days_in_year().into(),
         "WEEK_OF_WEEK_BASED_YEAR" => local.iso_week_date().weeks_in_year().into(),
-        "DAY_OF_QUARTER" => [90 + i64::from(local.in_leap_year()), 91, 92, 92][(local.month() as usize - 1) / 3],
+        "DAY_OF_QUARTER" => {
+            [90 + i64::from(local.in_leap_year()), 91, 92, 92][(local.month() as usize - 1) / 3]
+        }
         "ALIGNED_WEEK_OF_MONTH" => ((local.days_in_month() + 6) / 7).into(),
         _ => supported(time.kind, name)?.2,
     })
@@ -210,7 +348,11 @@ fn checked(time: Time, name: &str) -> Flow<i64> {
 /// The value of a `TemporalField`.
 fn read(this: &Value, which: &Value) -> Flow<i64> {
     let time = time(this)?;
-    if which.is(WEEK_FIELD) { week_field(time, weeks(which)?, which.field(2)?.text()?) } else { checked(time, enums::name(which)?) }
+    if which.is(WEEK_FIELD) {
+        week_field(time, weeks(which)?, which.field(2)?.text()?)
+    } else {
+        checked(time, enums::name(which)?)
+    }
 }
 
 /// A field by the name of its method in `WeekFields`.
@@ -228,12 +370,19 @@ pub(super) fn week_field(time: Time, weeks: Week, name: &str) -> Flow<i64> {
 
 /// The same week and weekday in another week-based year, or its last week.
 fn in_week_year(time: Time, weeks: Week, year: i64) -> Flow<Time> {
-    let summer = field(with(with(time, "DAY_OF_YEAR", 180)?, "YEAR", year)?, "EPOCH_DAY")?;
+    let summer = field(
+        with(with(time, "DAY_OF_YEAR", 180)?, "YEAR", year)?,
+        "EPOCH_DAY",
+    )?;
     let today = field(time, "EPOCH_DAY")?;
     let there = weeks.of(summer);
     let here = weeks.of(today);
     let day = summer + (here.1 - there.1) * 7 + here.2 - there.2;
-    shift_local(time, (day - today - if weeks.of(day).0 == year { 0 } else { 7 }).into(), DAY)
+    shift_local(
+        time,
+        (day - today - if weeks.of(day).0 == year { 0 } else { 7 }).into(),
+        DAY,
+    )
 }
 
 fn int_field(call: &mut Call<'_, '_>) -> Flow<Value> {
@@ -244,7 +393,9 @@ fn int_field(call: &mut Call<'_, '_>) -> Flow<Value> {
 pub(super) fn field(time: Time, name: &str) -> Flow<i64> {
     let local = time.local()?;
     let nanos = i64::from(time.nanos);
-    let second_of_day = || i64::from(local.hour()) * 3_600 + i64::from(local.minute()) * 60 + i64::from(local.second());
+    let second_of_day = || {
+        i64::from(local.hour()) * 3_600 + i64::from(local.minute()) * 60 + i64::from(local.second())
+    };
     Ok(match name {
         "YEAR" | "getYear" | "getValue" => local.year().into(),
         "MONTH_OF_YEAR" | "getMonthValue" => local.month().into(),
@@ -311,31 +462,61 @@ pub(super) fn with(time: Time, name: &str, value: i64) -> Flow<Time> {
         ("DAY_OF_MONTH" | "DAY_OF_YEAR", _) if value > maximum(time, name)? => {
             let local = time.local()?;
             match value {
-                29 => throw!(DateTime, "Invalid date 'February 29' as '{}' is not a leap year", local.year()),
-                366 => throw!(DateTime, "Invalid date 'DayOfYear 366' as '{}' is not a leap year", local.year()),
-                _ => throw!(DateTime, "Invalid date '{} {value}'", MONTH.text(local.month() as usize - 1)),
+                29 => throw!(
+                    DateTime,
+                    "Invalid date 'February 29' as '{}' is not a leap year",
+                    local.year()
+                ),
+                366 => throw!(
+                    DateTime,
+                    "Invalid date 'DayOfYear 366' as '{}' is not a leap year",
+                    local.year()
+                ),
+                _ => throw!(
+                    DateTime,
+                    "Invalid date '{} {value}'",
+                    MONTH.text(local.month() as usize - 1)
+                ),
             }
         }
-        ("INSTANT_SECONDS", _) => Ok(Time { seconds: value, ..time }),
+        ("INSTANT_SECONDS", _) => Ok(Time {
+            seconds: value,
+            ..time
+        }),
         ("WEEK_BASED_YEAR", _) => in_week_year(time, Week::ISO, value),
         ("CLOCK_HOUR_OF_AMPM", _) => with(time, "HOUR_OF_AMPM", value % 12),
         ("CLOCK_HOUR_OF_DAY", _) => with(time, "HOUR_OF_DAY", value % 24),
-        ("ERA" | "OFFSET_SECONDS", _) => throw!(UnsupportedTemporalType, "Unsupported field: {}", camel_case(name)),
+        ("ERA" | "OFFSET_SECONDS", _) => throw!(
+            UnsupportedTemporalType,
+            "Unsupported field: {}",
+            camel_case(name)
+        ),
         // A fraction replaces the finer digits too.
-        (_, Unit::Nanos(size @ ..NANOS)) => {
-            shift_local(time, distance * i128::from(size) - i128::from(i64::from(time.nanos) % size), Unit::Nanos(1))
-        }
+        (_, Unit::Nanos(size @ ..NANOS)) => shift_local(
+            time,
+            distance * i128::from(size) - i128::from(i64::from(time.nanos) % size),
+            Unit::Nanos(1),
+        ),
         _ => shift_local(time, distance, unit),
     }
 }
 
 fn adjuster(call: &mut Call<'_, '_>) -> Flow<Value> {
-    ADJUSTERS.of(vec![call.name.into(), call.args.last().cloned().into(), call.arg(0)])
+    ADJUSTERS.of(vec![
+        call.name.into(),
+        call.args.last().cloned().into(),
+        call.arg(0),
+    ])
 }
 
-/// Applies a `TemporalAdjuster`: a date or a part of one, a day of the week, a month, or one of `TemporalAdjusters`.
+/// Applies a `TemporalAdjuster`: a date or a part of one, a day of the week, a month, or one of
+/// `TemporalAdjusters`.
 fn adjusted(time: Time, adjuster: &Value) -> Flow<Time> {
-    let copied = |from: Time, names: &[&str]| names.iter().try_fold(time, |time, name| with(time, name, field(from, name)?));
+    let copied = |from: Time, names: &[&str]| {
+        names
+            .iter()
+            .try_fold(time, |time, name| with(time, name, field(from, name)?))
+    };
     match adjuster {
         Value::Time(other) => match other.kind {
             TimeKind::LocalDate => copied(*other, &["EPOCH_DAY"]),
@@ -346,13 +527,19 @@ fn adjusted(time: Time, adjuster: &Value) -> Flow<Time> {
             TimeKind::MonthDay => copied(*other, &["MONTH_OF_YEAR", "DAY_OF_MONTH"]),
             _ => copied(*other, &["INSTANT_SECONDS", "NANO_OF_SECOND"]),
         },
-        Value::Constant(class, day) if class.class == DAY_OF_WEEK.class => with(time, "DAY_OF_WEEK", *day as i64 + 1),
-        Value::Constant(class, month) if class.class == MONTH.class => with(time, "MONTH_OF_YEAR", *month as i64 + 1),
+        Value::Constant(class, day) if class.class == DAY_OF_WEEK.class => {
+            with(time, "DAY_OF_WEEK", *day as i64 + 1)
+        }
+        Value::Constant(class, month) if class.class == MONTH.class => {
+            with(time, "MONTH_OF_YEAR", *month as i64 + 1)
+        }
         _ => {
             let name = ADJUSTERS.cast(adjuster)?.field(0)?;
             let local = time.local()?;
             supported(time.kind, "DAY_OF_YEAR")?;
-            time.with_local(adjusted_date(local.date(), name.text()?, adjuster)?.to_datetime(local.time()))
+            time.with_local(
+                adjusted_date(local.date(), name.text()?, adjuster)?.to_datetime(local.time()),
+            )
         }
     }
 }
@@ -360,8 +547,16 @@ fn adjusted(time: Time, adjuster: &Value) -> Flow<Time> {
 fn adjusted_date(date: Date, name: &str, adjuster: &Value) -> Flow<Date> {
     let day = || weekday(&adjuster.field(1)?);
     let in_month = |nth: i32| -> Flow<Date> {
-        let from = if nth < 0 { date.last_of_month().tomorrow()? } else { date.first_of_month().yesterday()? };
-        Ok(if nth == 0 { date.first_of_month().nth_weekday(-1, day()?)? } else { from.nth_weekday(nth, day()?)? })
+        let from = if nth < 0 {
+            date.last_of_month().tomorrow()?
+        } else {
+            date.first_of_month().yesterday()?
+        };
+        Ok(if nth == 0 {
+            date.first_of_month().nth_weekday(-1, day()?)?
+        } else {
+            from.nth_weekday(nth, day()?)?
+        })
     };
     Ok(match name {
         "firstDayOfMonth" => date.first_of_month(),

@@ -7,7 +7,9 @@ use crate::value::Value;
 use tandem_common::env::clock;
 use tandem_common::units::parse_time;
 use tandem_mapping::distance::{distance, meters};
-use tandem_mapping::field_types::{DATE_FORMAT_DEFAULT, DateFormat, GeoPoint, Rounding, parse_date_math};
+use tandem_mapping::field_types::{
+    DATE_FORMAT_DEFAULT, DateFormat, GeoPoint, Rounding, parse_date_math,
+};
 
 #[derive(Clone, Copy)]
 pub(crate) enum Curve {
@@ -57,11 +59,27 @@ impl Decay {
     pub(crate) fn parse(function: &str, origin: &str, scale: &str, offset: &str) -> Flow<Decay> {
         if function.starts_with("decayGeo") {
             let origin = Origin::Point(GeoPoint::read(&origin.into(), false)?);
-            return Ok(Decay { origin, scale: meters(scale, 1.0)?, offset: meters(offset, 1.0)? });
+            return Ok(Decay {
+                origin,
+                scale: meters(scale, 1.0)?,
+                offset: meters(offset, 1.0)?,
+            });
         }
-        let millis = |text, name| parse_time(text, name).map(|time| time.unwrap_or_default().as_millis() as f64);
-        let origin = parse_date_math(origin, &DateFormat::new(DATE_FORMAT_DEFAULT)?, clock::wall_millis(), Rounding::Down, None)?;
-        Ok(Decay { origin: Origin::Millis(origin), scale: millis(scale, "scale")?, offset: millis(offset, "offset")? })
+        let millis = |text, name| {
+            parse_time(text, name).map(|time| time.unwrap_or_default().as_millis() as f64)
+        };
+        let origin = parse_date_math(
+            origin,
+            &DateFormat::new(DATE_FORMAT_DEFAULT)?,
+            clock::wall_millis(),
+            Rounding::Down,
+            None,
+        )?;
+        Ok(Decay {
+            origin: Origin::Millis(origin),
+            scale: millis(scale, "scale")?,
+            offset: millis(offset, "offset")?,
+        })
     }
 
     pub(crate) fn distance_to(&self, value: &Value) -> Flow<f64> {

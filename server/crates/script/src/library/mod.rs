@@ -1,6 +1,7 @@
 //! The classes that scripts can use: a catalogue of methods, looked up when a script is compiled.
 //!
-//! A row lists signatures as `name/arity`. Methods that share a row are distinguished by [`Call::name`].
+//! A row lists signatures as `name/arity`. Methods that share a row are distinguished by
+//! [`Call::name`].
 
 mod big_integers;
 mod bits;
@@ -135,13 +136,34 @@ const STATICS: &[Statics] = &[
 
 /// By `name/arity`, or `Class.name/arity` for static methods.
 static METHODS: LazyLock<HashMap<String, Vec<Method>>> = LazyLock::new(|| {
-    let members = MEMBERS.iter().copied().flatten().map(|(receivers, signatures, run)| ("", *receivers, *signatures, *run));
-    let statics = STATICS.iter().copied().flatten().map(|(classes, signatures, run)| (*classes, 0, *signatures, *run));
+    let members = MEMBERS
+        .iter()
+        .copied()
+        .flatten()
+        .map(|(receivers, signatures, run)| ("", *receivers, *signatures, *run));
+    let statics = STATICS
+        .iter()
+        .copied()
+        .flatten()
+        .map(|(classes, signatures, run)| (*classes, 0, *signatures, *run));
     let mut methods: HashMap<String, Vec<Method>> = HashMap::new();
     for (classes, receivers, signatures, run) in members.chain(statics) {
-        for (class, signature) in classes.split(' ').flat_map(|class| signatures.split(' ').map(move |signature| (class, signature))) {
-            let key = if class.is_empty() { signature.to_owned() } else { format!("{class}.{signature}") };
-            methods.entry(key).or_default().push(Method { class, name: signature.split('/').next().unwrap_or_default(), receivers, run });
+        for (class, signature) in classes.split(' ').flat_map(|class| {
+            signatures
+                .split(' ')
+                .map(move |signature| (class, signature))
+        }) {
+            let key = if class.is_empty() {
+                signature.to_owned()
+            } else {
+                format!("{class}.{signature}")
+            };
+            methods.entry(key).or_default().push(Method {
+                class,
+                name: signature.split('/').next().unwrap_or_default(),
+                receivers,
+                run,
+            });
         }
     }
     methods
@@ -157,9 +179,20 @@ pub(crate) struct Method {
 }
 
 impl Method {
-    pub(crate) fn call(&self, machine: &mut Machine<'_>, this: &Value, args: &[Value]) -> Flow<Value> {
+    pub(crate) fn call(
+        &self,
+        machine: &mut Machine<'_>,
+        this: &Value,
+        args: &[Value],
+    ) -> Flow<Value> {
         this.catch_up()?;
-        (self.run)(&mut Call { machine, class: self.class, name: self.name, this, args })
+        (self.run)(&mut Call {
+            machine,
+            class: self.class,
+            name: self.name,
+            this,
+            args,
+        })
     }
 }
 
@@ -172,13 +205,17 @@ pub(crate) struct Overloads {
 impl Overloads {
     pub(crate) fn named(name: &str, arity: usize) -> Overloads {
         let signature = format!("{name}/{arity}");
-        Overloads { methods: METHODS.get(&signature).cloned().unwrap_or_default(), signature }
+        Overloads {
+            methods: METHODS.get(&signature).cloned().unwrap_or_default(),
+            signature,
+        }
     }
 
     /// `getName()` and `isName()`.
     pub(crate) fn getters(name: &str) -> Overloads {
         let (first, rest) = name.split_at(1);
-        let [mut getters, tests] = ["get", "is"].map(|verb| Overloads::named(&format!("{verb}{}{rest}", first.to_uppercase()), 0));
+        let [mut getters, tests] = ["get", "is"]
+            .map(|verb| Overloads::named(&format!("{verb}{}{rest}", first.to_uppercase()), 0));
         getters.methods.extend(tests.methods);
         if first != first.to_lowercase() {
             getters.methods.clear();
@@ -186,15 +223,28 @@ impl Overloads {
         getters
     }
 
-    /// The static type of the result. It is known for strings and tokens only: a token filter cannot report an error at run time.
+    /// The static type of the result. It is known for strings and tokens only: a token filter
+    /// cannot report an error at run time.
     pub(crate) fn result_type(&self, receiver: Type) -> Type {
-        let is_known = receiver.families() & !(family::STRING | family::BUILDER | family::TOKEN) == 0;
-        let method = if is_known { self.on(receiver.families()) } else { None };
+        let is_known =
+            receiver.families() & !(family::STRING | family::BUILDER | family::TOKEN) == 0;
+        let method = if is_known {
+            self.on(receiver.families())
+        } else {
+            None
+        };
         match method.map_or("", |method| method.name) {
             "length" | "indexOf" | "lastIndexOf" | "compareTo" | "hashCode" => Type::INT,
-            "getPosition" | "getPositionIncrement" | "getPositionLength" | "getStartOffset" | "getEndOffset" => Type::INT,
-            "isEmpty" | "contains" | "startsWith" | "endsWith" | "equals" | "equalsIgnoreCase" | "isKeyword" => Type::BOOLEAN,
-            "toString" | "substring" | "trim" | "toLowerCase" | "toUpperCase" | "getType" => Type::STRING,
+            "getPosition"
+            | "getPositionIncrement"
+            | "getPositionLength"
+            | "getStartOffset"
+            | "getEndOffset" => Type::INT,
+            "isEmpty" | "contains" | "startsWith" | "endsWith" | "equals" | "equalsIgnoreCase"
+            | "isKeyword" => Type::BOOLEAN,
+            "toString" | "substring" | "trim" | "toLowerCase" | "toUpperCase" | "getType" => {
+                Type::STRING
+            }
             "getTerm" | "subSequence" => Type::CHAR_SEQUENCE,
             "charAt" => Type::Primitive(Primitive::Char),
             _ => Type::Def,
@@ -205,13 +255,18 @@ impl Overloads {
     pub(crate) fn exists_on(&self, receiver: Type) -> bool {
         match receiver {
             Type::Def => true,
-            Type::CHAR_SEQUENCE => self.on(family::STRING).and(self.on(family::BUILDER)).is_some(),
+            Type::CHAR_SEQUENCE => self
+                .on(family::STRING)
+                .and(self.on(family::BUILDER))
+                .is_some(),
             _ => self.on(receiver.families()).is_some(),
         }
     }
 
     pub(crate) fn on(&self, receivers: Families) -> Option<&Method> {
-        self.methods.iter().find(|method| method.receivers & receivers != 0)
+        self.methods
+            .iter()
+            .find(|method| method.receivers & receivers != 0)
     }
 }
 
@@ -221,9 +276,27 @@ pub(crate) fn static_method(signature: &str) -> Option<Method> {
 
 /// A static field.
 pub(crate) fn constant(class: &str, name: &str) -> Option<Value> {
-    let numbers = [numbers::constant, bits::constant, decimals::constant, locales::constant, collections::constant];
-    let dates = [dates::constant, date_fields::constant, date_formats::constant, periods::constant, zones::constant, calendars::constant];
-    enums::constant(class, name).or_else(|| numbers.into_iter().chain(dates).find_map(|constant| constant(class, name)))
+    let numbers = [
+        numbers::constant,
+        bits::constant,
+        decimals::constant,
+        locales::constant,
+        collections::constant,
+    ];
+    let dates = [
+        dates::constant,
+        date_fields::constant,
+        date_formats::constant,
+        periods::constant,
+        zones::constant,
+        calendars::constant,
+    ];
+    enums::constant(class, name).or_else(|| {
+        numbers
+            .into_iter()
+            .chain(dates)
+            .find_map(|constant| constant(class, name))
+    })
 }
 
 /// A runner's cache of parsed arguments, which rarely change between documents.
@@ -278,7 +351,8 @@ impl<'c> Call<'c, '_> {
 
     /// Calls the function that is the last argument.
     fn apply(&mut self, arguments: &[Value]) -> Flow<Value> {
-        self.machine.apply(&self.args[self.args.len() - 1], arguments)
+        self.machine
+            .apply(&self.args[self.args.len() - 1], arguments)
     }
 
     fn apply_to(&mut self, argument: &Value) -> Flow<Value> {

@@ -10,29 +10,55 @@ use bigdecimal::num_traits::{Num, ToPrimitive};
 const BOXES: &str = "Boolean Byte Short Character Integer Long Float Double";
 
 pub(super) const MEMBERS: Members = &[
-    (ANY_NUMBER, "byteValue/0 shortValue/0 intValue/0 longValue/0 floatValue/0 doubleValue/0", |call| {
-        call.this.to_primitive(primitive(call.name), Cast::Explicit)
-    }),
+    (
+        ANY_NUMBER,
+        "byteValue/0 shortValue/0 intValue/0 longValue/0 floatValue/0 doubleValue/0",
+        |call| call.this.to_primitive(primitive(call.name), Cast::Explicit),
+    ),
     (BOOLEAN, "booleanValue/0", |call| Ok(call.this.clone())),
-    (NUMBER, "isNaN/0", |call| Ok(call.this.double()?.is_nan().into())),
-    (NUMBER, "isInfinite/0", |call| Ok(call.this.double()?.is_infinite().into())),
+    (NUMBER, "isNaN/0", |call| {
+        Ok(call.this.double()?.is_nan().into())
+    }),
+    (NUMBER, "isInfinite/0", |call| {
+        Ok(call.this.double()?.is_infinite().into())
+    }),
     (NUMBER, "compareTo/1", |call| {
-        Ok(call.this.compare_to(&call.args[0].to_primitive(call.this.primitive().unwrap_or(Primitive::Double), Cast::Implicit)?)?.into())
+        Ok(call
+            .this
+            .compare_to(&call.args[0].to_primitive(
+                call.this.primitive().unwrap_or(Primitive::Double),
+                Cast::Implicit,
+            )?)?
+            .into())
     }),
 ];
 
 pub(super) const STATICS: Statics = &[
     (BOXES, "valueOf/1", |call| typed(call, 0)),
-    (BOXES, "toString/1", |call| Ok(typed(call, 0)?.string()?.into())),
-    (BOXES, "hashCode/1", |call| Ok(typed(call, 0)?.hash_code()?.into())),
-    (BOXES, "compare/2", |call| Ok(typed(call, 0)?.compare_to(&typed(call, 1)?)?.into())),
-    ("Integer Long Float Double", "sum/2", |call| Operator::Add.apply(&typed(call, 0)?, &typed(call, 1)?)),
+    (BOXES, "toString/1", |call| {
+        Ok(typed(call, 0)?.string()?.into())
+    }),
+    (BOXES, "hashCode/1", |call| {
+        Ok(typed(call, 0)?.hash_code()?.into())
+    }),
+    (BOXES, "compare/2", |call| {
+        Ok(typed(call, 0)?.compare_to(&typed(call, 1)?)?.into())
+    }),
+    ("Integer Long Float Double", "sum/2", |call| {
+        Operator::Add.apply(&typed(call, 0)?, &typed(call, 1)?)
+    }),
     ("Integer Long Float Double", "max/2 min/2", |call| {
         let a = typed(call, 0)?;
         let b = typed(call, 1)?;
-        Ok(if (a.compare_to(&b)? >= 0) == (call.name == "max") { a } else { b })
+        Ok(if (a.compare_to(&b)? >= 0) == (call.name == "max") {
+            a
+        } else {
+            b
+        })
     }),
-    ("Boolean", "parseBoolean/1", |call| Ok((!call.args[0].is_null() && call.text(0)?.eq_ignore_ascii_case("true")).into())),
+    ("Boolean", "parseBoolean/1", |call| {
+        Ok((!call.args[0].is_null() && call.text(0)?.eq_ignore_ascii_case("true")).into())
+    }),
     ("Boolean", "logicalAnd/2 logicalOr/2 logicalXor/2", |call| {
         let [a, b] = [typed(call, 0)?, typed(call, 1)?].map(|flag| flag.as_bool() == Some(true));
         Ok(Value::Bool(match call.name {
@@ -48,10 +74,18 @@ pub(super) const STATICS: Statics = &[
     ("Long", "parseLong/1 parseLong/2", parse_integer),
     ("Float", "parseFloat/1", parse_decimal),
     ("Double", "parseDouble/1", parse_decimal),
-    ("Float Double", "isNaN/1", |call| Ok(call.double(0)?.is_nan().into())),
-    ("Float Double", "isFinite/1", |call| Ok(call.double(0)?.is_finite().into())),
-    ("Float Double", "isInfinite/1", |call| Ok(call.double(0)?.is_infinite().into())),
-    ("Integer Long", "signum/1", |call| Ok(Value::Int(call.long(0)?.signum() as i32))),
+    ("Float Double", "isNaN/1", |call| {
+        Ok(call.double(0)?.is_nan().into())
+    }),
+    ("Float Double", "isFinite/1", |call| {
+        Ok(call.double(0)?.is_finite().into())
+    }),
+    ("Float Double", "isInfinite/1", |call| {
+        Ok(call.double(0)?.is_infinite().into())
+    }),
+    ("Integer Long", "signum/1", |call| {
+        Ok(Value::Int(call.long(0)?.signum() as i32))
+    }),
 ];
 
 pub(super) fn constant(class: &str, name: &str) -> Option<Value> {
@@ -107,8 +141,12 @@ fn typed(call: &Call<'_, '_>, index: usize) -> Flow<Value> {
     let value = &call.args[index];
     let target = primitive(call.class);
     // An `int` that fits is narrowed, as a constant is.
-    let narrowed = matches!(value, Value::Int(_)).then(|| value.to_primitive(target, Cast::Explicit).ok()).flatten();
-    narrowed.filter(|narrowed| narrowed.as_i64() == value.as_i64()).map_or_else(|| value.to_primitive(target, Cast::Implicit), Ok)
+    let narrowed = matches!(value, Value::Int(_))
+        .then(|| value.to_primitive(target, Cast::Explicit).ok())
+        .flatten();
+    narrowed
+        .filter(|narrowed| narrowed.as_i64() == value.as_i64())
+        .map_or_else(|| value.to_primitive(target, Cast::Implicit), Ok)
 }
 
 fn parse_integer(call: &mut Call<'_, '_>) -> Flow<Value> {
@@ -121,7 +159,9 @@ fn parse_integer(call: &mut Call<'_, '_>) -> Flow<Value> {
 /// Reads an integer of the type that `class` boxes.
 pub(super) fn parse_boxed(class: &str, text: &str, radix: i32) -> Flow<Value> {
     parse_in_radix(text, radix, |number| {
-        let narrowed = Value::Long(number.to_i64()?).to_primitive(primitive(class), Cast::Explicit).ok();
+        let narrowed = Value::Long(number.to_i64()?)
+            .to_primitive(primitive(class), Cast::Explicit)
+            .ok();
         narrowed.filter(|narrowed| narrowed.as_i64() == number.to_i64())
     })
 }
@@ -132,14 +172,26 @@ pub(super) fn radix(radix: i32) -> Option<u32> {
 }
 
 /// Reads an integer, which must be one that `narrow` takes.
-pub(super) fn parse_in_radix<T>(text: &str, base: i32, narrow: impl FnOnce(BigInt) -> Option<T>) -> Flow<T> {
+pub(super) fn parse_in_radix<T>(
+    text: &str,
+    base: i32,
+    narrow: impl FnOnce(BigInt) -> Option<T>,
+) -> Flow<T> {
     // The library also reads underscores, and takes quadratic time.
     let digits = text.strip_prefix(['-', '+']).unwrap_or(text);
-    let is_plain = digits.len() as u64 <= super::big_integers::DIGITS_MAX && digits.bytes().all(|digit| digit.is_ascii_alphanumeric());
-    let number = if is_plain { radix(base).and_then(|radix| BigInt::from_str_radix(text, radix).ok()) } else { None };
+    let is_plain = digits.len() as u64 <= super::big_integers::DIGITS_MAX
+        && digits.bytes().all(|digit| digit.is_ascii_alphanumeric());
+    let number = if is_plain {
+        radix(base).and_then(|radix| BigInt::from_str_radix(text, radix).ok())
+    } else {
+        None
+    };
     number.and_then(narrow).ok_or_else(|| match base {
         10 => fault!(NumberFormat, "For input string: \"{text}\""),
-        _ => fault!(NumberFormat, "For input string: \"{text}\" under radix {base}"),
+        _ => fault!(
+            NumberFormat,
+            "For input string: \"{text}\" under radix {base}"
+        ),
     })
 }
 
@@ -147,8 +199,13 @@ fn parse_decimal(call: &mut Call<'_, '_>) -> Flow<Value> {
     let text = call.text(0)?.trim();
     let digits = text.strip_suffix(['d', 'D', 'f', 'F']).unwrap_or(text);
     // Rust also reads `inf` and `nan`.
-    let is_java = !digits.contains(['n', 'N']) || digits.ends_with("NaN") || digits.ends_with("Infinity");
-    match if call.class == "Float" { digits.parse().map(Value::Float) } else { digits.parse().map(Value::Double) } {
+    let is_java =
+        !digits.contains(['n', 'N']) || digits.ends_with("NaN") || digits.ends_with("Infinity");
+    match if call.class == "Float" {
+        digits.parse().map(Value::Float)
+    } else {
+        digits.parse().map(Value::Double)
+    } {
         Ok(number) if is_java => Ok(number),
         _ if text.is_empty() => throw!(NumberFormat, "empty String"),
         _ => throw!(NumberFormat, "For input string: \"{text}\""),

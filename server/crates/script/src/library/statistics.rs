@@ -7,21 +7,34 @@ use crate::value::family::{STATISTICS, STREAM};
 use crate::value::{Cast, Class, Operator, Primitive, Value};
 
 /// The count, the sum, the minimum and the maximum. The type of the last two tells the class.
-static CLASS: Class = Class { name: "java.util.DoubleSummaryStatistics", family: STATISTICS, text: Some(text) };
+static CLASS: Class = Class {
+    name: "java.util.DoubleSummaryStatistics",
+    family: STATISTICS,
+    text: Some(text),
+};
 
 pub(super) const MEMBERS: Members = &[
-    (STREAM, "summaryStatistics/0", |call| of(element(call.this), &call.this.elements()?)),
+    (STREAM, "summaryStatistics/0", |call| {
+        of(element(call.this), &call.this.elements()?)
+    }),
     (STATISTICS, "getCount/0", |call| call.this.field(0)),
     (STATISTICS, "getSum/0", |call| call.this.field(1)),
     (STATISTICS, "getMin/0", |call| call.this.field(2)),
     (STATISTICS, "getMax/0", |call| call.this.field(3)),
     (STATISTICS, "getAverage/0", |call| average(call.this)),
-    (STATISTICS, "accept/1", |call| void(accept(call.this, &call.args[0]))),
-    (STATISTICS, "combine/1", |call| void(combine(call.this, &CLASS.cast(&call.args[0])?.elements()?))),
+    (STATISTICS, "accept/1", |call| {
+        void(accept(call.this, &call.args[0]))
+    }),
+    (STATISTICS, "combine/1", |call| {
+        void(combine(call.this, &CLASS.cast(&call.args[0])?.elements()?))
+    }),
 ];
 
-pub(super) const STATICS: Statics =
-    &[("IntSummaryStatistics LongSummaryStatistics DoubleSummaryStatistics", "new/0", |call| of(named_element(call.class), &[]))];
+pub(super) const STATICS: Statics = &[(
+    "IntSummaryStatistics LongSummaryStatistics DoubleSummaryStatistics",
+    "new/0",
+    |call| of(named_element(call.class), &[]),
+)];
 
 pub(super) fn of(element: Option<Primitive>, numbers: &[Value]) -> Flow<Value> {
     let (zero, least, greatest): (Value, Value, Value) = match element {
@@ -31,13 +44,24 @@ pub(super) fn of(element: Option<Primitive>, numbers: &[Value]) -> Flow<Value> {
     };
     let total = sum(zero.primitive(), numbers)?;
     let statistics = CLASS.of(vec![0_i64.into(), zero, least, greatest])?;
-    numbers.iter().try_for_each(|number| accept(&statistics, number))?;
+    numbers
+        .iter()
+        .try_for_each(|number| accept(&statistics, number))?;
     statistics.set_field(1, total).map(|()| statistics)
 }
 
 fn accept(statistics: &Value, number: &Value) -> Flow<()> {
-    let number = number.to_primitive(statistics.field(2)?.primitive().unwrap_or(Primitive::Double), Cast::Implicit)?;
-    combine(statistics, &[1_i64.into(), number.clone(), number.clone(), number])
+    let number = number.to_primitive(
+        statistics
+            .field(2)?
+            .primitive()
+            .unwrap_or(Primitive::Double),
+        Cast::Implicit,
+    )?;
+    combine(
+        statistics,
+        &[1_i64.into(), number.clone(), number.clone(), number],
+    )
 }
 
 fn combine(statistics: &Value, other: &[Value]) -> Flow<()> {
@@ -63,8 +87,15 @@ fn text(statistics: &Value) -> Flow<String> {
         Value::Long(_) => ("Long", "%d"),
         _ => ("Double", "%f"),
     };
-    let template = format!("{class}SummaryStatistics{{count=%d, sum={number}, min={number}, average=%f, max={number}}}");
+    let template = format!(
+        "{class}SummaryStatistics{{count=%d, sum={number}, min={number}, average=%f, max={number}}}"
+    );
     let mut fields = statistics.elements()?;
     fields.insert(3, average(statistics)?);
-    printf::format(&template, &fields, &tandem_common::locale::Locale::default())?.string()
+    printf::format(
+        &template,
+        &fields,
+        &tandem_common::locale::Locale::default(),
+    )?
+    .string()
 }

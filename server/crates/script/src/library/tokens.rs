@@ -11,7 +11,9 @@ pub(super) const MEMBERS: Members = &[
     (TOKEN, "getType/0", |call| call.this.row()?.get(1)),
     (TOKEN, "isKeyword/0", |call| call.this.row()?.get(2)),
     (TOKEN, "getPosition/0", |call| call.this.row()?.get(3)),
-    (TOKEN, "getPositionIncrement/0", |call| call.this.row()?.get(4)),
+    (TOKEN, "getPositionIncrement/0", |call| {
+        call.this.row()?.get(4)
+    }),
     (TOKEN, "getPositionLength/0", |call| call.this.row()?.get(5)),
     (TOKEN, "getStartOffset/0", |call| call.this.row()?.get(6)),
     (TOKEN, "getEndOffset/0", |call| call.this.row()?.get(7)),
@@ -42,7 +44,21 @@ impl TokenView<'_> {
     pub fn value(&self) -> Value {
         // The term is a `CharSequence` but not a `String`, so it equals no string.
         let term = Value::Object(Arc::new(Object::Builder(Mutex::new(self.term.to_owned()))));
-        let numbers = [self.position, self.position_increment, self.position_length, self.start_offset, self.end_offset].map(Value::size);
-        List::at_depth(ListKind::Token, 0, [term, self.token_type.into(), self.keyword.into()].into_iter().chain(numbers).collect())
+        let numbers = [
+            self.position,
+            self.position_increment,
+            self.position_length,
+            self.start_offset,
+            self.end_offset,
+        ]
+        .map(Value::size);
+        List::at_depth(
+            ListKind::Token,
+            0,
+            [term, self.token_type.into(), self.keyword.into()]
+                .into_iter()
+                .chain(numbers)
+                .collect(),
+        )
     }
 }

@@ -41,26 +41,44 @@ impl Machine<'_> {
         let (old, new);
         match &assignment.place {
             Place::Local(slot) => {
-                old = if is_compound { self.local(*slot).clone() } else { Value::Null };
+                old = if is_compound {
+                    self.local(*slot).clone()
+                } else {
+                    Value::Null
+                };
                 new = self.assigned(assignment, &old)?;
                 *self.local(*slot) = new.clone();
             }
             Place::Member(holder, key) => {
                 let holder = self.evaluate(holder)?;
-                old = if is_compound { self.entry(&holder, key)? } else { Value::Null };
+                old = if is_compound {
+                    self.entry(&holder, key)?
+                } else {
+                    Value::Null
+                };
                 new = self.assigned(assignment, &old)?;
                 match &holder {
                     Value::Map(map) => drop(map.insert(key, new.clone())?),
-                    _ => drop(shortcut(&holder, key, "setter").and_then(|index| holder.row()?.set(index, new.clone()))?),
+                    _ => drop(
+                        shortcut(&holder, key, "setter")
+                            .and_then(|index| holder.row()?.set(index, new.clone()))?,
+                    ),
                 }
             }
             Place::Index(holder, index) => {
                 let (holder, index) = self.pair(holder, index)?;
-                old = if is_compound { self.element(&holder, &index)? } else { Value::Null };
+                old = if is_compound {
+                    self.element(&holder, &index)?
+                } else {
+                    Value::Null
+                };
                 new = self.assigned(assignment, &old)?;
                 match &holder {
                     Value::Map(map) => drop(map.put(index, new.clone())?),
-                    _ => drop(position(&holder, &index).and_then(|(list, index)| list.set(index, new.clone()))?),
+                    _ => drop(
+                        position(&holder, &index)
+                            .and_then(|(list, index)| list.set(index, new.clone()))?,
+                    ),
                 }
             }
         }
@@ -72,12 +90,23 @@ impl Machine<'_> {
         let value = self.evaluate(&assignment.value)?;
         let result = match assignment.operator {
             None => return Ok(value),
-            Some(Operator::Add) if assignment.declared == Type::STRING => return old.joined(&value),
+            Some(Operator::Add) if assignment.declared == Type::STRING => {
+                return old.joined(&value);
+            }
             Some(operator) => operator.apply(old, &value)?,
         };
         match old.primitive() {
-            Some(kept) if result.primitive() != Some(kept) => result.to_primitive(kept, Cast::Explicit),
-            _ => result.cast(if old.primitive().is_some() { Type::Def } else { assignment.declared }, Cast::Implicit),
+            Some(kept) if result.primitive() != Some(kept) => {
+                result.to_primitive(kept, Cast::Explicit)
+            }
+            _ => result.cast(
+                if old.primitive().is_some() {
+                    Type::Def
+                } else {
+                    assignment.declared
+                },
+                Cast::Implicit,
+            ),
         }
     }
 }
@@ -87,7 +116,11 @@ pub(super) fn not_found(receiver: &Value, what: &str, name: &str) -> Box<Fault> 
     if receiver.is_null() {
         return Value::null_fault("callArgs[0]");
     }
-    fault!(IllegalArgument, "dynamic {what} [{}, {name}] not found", receiver.class_name())
+    fault!(
+        IllegalArgument,
+        "dynamic {what} [{}, {name}] not found",
+        receiver.class_name()
+    )
 }
 
 /// The index in `list.0`.
@@ -95,16 +128,35 @@ fn shortcut(holder: &Value, key: &Key, what: &str) -> Flow<i32> {
     if !holder.is(family::ANY_LIST) {
         return Err(not_found(holder, what, key.name()));
     }
-    key.name().parse().map_err(|_| fault!(IllegalArgument, "Illegal list shortcut value [{}].", key.name()))
+    key.name().parse().map_err(|_| {
+        fault!(
+            IllegalArgument,
+            "Illegal list shortcut value [{}].",
+            key.name()
+        )
+    })
 }
 
 /// A negative index counts from the end.
 fn position<'v>(holder: &'v Value, index: &Value) -> Flow<(&'v List, i32)> {
     match holder {
         Value::List(list) if holder.is(family::ANY_LIST | family::ARRAY) => {
-            index.int().map(|index| (&**list, if index < 0 { index.wrapping_add(list.len() as i32) } else { index }))
+            index.int().map(|index| {
+                (
+                    &**list,
+                    if index < 0 {
+                        index.wrapping_add(list.len() as i32)
+                    } else {
+                        index
+                    },
+                )
+            })
         }
         Value::Null => Err(Value::null_fault("callArgs[0]")),
-        _ => throw!(IllegalArgument, "Attempting to address a non-array-like type [{}] as an array.", holder.class_name()),
+        _ => throw!(
+            IllegalArgument,
+            "Attempting to address a non-array-like type [{}] as an array.",
+            holder.class_name()
+        ),
     }
 }

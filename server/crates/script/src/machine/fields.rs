@@ -18,7 +18,10 @@ impl Machine<'_> {
 
     #[cold]
     fn look_up_param(&mut self, site: usize, key: &Key) {
-        self.state.param_values[site] = (self.state.params.version(), self.state.params.find(key).into());
+        self.state.param_values[site] = (
+            self.state.params.version(),
+            self.state.params.find(key).into(),
+        );
     }
 
     /// The entries of `params` that come from the document.
@@ -46,7 +49,10 @@ impl Machine<'_> {
     #[inline(never)]
     fn look_up_slot(&mut self, field: &Field) -> Flow<usize> {
         let name = self.evaluate(&field.name)?;
-        let slot = name.text().and_then(|name| self.slot_named(name)).map_err(|fault| fault.at(field.name.start))?;
+        let slot = name
+            .text()
+            .and_then(|name| self.slot_named(name))
+            .map_err(|fault| fault.at(field.name.start))?;
         if is_fixed(&field.name) {
             self.state.field_sites[field.site] = (self.state.params.version(), slot);
         }
@@ -79,25 +85,47 @@ impl Machine<'_> {
     }
 
     fn doc_values(&mut self, slot: usize) -> Flow<Value> {
-        ListKind::DocValues.of((0..self.document.count(slot)).map(|index| self.doc_value(slot, index)).collect::<Flow<_>>()?)
+        ListKind::DocValues.of((0..self.document.count(slot))
+            .map(|index| self.doc_value(slot, index))
+            .collect::<Flow<_>>()?)
     }
 
     fn doc_value(&mut self, slot: usize, index: usize) -> Flow<Value> {
         match self.document.value(slot, index) {
-            Some(value @ (Value::Text(_) | Value::Object(_) | Value::List(_))) => value.charge().map(|()| value),
+            Some(value @ (Value::Text(_) | Value::Object(_) | Value::List(_))) => {
+                value.charge().map(|()| value)
+            }
             Some(value) => Ok(value),
             None => {
                 let vector = self.document.vector(slot).ok_or_else(List::no_doc_value)?;
-                ListKind::Array(Some(Primitive::Float)).of(vector.iter().copied().map(Value::Float).collect())
+                ListKind::Array(Some(Primitive::Float)).of(vector
+                    .iter()
+                    .copied()
+                    .map(Value::Float)
+                    .collect())
             }
         }
     }
 
-    pub(super) fn vector_function(&mut self, function: &str, field: &Field, arguments: &[Expression]) -> Flow<Value> {
+    pub(super) fn vector_function(
+        &mut self,
+        function: &str,
+        field: &Field,
+        arguments: &[Expression],
+    ) -> Flow<Value> {
         let query = self.evaluate(&arguments[0])?;
         let slot = self.slot(field)?;
-        let squared_length = arguments.get(1).map(|length| self.evaluate(length)?.double()).transpose()?;
+        let squared_length = arguments
+            .get(1)
+            .map(|length| self.evaluate(length)?.double())
+            .transpose()?;
         let vector = self.document.vector(slot).ok_or_else(List::no_doc_value)?;
-        vectors::apply(function, self.state.memos.vector.floats(query)?, vector, squared_length).map(Value::Float)
+        vectors::apply(
+            function,
+            self.state.memos.vector.floats(query)?,
+            vector,
+            squared_length,
+        )
+        .map(Value::Float)
     }
 }

@@ -1,7 +1,8 @@
 //! The fast path for numeric expressions, such as most sort and score scripts.
 //!
-//! A [`Number`] is returned in two registers and has nothing to drop. A formula has no effects, so on anything unusual (a string, a
-//! missing value, a division by zero) the attempt is abandoned for good, and the general interpreter computes the result or the error.
+//! A [`Number`] is returned in two registers and has nothing to drop. A formula has no effects, so
+//! on anything unusual (a string, a missing value, a division by zero) the attempt is abandoned for
+//! good, and the general interpreter computes the result or the error.
 
 use super::{Machine, score_formulas};
 use crate::program::{Expression, Field, FieldPart, Node, Place, Statement};
@@ -32,21 +33,33 @@ impl Number {
     /// A `long`.
     #[inline]
     pub fn long(number: i64) -> Option<Number> {
-        Some(Number { kind: Primitive::Long, bits: number })
+        Some(Number {
+            kind: Primitive::Long,
+            bits: number,
+        })
     }
 
     /// A `double`.
     #[inline]
     pub fn double(number: f64) -> Option<Number> {
-        Some(Number { kind: Primitive::Double, bits: number.to_bits() as i64 })
+        Some(Number {
+            kind: Primitive::Double,
+            bits: number.to_bits() as i64,
+        })
     }
 
     fn int(number: i32) -> Option<Number> {
-        Some(Number { kind: Primitive::Int, bits: number.into() })
+        Some(Number {
+            kind: Primitive::Int,
+            bits: number.into(),
+        })
     }
 
     fn boolean(flag: bool) -> Option<Number> {
-        Some(Number { kind: Primitive::Boolean, bits: flag.into() })
+        Some(Number {
+            kind: Primitive::Boolean,
+            bits: flag.into(),
+        })
     }
 
     pub(super) fn is_true(self) -> bool {
@@ -82,32 +95,50 @@ impl Number {
     #[inline(always)]
     pub(super) fn combine(self, operator: Operator, other: Number) -> Option<Number> {
         match operator.result(self.kind, other.kind)? {
-            Primitive::Double => Number::double(operator.on_doubles(self.as_f64()?, other.as_f64()?)),
+            Primitive::Double => {
+                Number::double(operator.on_doubles(self.as_f64()?, other.as_f64()?))
+            }
             Primitive::Int => Number::int(operator.on_ints(self.bits as i32, other.bits as i32)?),
-            kind => Some(Number { kind, bits: operator.on_longs(self.bits, other.bits)? }),
+            kind => Some(Number {
+                kind,
+                bits: operator.on_longs(self.bits, other.bits)?,
+            }),
         }
     }
 
     fn compare(self, comparison: Comparison, other: Number) -> Option<Number> {
-        Number::boolean(comparison.holds(match Operator::Add.result(self.kind, other.kind)? {
-            Primitive::Double => self.as_f64()?.partial_cmp(&other.as_f64()?),
-            _ => self.bits.partial_cmp(&other.bits),
-        }))
+        Number::boolean(
+            comparison.holds(match Operator::Add.result(self.kind, other.kind)? {
+                Primitive::Double => self.as_f64()?.partial_cmp(&other.as_f64()?),
+                _ => self.bits.partial_cmp(&other.bits),
+            }),
+        )
     }
 
     #[inline]
     fn cast(self, target: Primitive, cast: Cast) -> Option<Number> {
-        if self.kind == target { Some(self) } else { Number::of(&self.value().to_primitive(target, cast).ok()?) }
+        if self.kind == target {
+            Some(self)
+        } else {
+            Number::of(&self.value().to_primitive(target, cast).ok()?)
+        }
     }
 }
 
-/// Computes one kind of node. A function pointer per node is faster than one large `match`, because each function has a small stack frame.
+/// Computes one kind of node. A function pointer per node is faster than one large `match`, because
+/// each function has a small stack frame.
 pub(crate) type Compute = fn(&mut Machine<'_>, &Expression) -> Option<Number>;
 
 /// A [`Compute`] for the nodes that match a pattern.
 macro_rules! compute {
     ($machine:pat, $node:pat => $result:expr) => {
-        |$machine, expression| if let $node = &expression.node { $result } else { None }
+        |$machine, expression| {
+            if let $node = &expression.node {
+                $result
+            } else {
+                None
+            }
+        }
     };
 }
 
@@ -123,25 +154,37 @@ pub(crate) fn compute(node: &Node, kind: Type) -> Option<Compute> {
             compute!(run, Node::Unary(unary, a) => run.number(a)?.combine(unary.as_binary().0, Number::int(unary.as_binary().1)?))
         }
         Node::Not(a) if fits(a) => compute!(run, Node::Not(a) => Number::boolean(!run.holds(a)?)),
-        Node::And(a, b) if fits(a) && fits(b) => compute!(run, Node::And(a, b) => Number::boolean(run.holds(a)? && run.holds(b)?)),
-        Node::Or(a, b) if fits(a) && fits(b) => compute!(run, Node::Or(a, b) => Number::boolean(run.holds(a)? || run.holds(b)?)),
+        Node::And(a, b) if fits(a) && fits(b) => {
+            compute!(run, Node::And(a, b) => Number::boolean(run.holds(a)? && run.holds(b)?))
+        }
+        Node::Or(a, b) if fits(a) && fits(b) => {
+            compute!(run, Node::Or(a, b) => Number::boolean(run.holds(a)? || run.holds(b)?))
+        }
         Node::Conditional(a, b, c) if is_fallback(a, c) && fits(b) => {
             compute!(run, Node::Conditional(test, yes, no) => run.number(no).or_else(|| run.holds(test)?.then(|| run.number(yes))?))
         }
         Node::Conditional(a, b, c) if fits(a) && fits(b) && fits(c) => {
             compute!(run, Node::Conditional(test, yes, no) => if run.holds(test)? { run.number(yes) } else { run.number(no) })
         }
-        Node::Math(_, a) if fits(a) => compute!(run, Node::Math(function, a) => Number::double(function(run.double(a)?))),
+        Node::Math(_, a) if fits(a) => {
+            compute!(run, Node::Math(function, a) => Number::double(function(run.double(a)?)))
+        }
         Node::Math2(_, a, b) if fits(a) && fits(b) => {
             compute!(run, Node::Math2(function, a, b) => Number::double(function(run.double(a)?, run.double(b)?)))
         }
-        Node::Cast(_, a) if fits(a) && kind == Type::DOUBLE => compute!(run, Node::Cast(_, a) => Number::double(run.double(a)?)),
+        Node::Cast(_, a) if fits(a) && kind == Type::DOUBLE => {
+            compute!(run, Node::Cast(_, a) => Number::double(run.double(a)?))
+        }
         Node::Cast(_, a) if fits(a) && kind.primitive().is_some() => |run, expression| {
-            let Node::Cast(cast, a) = &expression.node else { return None };
+            let Node::Cast(cast, a) = &expression.node else {
+                return None;
+            };
             run.number(a)?.cast(expression.kind.primitive()?, *cast)
         },
         Node::AsDouble(a) if fits(a) => match fallback_read(a) {
-            Some((_, FieldPart::First)) => compute!(run, Node::AsDouble(a) => run.field_or(a, Machine::first)),
+            Some((_, FieldPart::First)) => {
+                compute!(run, Node::AsDouble(a) => run.field_or(a, Machine::first))
+            }
             Some((_, FieldPart::Latitude)) => {
                 compute!(run, Node::AsDouble(a) => run.field_or(a, |run, field| Number::double(run.point(field)?.0)))
             }
@@ -151,22 +194,28 @@ pub(crate) fn compute(node: &Node, kind: Type) -> Option<Compute> {
             _ => compute!(run, Node::AsDouble(a) => run.number(a)?.widened()),
         },
         Node::Static(method, arguments) => return score_formulas::of_function(method, arguments),
-        Node::Invoke(receiver, invocation) => return score_formulas::of_distance(receiver, invocation),
+        Node::Invoke(receiver, invocation) => {
+            return score_formulas::of_distance(receiver, invocation);
+        }
         _ => return leaf(node),
     })
 }
 
-/// Whether `test` asks if the field that `read` takes its first value from is empty. A value that is found then answers the test too.
+/// Whether `test` asks if the field that `read` takes its first value from is empty. A value that
+/// is found then answers the test too.
 fn is_fallback(test: &Expression, read: &Expression) -> bool {
-    let (Node::Field(tested, FieldPart::IsEmpty), Node::Field(field, FieldPart::First | FieldPart::Latitude | FieldPart::Longitude)) =
-        (&test.node, &read.node)
+    let (
+        Node::Field(tested, FieldPart::IsEmpty),
+        Node::Field(field, FieldPart::First | FieldPart::Latitude | FieldPart::Longitude),
+    ) = (&test.node, &read.node)
     else {
         return false;
     };
     matches!((&tested.name.node, &field.name.node), (Node::Constant(Value::Text(one)), Node::Constant(Value::Text(other))) if one == other)
 }
 
-/// Returns what a conditional reads from a field that is not empty, if it is a [fallback](is_fallback).
+/// Returns what a conditional reads from a field that is not empty, if it is a
+/// [fallback](is_fallback).
 fn fallback_read(conditional: &Expression) -> Option<(&Field, FieldPart)> {
     match &conditional.node {
         Node::Conditional(test, _, read) if is_fallback(test, read) => field_of(read),
@@ -191,28 +240,54 @@ pub(super) fn is_fixed(expression: &Expression) -> bool {
 
 fn binary(operator: Operator) -> Compute {
     match operator {
-        Operator::Add => compute!(run, Node::Binary(_, a, b) => run.number(a)?.combine(Operator::Add, run.number(b)?)),
-        Operator::Subtract => compute!(run, Node::Binary(_, a, b) => run.number(a)?.combine(Operator::Subtract, run.number(b)?)),
-        Operator::Multiply => compute!(run, Node::Binary(_, a, b) => run.number(a)?.combine(Operator::Multiply, run.number(b)?)),
-        Operator::Divide => compute!(run, Node::Binary(_, a, b) => run.number(a)?.combine(Operator::Divide, run.number(b)?)),
-        _ => compute!(run, Node::Binary(operator, a, b) => run.number(a)?.combine(*operator, run.number(b)?)),
+        Operator::Add => {
+            compute!(run, Node::Binary(_, a, b) => run.number(a)?.combine(Operator::Add, run.number(b)?))
+        }
+        Operator::Subtract => {
+            compute!(run, Node::Binary(_, a, b) => run.number(a)?.combine(Operator::Subtract, run.number(b)?))
+        }
+        Operator::Multiply => {
+            compute!(run, Node::Binary(_, a, b) => run.number(a)?.combine(Operator::Multiply, run.number(b)?))
+        }
+        Operator::Divide => {
+            compute!(run, Node::Binary(_, a, b) => run.number(a)?.combine(Operator::Divide, run.number(b)?))
+        }
+        _ => {
+            compute!(run, Node::Binary(operator, a, b) => run.number(a)?.combine(*operator, run.number(b)?))
+        }
     }
 }
 
 fn leaf(node: &Node) -> Option<Compute> {
     Some(match node {
-        Node::Constant(Value::Int(_)) => compute!(_, Node::Constant(Value::Int(number)) => Number::int(*number)),
-        Node::Constant(value) if Number::of(value).is_some() => compute!(_, Node::Constant(value) => Number::of(value)),
+        Node::Constant(Value::Int(_)) => {
+            compute!(_, Node::Constant(Value::Int(number)) => Number::int(*number))
+        }
+        Node::Constant(value) if Number::of(value).is_some() => {
+            compute!(_, Node::Constant(value) => Number::of(value))
+        }
         Node::Local(_) => compute!(run, Node::Local(slot) => Number::of(run.local(*slot))),
-        Node::Variable(_) => compute!(run, Node::Variable(index) => Number::of(&run.state.variables[*index])),
-        Node::Param(..) => compute!(run, Node::Param(site, key) => Number::of(run.param(*site, key))),
+        Node::Variable(_) => {
+            compute!(run, Node::Variable(index) => Number::of(&run.state.variables[*index]))
+        }
+        Node::Param(..) => {
+            compute!(run, Node::Param(site, key) => Number::of(run.param(*site, key)))
+        }
         Node::Score => |run, _| Number::double(run.document.score()),
         Node::Field(field, part) if is_fixed(&field.name) => match part {
             FieldPart::First => compute!(run, Node::Field(field, _) => run.first(field)),
-            FieldPart::Size => compute!(run, Node::Field(field, _) => Number::int(run.count(field)?.try_into().ok()?)),
-            FieldPart::IsEmpty => compute!(run, Node::Field(field, _) => Number::boolean(run.count(field)? == 0)),
-            FieldPart::Latitude => compute!(run, Node::Field(field, _) => Number::double(run.point(field)?.0)),
-            FieldPart::Longitude => compute!(run, Node::Field(field, _) => Number::double(run.point(field)?.1)),
+            FieldPart::Size => {
+                compute!(run, Node::Field(field, _) => Number::int(run.count(field)?.try_into().ok()?))
+            }
+            FieldPart::IsEmpty => {
+                compute!(run, Node::Field(field, _) => Number::boolean(run.count(field)? == 0))
+            }
+            FieldPart::Latitude => {
+                compute!(run, Node::Field(field, _) => Number::double(run.point(field)?.0))
+            }
+            FieldPart::Longitude => {
+                compute!(run, Node::Field(field, _) => Number::double(run.point(field)?.1))
+            }
             FieldPart::All => return None,
         },
         _ => return None,
@@ -236,17 +311,27 @@ impl Machine<'_> {
     /// Runs a script that is one formula. That needs no budget.
     #[inline]
     pub(crate) fn try_run(&mut self) -> Option<Number> {
-        if let [Statement::Return(value)] = self.program.main.body.as_slice() { self.try_formula(value) } else { None }
+        if let [Statement::Return(value)] = self.program.main.body.as_slice() {
+            self.try_formula(value)
+        } else {
+            None
+        }
     }
 
     /// Tries to assign a formula to a variable. Has no effect if the fast path does not apply.
     pub(super) fn try_assignment(&mut self, expression: &Expression) -> Option<()> {
-        let Node::Assign(assignment) = &expression.node else { return None };
-        let Place::Local(slot) = assignment.place else { return None };
+        let Node::Assign(assignment) = &expression.node else {
+            return None;
+        };
+        let Place::Local(slot) = assignment.place else {
+            return None;
+        };
         let mut number = self.try_formula(&assignment.value)?;
         if let Some(operator) = assignment.operator {
             let old = Number::of(self.local(slot))?;
-            number = old.combine(operator, number)?.cast(old.kind, Cast::Explicit)?;
+            number = old
+                .combine(operator, number)?
+                .cast(old.kind, Cast::Explicit)?;
         }
         match (self.local(slot), number.kind) {
             (Value::Double(old), Primitive::Double) => *old = number.as_f64()?,
@@ -271,11 +356,20 @@ impl Machine<'_> {
         self.number(condition).map(Number::is_true)
     }
 
-    /// Computes a [fallback](is_fallback) as a double. A field that has a value takes one call instead of three.
+    /// Computes a [fallback](is_fallback) as a double. A field that has a value takes one call
+    /// instead of three.
     #[inline]
-    fn field_or(&mut self, conditional: &Expression, read: impl FnOnce(&mut Self, &Field) -> Option<Number>) -> Option<Number> {
-        let Node::Conditional(_, _, present) = &conditional.node else { return None };
-        read(self, field_of(present)?.0).or_else(|| self.number(conditional))?.widened()
+    fn field_or(
+        &mut self,
+        conditional: &Expression,
+        read: impl FnOnce(&mut Self, &Field) -> Option<Number>,
+    ) -> Option<Number> {
+        let Node::Conditional(_, _, present) = &conditional.node else {
+            return None;
+        };
+        read(self, field_of(present)?.0)
+            .or_else(|| self.number(conditional))?
+            .widened()
     }
 
     #[inline]

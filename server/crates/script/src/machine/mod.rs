@@ -27,10 +27,12 @@ pub(crate) struct State {
     pub(crate) memos: Memos,
     /// The value of each `params.name`, with the version of `params` that it was read from.
     param_values: Vec<(usize, Value)>,
-    /// The slot of each `doc[name]` whose name is a constant or a parameter, with the version of `params`.
+    /// The slot of each `doc[name]` whose name is a constant or a parameter, with the version of
+    /// `params`.
     field_sites: Vec<(usize, usize)>,
     field_slots: HashMap<String, usize, foldhash::fast::RandomState>,
-    /// The parsed arguments of each decay function in a formula, by the id of its expression, with the version of `params`.
+    /// The parsed arguments of each decay function in a formula, by the id of its expression, with
+    /// the version of `params`.
     decay_sites: Vec<(usize, usize, Decay)>,
     /// Marks the formulas that have encountered a non-numeric value.
     failed_formulas: Vec<bool>,
@@ -43,7 +45,10 @@ pub(crate) struct State {
 }
 
 impl State {
-    pub(crate) fn new(program: &Program, params: &serde_json::Map<String, serde_json::Value>) -> State {
+    pub(crate) fn new(
+        program: &Program,
+        params: &serde_json::Map<String, serde_json::Value>,
+    ) -> State {
         let counts = &program.counts;
         State {
             variables: vec![Value::Null; counts.variables],
@@ -79,8 +84,18 @@ pub(crate) struct Machine<'r> {
 
 impl<'r> Machine<'r> {
     #[inline]
-    pub(crate) fn new(program: &'r Program, state: &'r mut State, document: &'r mut dyn Document) -> Self {
-        Machine { program, state, document, base: 0, rounds: 0 }
+    pub(crate) fn new(
+        program: &'r Program,
+        state: &'r mut State,
+        document: &'r mut dyn Document,
+    ) -> Self {
+        Machine {
+            program,
+            state,
+            document,
+            base: 0,
+            rounds: 0,
+        }
     }
 
     #[inline]
@@ -124,38 +139,70 @@ impl<'r> Machine<'r> {
         }
     }
 
-    /// Evaluates the less common nodes. This is a separate function to keep the stack frame of `evaluate` small.
+    /// Evaluates the less common nodes. This is a separate function to keep the stack frame of
+    /// `evaluate` small.
     #[inline(never)]
     fn operate(&mut self, expression: &Expression) -> Flow<Value> {
         match &expression.node {
             Node::Params => Ok(Value::Map(Arc::clone(&self.state.params))),
             Node::Score => Ok(self.document.score().into()),
-            Node::Explanation => Ok(self.document.is_explaining().then_some(Value::Explanation).into()),
-            Node::Vector(function, field, arguments) => self.vector_function(function, field, arguments),
+            Node::Explanation => Ok(self
+                .document
+                .is_explaining()
+                .then_some(Value::Explanation)
+                .into()),
+            Node::Vector(function, field, arguments) => {
+                self.vector_function(function, field, arguments)
+            }
             Node::Unary(unary, a) => unary.apply(&self.evaluate(a)?),
             Node::Not(a) => Ok((!self.test(a)?).into()),
             Node::Binary(operator, a, b) => operator.apply(&self.evaluate(a)?, &self.evaluate(b)?),
             Node::Join(a, b) => self.evaluate(a)?.joined(&self.evaluate(b)?),
-            Node::Compare(comparison, a, b) => comparison.apply(&self.evaluate(a)?, &self.evaluate(b)?).map(Value::Bool),
+            Node::Compare(comparison, a, b) => comparison
+                .apply(&self.evaluate(a)?, &self.evaluate(b)?)
+                .map(Value::Bool),
             Node::And(a, b) => Ok((self.test(a)? && self.test(b)?).into()),
             Node::Or(a, b) => Ok((self.test(a)? || self.test(b)?).into()),
-            Node::Elvis(a, b) => self.evaluate(a).and_then(|value| if value.is_null() { self.evaluate(b) } else { Ok(value) }),
-            Node::Conditional(condition, yes, no) => self.test(condition).and_then(|holds| self.evaluate(if holds { yes } else { no })),
+            Node::Elvis(a, b) => self.evaluate(a).and_then(|value| {
+                if value.is_null() {
+                    self.evaluate(b)
+                } else {
+                    Ok(value)
+                }
+            }),
+            Node::Conditional(condition, yes, no) => self
+                .test(condition)
+                .and_then(|holds| self.evaluate(if holds { yes } else { no })),
             Node::Cast(cast, a) => self.evaluate(a)?.cast(expression.kind, *cast),
             Node::AsDouble(a) => lucene::as_double(&self.evaluate(a)?).map(Value::Double),
             Node::InstanceOf(a, class) => Ok(self.evaluate(a)?.is_instance(*class).into()),
             Node::Math(function, a) => Ok(function(self.evaluate(a)?.double()?).into()),
-            Node::Math2(function, a, b) => Ok(function(self.evaluate(a)?.double()?, self.evaluate(b)?.double()?).into()),
-            Node::Index(holder, index) => self.pair(holder, index).and_then(|(holder, index)| self.element(&holder, &index)),
+            Node::Math2(function, a, b) => {
+                Ok(function(self.evaluate(a)?.double()?, self.evaluate(b)?.double()?).into())
+            }
+            Node::Index(holder, index) => self
+                .pair(holder, index)
+                .and_then(|(holder, index)| self.element(&holder, &index)),
             Node::Static(method, arguments) => self.call_method(method, &Value::Null, arguments),
             Node::Call(function, arguments) => self.call_own(*function, arguments),
             Node::Row(kind, items) => kind.of(self.evaluate_all(items)?),
-            Node::Map(entries) => {
-                Map::of(Order::Hash, entries.iter().map(|(key, value)| self.pair(key, value)).collect::<Flow<_>>()?).map(Value::Map)
+            Node::Map(entries) => Map::of(
+                Order::Hash,
+                entries
+                    .iter()
+                    .map(|(key, value)| self.pair(key, value))
+                    .collect::<Flow<_>>()?,
+            )
+            .map(Value::Map),
+            Node::NewArray(element, dimensions) => {
+                new_array(*element, &self.evaluate_all(dimensions)?)
             }
-            Node::NewArray(element, dimensions) => new_array(*element, &self.evaluate_all(dimensions)?),
-            Node::Constant(_) | Node::Local(_) | Node::Variable(_) | Node::Param(..) => self.evaluate(expression),
-            Node::Field(..) | Node::Member(..) | Node::Assign(_) | Node::Invoke(..) => self.evaluate(expression),
+            Node::Constant(_) | Node::Local(_) | Node::Variable(_) | Node::Param(..) => {
+                self.evaluate(expression)
+            }
+            Node::Field(..) | Node::Member(..) | Node::Assign(_) | Node::Invoke(..) => {
+                self.evaluate(expression)
+            }
         }
     }
 
@@ -164,16 +211,27 @@ impl<'r> Machine<'r> {
     }
 
     fn evaluate_all(&mut self, expressions: &[Expression]) -> Flow<Vec<Value>> {
-        expressions.iter().map(|expression| self.evaluate(expression)).collect()
+        expressions
+            .iter()
+            .map(|expression| self.evaluate(expression))
+            .collect()
     }
 }
 
 fn new_array(element: Type, dimensions: &[Value]) -> Flow<Value> {
-    let Some((length, inner)) = dimensions.split_first() else { return Ok(element.zero()) };
+    let Some((length, inner)) = dimensions.split_first() else {
+        return Ok(element.zero());
+    };
     let length = length.int()?;
     let length = usize::try_from(length).map_err(|_| fault!(NegativeArraySize, "{length}"))?;
     budget::values(length)?;
-    let items = (0..length).map(|_| new_array(element, inner)).collect::<Flow<_>>()?;
-    let primitive = if inner.is_empty() { element.primitive() } else { None };
+    let items = (0..length)
+        .map(|_| new_array(element, inner))
+        .collect::<Flow<_>>()?;
+    let primitive = if inner.is_empty() {
+        element.primitive()
+    } else {
+        None
+    };
     ListKind::Array(primitive).of(items)
 }

@@ -36,9 +36,15 @@ impl Machine<'_> {
                 }
                 Statement::Block(body) => self.execute(body)?,
                 Statement::If(branches, otherwise) => self.branch(branches, otherwise)?,
-                Statement::Loop(repeated) => self.repeat(repeated).map_err(|fault| fault.at(repeated.at))?,
-                Statement::Try(body, catches) => self.execute(body).or_else(|fault| self.catch(fault, catches))?,
-                Statement::Throw(exception) => return Err(thrown(&self.evaluate(exception)?).at(exception.at)),
+                Statement::Loop(repeated) => self
+                    .repeat(repeated)
+                    .map_err(|fault| fault.at(repeated.at))?,
+                Statement::Try(body, catches) => self
+                    .execute(body)
+                    .or_else(|fault| self.catch(fault, catches))?,
+                Statement::Throw(exception) => {
+                    return Err(thrown(&self.evaluate(exception)?).at(exception.at));
+                }
                 Statement::Return(value) => {
                     self.state.result = self.evaluate(value)?;
                     Outcome::Return
@@ -61,7 +67,11 @@ impl Machine<'_> {
         Ok(())
     }
 
-    fn branch(&mut self, branches: &[(Expression, Vec<Statement>)], otherwise: &[Statement]) -> Flow<Outcome> {
+    fn branch(
+        &mut self,
+        branches: &[(Expression, Vec<Statement>)],
+        otherwise: &[Statement],
+    ) -> Flow<Outcome> {
         for (condition, body) in branches {
             if self.test(condition)? {
                 return self.execute(body);
@@ -72,7 +82,9 @@ impl Machine<'_> {
 
     #[cold]
     fn catch(&mut self, fault: Box<Fault>, catches: &[Catch]) -> Flow<Outcome> {
-        let Some(catch) = catches.iter().find(|catch| fault.class.is_a(catch.class)) else { return Err(fault) };
+        let Some(catch) = catches.iter().find(|catch| fault.class.is_a(catch.class)) else {
+            return Err(fault);
+        };
         *self.local(catch.slot) = Object::Exception(fault).value()?;
         self.execute(&catch.body)
     }
@@ -82,12 +94,19 @@ impl Machine<'_> {
         let (before, step, after) = match &repeated.kind {
             LoopKind::While { condition, step } => (condition.as_ref(), step.as_ref(), None),
             LoopKind::DoWhile(condition) => (None, None, Some(condition)),
-            LoopKind::Each { slot, declared, collection } => return self.each(repeated, *slot, *declared, collection),
+            LoopKind::Each {
+                slot,
+                declared,
+                collection,
+            } => return self.each(repeated, *slot, *declared, collection),
         };
         while before.map_or(Ok(true), |condition| self.test(condition))? {
             self.rounds += 1;
             if self.rounds >= ROUNDS_MAX {
-                throw!(Limit, "The maximum number of statements that can be executed in a loop has been reached.");
+                throw!(
+                    Limit,
+                    "The maximum number of statements that can be executed in a loop has been reached."
+                );
             }
             if let Some(outcome) = self.round(repeated)? {
                 return Ok(outcome);
@@ -100,24 +119,41 @@ impl Machine<'_> {
         Ok(Outcome::Next)
     }
 
-    fn each(&mut self, repeated: &Loop, slot: usize, declared: Type, source: &Expression) -> Flow<Outcome> {
+    fn each(
+        &mut self,
+        repeated: &Loop,
+        slot: usize,
+        declared: Type,
+        source: &Expression,
+    ) -> Flow<Outcome> {
         let collection = self.evaluate(source)?;
         let row = match &collection {
             Value::Set(set) => ListKind::List.of(set.keys()?)?,
             Value::Null => return Err(Value::null_fault("callArgs[0]").at(source.at)),
             _ if collection.is(family::COLLECTION | family::ARRAY) => collection.clone(),
-            _ => return Err(fault!(IllegalArgument, "Cannot iterate over [{}]", collection.class_name()).at(source.at)),
+            _ => {
+                return Err(fault!(
+                    IllegalArgument,
+                    "Cannot iterate over [{}]",
+                    collection.class_name()
+                )
+                .at(source.at));
+            }
         };
         let length = row.length();
         for index in 0.. {
-            // As in Java, a concurrent modification is not detected if the list now ends at this index.
+            // As in Java, a concurrent modification is not detected if the list now ends at this
+            // index.
             if index == row.length() {
                 break;
             }
             if collection.length() != length {
                 return Err(fault!(ConcurrentModification, "").at(source.at));
             }
-            *self.local(slot) = row.row()?.get(index as i32)?.cast(declared, Cast::Explicit)?;
+            *self.local(slot) = row
+                .row()?
+                .get(index as i32)?
+                .cast(declared, Cast::Explicit)?;
             if let Some(outcome) = self.round(repeated)? {
                 return Ok(outcome);
             }
@@ -137,5 +173,9 @@ impl Machine<'_> {
 }
 
 pub(crate) fn thrown(value: &Value) -> Box<Fault> {
-    if let Some(Object::Exception(fault)) = value.as_object() { fault.clone() } else { value.class_cast_fault("java.lang.Exception") }
+    if let Some(Object::Exception(fault)) = value.as_object() {
+        fault.clone()
+    } else {
+        value.class_cast_fault("java.lang.Exception")
+    }
 }

@@ -1,6 +1,7 @@
 //! Mustache templates, with OpenSearch's functions `toJson`, `join` and `url`.
 //!
-//! Rendering is bounded in output and in steps, because nested sections multiply. Partials are not supported.
+//! Rendering is bounded in output and in steps, because nested sections multiply. Partials are not
+//! supported.
 
 mod parse;
 mod render;
@@ -57,10 +58,22 @@ impl Template {
     /// `script_exception` for a syntax error.
     pub fn compile(source: &str) -> Result<Self> {
         let parts = parse::parse(source).map_err(|reason| {
-            let cause = Some(Box::new(Error::named("mustache_exception", 400, reason.clone())));
-            Error::Named { name: "script_exception".into(), status: 400, reason, cause }
+            let cause = Some(Box::new(Error::named(
+                "mustache_exception",
+                400,
+                reason.clone(),
+            )));
+            Error::Named {
+                name: "script_exception".into(),
+                status: 400,
+                reason,
+                cause,
+            }
         })?;
-        Ok(Self { parts, escape: Escape::Json })
+        Ok(Self {
+            parts,
+            escape: Escape::Json,
+        })
     }
 
     /// Compiles an inline or stored script as a template.
@@ -70,21 +83,42 @@ impl Template {
     pub fn of_script(script: &Script, stored: &StoredScripts) -> Result<Self> {
         let resolved = script.resolve(stored)?;
         if let Some(lang) = resolved.lang.as_deref().filter(|lang| *lang != LANG) {
-            return Err(Error::illegal_argument(format!("a template must be written in [{LANG}], not in [{lang}]")));
+            return Err(Error::illegal_argument(format!(
+                "a template must be written in [{LANG}], not in [{lang}]"
+            )));
         }
-        let escape = match resolved.options.get(CONTENT_TYPE_OPTION).and_then(|content_type| content_type.split(';').next()) {
+        let escape = match resolved
+            .options
+            .get(CONTENT_TYPE_OPTION)
+            .and_then(|content_type| content_type.split(';').next())
+        {
             None | Some("application/json") => Escape::Json,
             Some("application/x-www-form-urlencoded") => Escape::Url,
             Some("text/plain") => Escape::None,
-            Some(other) => return Err(Error::illegal_argument(format!("No encoder found for MIME type [{other}]"))),
+            Some(other) => {
+                return Err(Error::illegal_argument(format!(
+                    "No encoder found for MIME type [{other}]"
+                )));
+            }
         };
-        Ok(Self { escape, ..Self::compile(resolved.source.as_deref().unwrap_or_default())? })
+        Ok(Self {
+            escape,
+            ..Self::compile(resolved.source.as_deref().unwrap_or_default())?
+        })
     }
 
-    /// Makes the template escape its variables for a text of this media type: for JSON, for a form, or not at all.
+    /// Makes the template escape its variables for a text of this media type: for JSON, for a form,
+    /// or not at all.
     #[must_use]
     pub fn for_media_type(self, media_type: &str) -> Self {
-        let escape = match media_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase().as_str() {
+        let escape = match media_type
+            .split(';')
+            .next()
+            .unwrap_or_default()
+            .trim()
+            .to_ascii_lowercase()
+            .as_str()
+        {
             "application/x-www-form-urlencoded" => Escape::Url,
             other if other.ends_with("json") => Escape::Json,
             _ => Escape::None,
@@ -92,14 +126,18 @@ impl Template {
         Self { escape, ..self }
     }
 
-    /// Returns the names that the template looks up, so that a caller can leave other parameters out.
+    /// Returns the names that the template looks up, so that a caller can leave other parameters
+    /// out.
     pub fn names(&self) -> Vec<&str> {
         let mut names = Vec::new();
         let mut pending = Vec::from_iter(&self.parts);
         while let Some(part) = pending.pop() {
             match part {
                 Part::Text(_) => {}
-                Part::Variable(name) | Part::RawVariable(name) | Part::ToJson(name) | Part::Join { name, .. } => names.push(name.as_str()),
+                Part::Variable(name)
+                | Part::RawVariable(name)
+                | Part::ToJson(name)
+                | Part::Join { name, .. } => names.push(name.as_str()),
                 Part::Section(name, parts) | Part::InvertedSection(name, parts) => {
                     names.push(name.as_str());
                     pending.extend(parts);
@@ -141,16 +179,47 @@ mod tests {
     #[test]
     fn nested_sections_cannot_multiply_without_bound() {
         let params = json!({"list": vec![0; 100], "text": "x".repeat(1 << 20)});
-        let nested = |depth, inner| format!("{}{inner}{}", "{{#list}}".repeat(depth), "{{/list}}".repeat(depth));
-        for (source, limit) in [(nested(8, ""), "steps"), (nested(2, "{{{text}}}"), "bytes"), (nested(10_000, ""), "levels")] {
-            assert!(render(&source, &params).unwrap_err().to_string().contains(limit), "{limit}");
+        let nested = |depth, inner| {
+            format!(
+                "{}{inner}{}",
+                "{{#list}}".repeat(depth),
+                "{{/list}}".repeat(depth)
+            )
+        };
+        for (source, limit) in [
+            (nested(8, ""), "steps"),
+            (nested(2, "{{{text}}}"), "bytes"),
+            (nested(10_000, ""), "levels"),
+        ] {
+            assert!(
+                render(&source, &params)
+                    .unwrap_err()
+                    .to_string()
+                    .contains(limit),
+                "{limit}"
+            );
         }
     }
 
     #[test]
     fn malformed_tags_are_errors() {
-        for source in ["{{", "{{}}", "{{{a}}", "{{#a}}", "{{/a}}", "{{#a}}{{/b}}", "{{=}}", "{{= a =}}", "{{>a}}", "{{#join}}{{/join}}"] {
-            assert_eq!(render(source, &json!({})).unwrap_err().status(), 400, "{source}");
+        for source in [
+            "{{",
+            "{{}}",
+            "{{{a}}",
+            "{{#a}}",
+            "{{/a}}",
+            "{{#a}}{{/b}}",
+            "{{=}}",
+            "{{= a =}}",
+            "{{>a}}",
+            "{{#join}}{{/join}}",
+        ] {
+            assert_eq!(
+                render(source, &json!({})).unwrap_err().status(),
+                400,
+                "{source}"
+            );
         }
     }
 }

@@ -29,9 +29,18 @@ struct Renderer<'a> {
     budget: &'a Budget,
 }
 
-pub(super) fn render(template: &Template, params: &Map<String, Value>, budget: &Budget) -> Result<String> {
+pub(super) fn render(
+    template: &Template,
+    params: &Map<String, Value>,
+    budget: &Budget,
+) -> Result<String> {
     let params = Value::Object(params.clone());
-    let mut renderer = Renderer { scopes: vec![Cow::Borrowed(&params)], escape: template.escape, output: String::new(), budget };
+    let mut renderer = Renderer {
+        scopes: vec![Cow::Borrowed(&params)],
+        escape: template.escape,
+        output: String::new(),
+        budget,
+    };
     renderer.parts(&template.parts)?;
     Ok(renderer.output)
 }
@@ -48,7 +57,9 @@ impl<'a> Renderer<'a> {
             Part::Variable(name) => self.variable(name, self.escape),
             Part::RawVariable(name) => self.variable(name, Escape::None),
             Part::Section(name, parts) => match self.find(name)? {
-                Cow::Borrowed(Value::Array(items)) => items.iter().try_for_each(|item| self.section(Cow::Borrowed(item), parts)),
+                Cow::Borrowed(Value::Array(items)) => items
+                    .iter()
+                    .try_for_each(|item| self.section(Cow::Borrowed(item), parts)),
                 value if is_falsy(&value) => Ok(()),
                 value => self.section(value, parts),
             },
@@ -91,7 +102,9 @@ impl<'a> Renderer<'a> {
 
     /// As in OpenSearch, the items are not escaped, and anything but a list renders as its name.
     fn join(&mut self, name: &str, delimiter: &str) -> Result<()> {
-        let Cow::Borrowed(Value::Array(items)) = self.find(name)? else { return self.write(name) };
+        let Cow::Borrowed(Value::Array(items)) = self.find(name)? else {
+            return self.write(name);
+        };
         self.spend(items.len())?;
         for (position, item) in items.iter().enumerate() {
             self.write(if position == 0 { "" } else { delimiter })?;
@@ -115,7 +128,9 @@ impl<'a> Renderer<'a> {
 
     fn write(&mut self, text: &str) -> Result<()> {
         if self.budget.bytes.fetch_add(text.len(), Relaxed) + text.len() > OUTPUT_BYTES_MAX {
-            return Err(Error::illegal_argument(format!("the rendered template exceeds the limit of [{OUTPUT_BYTES_MAX}] bytes")));
+            return Err(Error::illegal_argument(format!(
+                "the rendered template exceeds the limit of [{OUTPUT_BYTES_MAX}] bytes"
+            )));
         }
         self.output.push_str(text);
         Ok(())
@@ -124,7 +139,9 @@ impl<'a> Renderer<'a> {
     fn spend(&self, steps: usize) -> Result<()> {
         tandem_common::budget::spend(steps);
         if self.budget.steps.fetch_add(steps, Relaxed) + steps > STEPS_MAX {
-            return Err(Error::illegal_argument(format!("rendering the template exceeds the limit of [{STEPS_MAX}] steps")));
+            return Err(Error::illegal_argument(format!(
+                "rendering the template exceeds the limit of [{STEPS_MAX}] steps"
+            )));
         }
         Ok(())
     }
@@ -133,11 +150,15 @@ impl<'a> Renderer<'a> {
 /// Follows a dotted path. A list has its positions and `size` as keys.
 fn in_value<'a>(value: &'a Value, path: &str) -> Option<Cow<'a, Value>> {
     match (value, path.split_once('.')) {
-        (Value::Object(fields), _) if fields.contains_key(path) => fields.get(path).map(Cow::Borrowed),
+        (Value::Object(fields), _) if fields.contains_key(path) => {
+            fields.get(path).map(Cow::Borrowed)
+        }
         (Value::Object(fields), Some((key, rest))) => in_value(fields.get(key)?, rest),
         (Value::Array(items), None) if path == "size" => Some(Cow::Owned(items.len().into())),
         (Value::Array(items), None) => items.get(path.parse::<usize>().ok()?).map(Cow::Borrowed),
-        (Value::Array(items), Some((position, rest))) => in_value(items.get(position.parse::<usize>().ok()?)?, rest),
+        (Value::Array(items), Some((position, rest))) => {
+            in_value(items.get(position.parse::<usize>().ok()?)?, rest)
+        }
         _ => None,
     }
 }
@@ -164,15 +185,26 @@ fn text_of(value: &Value) -> String {
 fn java_text(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),
-        Value::Number(number) if number.is_f64() => java_double(number.as_f64().unwrap_or_default()),
-        Value::Array(items) => format!("[{}]", items.iter().map(java_text).collect::<Vec<_>>().join(", ")),
+        Value::Number(number) if number.is_f64() => {
+            java_double(number.as_f64().unwrap_or_default())
+        }
+        Value::Array(items) => format!(
+            "[{}]",
+            items.iter().map(java_text).collect::<Vec<_>>().join(", ")
+        ),
         Value::Object(fields) => java_map(fields.iter()),
         other => other.to_string(),
     }
 }
 
 fn java_map<'a>(entries: impl Iterator<Item = (impl std::fmt::Display, &'a Value)>) -> String {
-    format!("{{{}}}", entries.map(|(key, value)| format!("{key}={}", java_text(value))).collect::<Vec<_>>().join(", "))
+    format!(
+        "{{{}}}",
+        entries
+            .map(|(key, value)| format!("{key}={}", java_text(value)))
+            .collect::<Vec<_>>()
+            .join(", ")
+    )
 }
 
 /// Encodes text as `application/x-www-form-urlencoded`.
@@ -181,7 +213,9 @@ fn url_encoded(text: &str) -> String {
     for byte in text.bytes() {
         match byte {
             b' ' => encoded.push('+'),
-            _ if byte.is_ascii_alphanumeric() || b".-*_".contains(&byte) => encoded.push(char::from(byte)),
+            _ if byte.is_ascii_alphanumeric() || b".-*_".contains(&byte) => {
+                encoded.push(char::from(byte))
+            }
             _ => encoded.push_str(&format!("%{byte:02X}")),
         }
     }

@@ -1,4 +1,5 @@
-//! Modifies maps and lists from outside a script. An ingest pipeline keeps its document as a value, so that scripts need no conversion.
+//! Modifies maps and lists from outside a script. An ingest pipeline keeps its document as a value,
+//! so that scripts need no conversion.
 
 use super::{Key, ListKind, Map, Order, Value, family, sorted};
 use crate::budget::{self, Budget};
@@ -29,7 +30,11 @@ impl Value {
 
     /// The number of elements of a list.
     pub fn list_length(&self) -> Option<usize> {
-        if let Value::List(list) = self { self.is(family::COLLECTION).then(|| list.len()) } else { None }
+        if let Value::List(list) = self {
+            self.is(family::COLLECTION).then(|| list.len())
+        } else {
+            None
+        }
     }
 
     /// An element of a list.
@@ -43,7 +48,8 @@ impl Value {
     /// There is no such element, or the value would be nested too deeply or contain itself.
     pub fn set_item(&self, position: usize, value: Value) -> Result<()> {
         let _budget = Budget::open();
-        self.row()?.set(i32::try_from(position).unwrap_or(i32::MAX), value)?;
+        self.row()?
+            .set(i32::try_from(position).unwrap_or(i32::MAX), value)?;
         Ok(())
     }
 
@@ -75,8 +81,13 @@ impl Value {
     pub fn sorted_items(&self) -> Result<Vec<Value>> {
         let _budget = Budget::open();
         let items = self.elements()?;
-        let order = sorted(items.len(), &mut |a, b| Ok(items[a].compare_to(&items[b])? > 0))?;
-        Ok(order.into_iter().map(|position| items[position].clone()).collect())
+        let order = sorted(items.len(), &mut |a, b| {
+            Ok(items[a].compare_to(&items[b])? > 0)
+        })?;
+        Ok(order
+            .into_iter()
+            .map(|position| items[position].clone())
+            .collect())
     }
 
     /// A copy that shares no map or list with the original.
@@ -88,7 +99,8 @@ impl Value {
         Ok(self.copy_in(Order::Insertion)?)
     }
 
-    /// As [`Value::to_text`], but prints map entries in `HashMap` order, because OpenSearch keeps a document in a `HashMap`.
+    /// As [`Value::to_text`], but prints map entries in `HashMap` order, because OpenSearch keeps a
+    /// document in a `HashMap`.
     ///
     /// # Errors
     /// The text is larger than a script may allocate.
@@ -100,10 +112,17 @@ impl Value {
     fn copy_in(&self, order: Order) -> Flow<Value> {
         budget::values(1)?;
         if let Value::Map(map) = self {
-            let entries = map.entries()?.into_iter().map(|(key, value)| Ok((key, value.copy_in(order)?)));
+            let entries = map
+                .entries()?
+                .into_iter()
+                .map(|(key, value)| Ok((key, value.copy_in(order)?)));
             Ok(Value::Map(Map::of(order, entries.collect::<Flow<_>>()?)?))
         } else if self.is(family::COLLECTION | family::ARRAY) {
-            ListKind::List.of(self.elements()?.iter().map(|item| item.copy_in(order)).collect::<Flow<_>>()?)
+            ListKind::List.of(self
+                .elements()?
+                .iter()
+                .map(|item| item.copy_in(order))
+                .collect::<Flow<_>>()?)
         } else {
             Ok(self.clone())
         }

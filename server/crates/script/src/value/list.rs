@@ -1,4 +1,5 @@
-//! Sequences of values. Every container other than a map is stored as one, so that the checks in `nesting` cover them all.
+//! Sequences of values. Every container other than a map is stored as one, so that the checks in
+//! `nesting` cover them all.
 
 use super::nesting::Depth;
 use super::view::Origin;
@@ -49,11 +50,21 @@ impl ListKind {
         self.with_origin(items, None)
     }
 
-    pub(super) fn with_origin(self, items: Vec<Value>, origin: Option<Box<Mutex<Origin>>>) -> Flow<Value> {
+    pub(super) fn with_origin(
+        self,
+        items: Vec<Value>,
+        origin: Option<Box<Mutex<Origin>>>,
+    ) -> Flow<Value> {
         budget::values(items.capacity() + 4)?;
         let depth = Depth::new(0);
         items.iter().try_for_each(|item| depth.adopt(item))?;
-        Ok(Value::List(Arc::new(List { kind: self, depth, version: AtomicUsize::new(0), items: RwLock::new(items), origin })))
+        Ok(Value::List(Arc::new(List {
+            kind: self,
+            depth,
+            version: AtomicUsize::new(0),
+            items: RwLock::new(items),
+            origin,
+        })))
     }
 }
 
@@ -129,7 +140,9 @@ impl List {
 
     pub fn insert(&self, index: i32, values: Vec<Value>) -> Flow<()> {
         budget::values(values.len())?;
-        values.iter().try_for_each(|value| self.depth.adopt(value))?;
+        values
+            .iter()
+            .try_for_each(|value| self.depth.adopt(value))?;
         let mut items = self.write()?;
         let Some(at) = usize::try_from(index).ok().filter(|at| *at <= items.len()) else {
             throw!(IndexOutOfBounds, "Index: {index}, Size: {}", items.len());
@@ -149,7 +162,9 @@ impl List {
 
     /// Replaces the elements. There must be no more new elements than old ones.
     pub fn replace(&self, values: Vec<Value>) -> Flow<()> {
-        values.iter().try_for_each(|value| self.depth.adopt(value))?;
+        values
+            .iter()
+            .try_for_each(|value| self.depth.adopt(value))?;
         let mut items = self.write()?;
         *items = values;
         self.finish(items)
@@ -162,14 +177,18 @@ impl List {
         }
         budget::steps(self.len() / 4 + values.len())?;
         budget::values(values.len().saturating_sub(range.len()))?;
-        values.iter().try_for_each(|value| self.depth.adopt(value))?;
+        values
+            .iter()
+            .try_for_each(|value| self.depth.adopt(value))?;
         self.write()?.splice(range, values);
         Ok(())
     }
 
     /// Gives a view the present contents of its origin.
     pub(super) fn refill(&self, values: Vec<Value>) -> Flow<()> {
-        values.iter().try_for_each(|value| self.depth.adopt(value))?;
+        values
+            .iter()
+            .try_for_each(|value| self.depth.adopt(value))?;
         *self.items.write() = values;
         Ok(())
     }
@@ -178,19 +197,35 @@ impl List {
     #[inline]
     fn finish(&self, items: RwLockWriteGuard<'_, Vec<Value>>) -> Flow<()> {
         drop(items);
-        if self.origin.is_some() { self.write_through() } else { Ok(()) }
+        if self.origin.is_some() {
+            self.write_through()
+        } else {
+            Ok(())
+        }
     }
 
     fn position(&self, index: i32, length: usize) -> Flow<usize> {
-        usize::try_from(index).ok().filter(|position| *position < length).ok_or_else(|| match self.kind {
-            ListKind::DocValues if length == 0 => List::no_doc_value(),
-            ListKind::Array(_) => fault!(ArrayIndexOutOfBounds, "Index {index} out of bounds for length {length}"),
-            _ => fault!(IndexOutOfBounds, "Index {index} out of bounds for length {length}"),
-        })
+        usize::try_from(index)
+            .ok()
+            .filter(|position| *position < length)
+            .ok_or_else(|| match self.kind {
+                ListKind::DocValues if length == 0 => List::no_doc_value(),
+                ListKind::Array(_) => fault!(
+                    ArrayIndexOutOfBounds,
+                    "Index {index} out of bounds for length {length}"
+                ),
+                _ => fault!(
+                    IndexOutOfBounds,
+                    "Index {index} out of bounds for length {length}"
+                ),
+            })
     }
 
     pub(crate) fn no_doc_value() -> Box<Fault> {
         let advice = "Use doc[<field>].size()==0 to check if a document is missing a field!";
-        fault!(IllegalState, "A document doesn't have a value for a field! {advice}")
+        fault!(
+            IllegalState,
+            "A document doesn't have a value for a field! {advice}"
+        )
     }
 }

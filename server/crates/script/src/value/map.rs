@@ -33,11 +33,17 @@ pub struct Key {
 
 impl Key {
     pub(crate) fn new(value: Value) -> Flow<Key> {
-        Ok(Key { hash: value.hash_code()?, value })
+        Ok(Key {
+            hash: value.hash_code()?,
+            value,
+        })
     }
 
     pub fn named(name: &str) -> Key {
-        Key { value: name.into(), hash: java_hash(name) }
+        Key {
+            value: name.into(),
+            hash: java_hash(name),
+        }
     }
 
     pub fn name(&self) -> &str {
@@ -85,12 +91,21 @@ impl Map {
     }
 
     pub(crate) fn set_of(order: Order, items: Vec<Value>) -> Flow<Value> {
-        Map::of(order, items.into_iter().map(|item| (item, Value::Null)).collect()).map(Value::Set)
+        Map::of(
+            order,
+            items.into_iter().map(|item| (item, Value::Null)).collect(),
+        )
+        .map(Value::Set)
     }
 
     /// The containers among `entries` must be deeper than `depth`.
     pub(super) fn at_depth(order: Order, depth: usize, entries: Vec<(Key, Value)>) -> Arc<Map> {
-        Arc::new(Map { order, depth: Depth::new(depth), version: AtomicUsize::new(1), entries: RwLock::new(entries.into_iter().collect()) })
+        Arc::new(Map {
+            order,
+            depth: Depth::new(depth),
+            version: AtomicUsize::new(1),
+            entries: RwLock::new(entries.into_iter().collect()),
+        })
     }
 
     /// A positive number that grows with every change.
@@ -137,10 +152,16 @@ impl Map {
     pub fn remove(&self, key: &Value) -> Flow<Option<Value>> {
         // The key may hold this map, so it is compared under the read lock.
         let key = Key::new(key.clone())?;
-        let Some(index) = self.entries.read().get_index_of(&key) else { return Ok(None) };
+        let Some(index) = self.entries.read().get_index_of(&key) else {
+            return Ok(None);
+        };
         budget::steps((self.len() - index) / 2)?;
         self.touch()?;
-        Ok(self.entries.write().shift_remove_index(index).map(|(_, value)| value))
+        Ok(self
+            .entries
+            .write()
+            .shift_remove_index(index)
+            .map(|(_, value)| value))
     }
 
     pub fn clear(&self) -> Flow<()> {
@@ -151,7 +172,10 @@ impl Map {
 
     /// Visits every key and value.
     pub(super) fn visit(&self, visitor: &mut dyn FnMut(&Value) -> Flow<()>) -> Flow<()> {
-        self.entries.read().iter().try_for_each(|(key, value)| visitor(&key.value).and_then(|()| visitor(value)))
+        self.entries
+            .read()
+            .iter()
+            .try_for_each(|(key, value)| visitor(&key.value).and_then(|()| visitor(value)))
     }
 
     /// A copy of the entries, in order.
@@ -167,10 +191,17 @@ impl Map {
         let order = match self.order {
             Order::Insertion => (0..entries.len()).collect(),
             Order::Hash => sorted(entries.len(), &mut |a, b| Ok(bucket(a) > bucket(b)))?,
-            Order::Sorted => sorted(entries.len(), &mut |a, b| Ok(entries[a].0.value.compare_to(&entries[b].0.value)? > 0))?,
-            Order::Descending => sorted(entries.len(), &mut |a, b| Ok(entries[a].0.value.compare_to(&entries[b].0.value)? < 0))?,
+            Order::Sorted => sorted(entries.len(), &mut |a, b| {
+                Ok(entries[a].0.value.compare_to(&entries[b].0.value)? > 0)
+            })?,
+            Order::Descending => sorted(entries.len(), &mut |a, b| {
+                Ok(entries[a].0.value.compare_to(&entries[b].0.value)? < 0)
+            })?,
         };
-        Ok(order.into_iter().map(|index| (entries[index].0.value.clone(), entries[index].1.clone())).collect())
+        Ok(order
+            .into_iter()
+            .map(|index| (entries[index].0.value.clone(), entries[index].1.clone()))
+            .collect())
     }
 
     pub fn keys(&self) -> Flow<Vec<Value>> {

@@ -111,7 +111,11 @@ impl Value {
 
     /// The doc value of a `date_nanos` field.
     pub fn date_nanos(nanos: i64) -> Value {
-        Value::Time(Time::new(TimeKind::Zoned, nanos.div_euclid(NANOS), nanos.rem_euclid(NANOS) as i32))
+        Value::Time(Time::new(
+            TimeKind::Zoned,
+            nanos.div_euclid(NANOS),
+            nanos.rem_euclid(NANOS) as i32,
+        ))
     }
 
     /// The doc value of an `unsigned_long` field.
@@ -130,7 +134,13 @@ impl Value {
     /// The values are nested too deeply.
     pub fn object<'a>(entries: impl IntoIterator<Item = (&'a str, Value)>) -> Result<Value> {
         let _budget = Budget::open();
-        Ok(Value::Map(Map::of(Order::Hash, entries.into_iter().map(|(key, value)| (key.into(), value)).collect())?))
+        Ok(Value::Map(Map::of(
+            Order::Hash,
+            entries
+                .into_iter()
+                .map(|(key, value)| (key.into(), value))
+                .collect(),
+        )?))
     }
 
     /// An `ArrayList`.
@@ -144,7 +154,11 @@ impl Value {
 
     /// A `double[]`.
     pub fn doubles(numbers: &[f64]) -> Value {
-        List::at_depth(ListKind::Array(Some(Primitive::Double)), 0, numbers.iter().copied().map(Value::Double).collect())
+        List::at_depth(
+            ListKind::Array(Some(Primitive::Double)),
+            0,
+            numbers.iter().copied().map(Value::Double).collect(),
+        )
     }
 
     /// An entry of a map.
@@ -156,13 +170,22 @@ impl Value {
     /// The keys of a map.
     pub fn keys(&self) -> Vec<String> {
         let _budget = Budget::open();
-        self.map().and_then(|map| map.keys()).unwrap_or_default().iter().filter_map(|key| key.string().ok()).collect()
+        self.map()
+            .and_then(|map| map.keys())
+            .unwrap_or_default()
+            .iter()
+            .filter_map(|key| key.string().ok())
+            .collect()
     }
 
     /// The elements of a collection or an array.
     pub fn items(&self) -> Option<Vec<Value>> {
         let _budget = Budget::open();
-        if self.is(family::COLLECTION | family::ARRAY) { self.elements().ok() } else { None }
+        if self.is(family::COLLECTION | family::ARRAY) {
+            self.elements().ok()
+        } else {
+            None
+        }
     }
 
     /// Whether this is a map.
@@ -182,12 +205,20 @@ impl Value {
 
     /// The value of a string.
     pub fn as_str(&self) -> Option<&str> {
-        if let Value::Text(text) = self { Some(text) } else { None }
+        if let Value::Text(text) = self {
+            Some(text)
+        } else {
+            None
+        }
     }
 
     /// The value of a boolean.
     pub fn as_bool(&self) -> Option<bool> {
-        if let Value::Bool(flag) = self { Some(*flag) } else { None }
+        if let Value::Bool(flag) = self {
+            Some(*flag)
+        } else {
+            None
+        }
     }
 
     /// The epoch milliseconds of a `ZonedDateTime`.
@@ -213,8 +244,11 @@ impl Value {
         budget::values(1)?;
         match self {
             Value::Text(text) => budget::bytes(HEADER_BYTES + text.len()),
-            Value::List(list) => budget::bytes(size_of::<List>()).and_then(|()| list.read().iter().try_for_each(Value::charge)),
-            Value::Map(map) | Value::Set(map) => budget::bytes(size_of::<Map>()).and_then(|()| map.visit(&mut Value::charge)),
+            Value::List(list) => budget::bytes(size_of::<List>())
+                .and_then(|()| list.read().iter().try_for_each(Value::charge)),
+            Value::Map(map) | Value::Set(map) => {
+                budget::bytes(size_of::<Map>()).and_then(|()| map.visit(&mut Value::charge))
+            }
             Value::Object(object) => budget::bytes(object.estimated_bytes()),
             _ => Ok(()),
         }
@@ -232,11 +266,16 @@ impl Value {
     }
 
     pub(crate) fn as_object(&self) -> Option<&Object> {
-        if let Value::Object(object) = self { Some(object) } else { None }
+        if let Value::Object(object) = self {
+            Some(object)
+        } else {
+            None
+        }
     }
 
     pub(crate) fn text(&self) -> Flow<&str> {
-        self.as_str().ok_or_else(|| self.class_cast_fault("java.lang.String"))
+        self.as_str()
+            .ok_or_else(|| self.class_cast_fault("java.lang.String"))
     }
 
     /// The text of a `CharSequence`.
@@ -249,11 +288,19 @@ impl Value {
     }
 
     pub(crate) fn map(&self) -> Flow<&Arc<Map>> {
-        if let Value::Map(map) = self { Ok(map) } else { Err(self.class_cast_fault("java.util.Map")) }
+        if let Value::Map(map) = self {
+            Ok(map)
+        } else {
+            Err(self.class_cast_fault("java.util.Map"))
+        }
     }
 
     pub(crate) fn row(&self) -> Flow<&List> {
-        if let Value::List(list) = self { Ok(list) } else { Err(self.class_cast_fault("java.util.List")) }
+        if let Value::List(list) = self {
+            Ok(list)
+        } else {
+            Err(self.class_cast_fault("java.util.List"))
+        }
     }
 
     /// Returns a snapshot of the elements, which script code cannot change.
@@ -265,8 +312,8 @@ impl Value {
         }
     }
 
-    /// Like [`Value::elements`], but charged to the budget. Use it if script code runs while the copy is held: recursion could pile up
-    /// copies.
+    /// Like [`Value::elements`], but charged to the budget. Use it if script code runs while the
+    /// copy is held: recursion could pile up copies.
     pub(crate) fn held_elements(&self) -> Flow<Vec<Value>> {
         budget::values(self.length())?;
         self.elements()

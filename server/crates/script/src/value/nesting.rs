@@ -1,7 +1,9 @@
-//! Checks changes to containers: prevents cycles, bounds the nesting depth, and keeps a document read-only while a condition runs on it.
+//! Checks changes to containers: prevents cycles, bounds the nesting depth, and keeps a document
+//! read-only while a condition runs on it.
 //!
-//! Every container has a depth, which is greater than that of each container that holds it. An insertion increases the depths of the
-//! inserted value and its descendants where necessary, which is rare. If this reaches the holder itself, there is a cycle.
+//! Every container has a depth, which is greater than that of each container that holds it. An
+//! insertion increases the depths of the inserted value and its descendants where necessary, which
+//! is rare. If this reaches the holder itself, there is a cycle.
 
 use super::Value;
 use crate::budget;
@@ -31,7 +33,8 @@ impl Drop for ReadOnly {
     }
 }
 
-/// The depth of a container, whether it was made under [`ReadOnly`], and whether it is unmodifiable.
+/// The depth of a container, whether it was made under [`ReadOnly`], and whether it is
+/// unmodifiable.
 #[derive(Debug)]
 pub(super) struct Depth(AtomicUsize, bool, AtomicBool);
 
@@ -49,14 +52,21 @@ impl Value {
 
 impl Depth {
     pub(super) fn new(depth: usize) -> Depth {
-        Depth(AtomicUsize::new(depth), IS_READ_ONLY.get(), AtomicBool::new(false))
+        Depth(
+            AtomicUsize::new(depth),
+            IS_READ_ONLY.get(),
+            AtomicBool::new(false),
+        )
     }
 
     /// Fails if the container may not be changed now.
     #[inline]
     pub(super) fn check_writable(&self) -> Flow<()> {
         if !self.1 && IS_READ_ONLY.get() {
-            throw!(UnsupportedOperation, "Mutating ingest documents in conditionals is not supported");
+            throw!(
+                UnsupportedOperation,
+                "Mutating ingest documents in conditionals is not supported"
+            );
         }
         if self.2.load(Relaxed) {
             throw!(UnsupportedOperation, "");
@@ -79,15 +89,27 @@ impl Depth {
             return Ok(());
         }
         if std::ptr::eq(own, self) {
-            throw!(IllegalArgument, "Iterable object is self-referencing itself");
+            throw!(
+                IllegalArgument,
+                "Iterable object is self-referencing itself"
+            );
         }
         if depth > DEPTH_MAX {
-            throw!(Limit, "The script has nested values more than [{DEPTH_MAX}] levels deep.");
+            throw!(
+                Limit,
+                "The script has nested values more than [{DEPTH_MAX}] levels deep."
+            );
         }
         budget::steps(value.length() + 1)?;
         match value {
-            Value::Map(map) | Value::Set(map) => map.visit(&mut |child| self.push_down(child, depth + 1))?,
-            _ => value.row()?.read().iter().try_for_each(|child| self.push_down(child, depth + 1))?,
+            Value::Map(map) | Value::Set(map) => {
+                map.visit(&mut |child| self.push_down(child, depth + 1))?
+            }
+            _ => value
+                .row()?
+                .read()
+                .iter()
+                .try_for_each(|child| self.push_down(child, depth + 1))?,
         }
         // Update the depth last, so that the invariant also holds after a failure.
         own.0.store(depth, Relaxed);

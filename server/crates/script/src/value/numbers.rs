@@ -55,7 +55,10 @@ impl Operator {
     ];
 
     pub(crate) fn of(symbol: &str) -> Option<Operator> {
-        Operator::SYMBOLS.iter().find(|(known, _)| *known == symbol).map(|(_, operator)| *operator)
+        Operator::SYMBOLS
+            .iter()
+            .find(|(known, _)| *known == symbol)
+            .map(|(_, operator)| *operator)
     }
 
     /// The type of the result, if the operator applies to these types.
@@ -63,27 +66,62 @@ impl Operator {
     pub(crate) fn result(self, left: Primitive, right: Primitive) -> Option<Primitive> {
         let promoted = left.max(right).max(Primitive::Int);
         match self {
-            Operator::And | Operator::Or | Operator::Xor if left.max(right) == Primitive::Boolean => Some(Primitive::Boolean),
+            Operator::And | Operator::Or | Operator::Xor
+                if left.max(right) == Primitive::Boolean =>
+            {
+                Some(Primitive::Boolean)
+            }
             _ if left.min(right) == Primitive::Boolean => None,
-            Operator::Add | Operator::Subtract | Operator::Multiply | Operator::Divide | Operator::Remainder => Some(promoted),
+            Operator::Add
+            | Operator::Subtract
+            | Operator::Multiply
+            | Operator::Divide
+            | Operator::Remainder => Some(promoted),
             _ if promoted > Primitive::Long => None,
             Operator::And | Operator::Or | Operator::Xor => Some(promoted),
-            Operator::ShiftLeft | Operator::ShiftRight | Operator::ShiftUnsigned => Some(left.max(Primitive::Int)),
+            Operator::ShiftLeft | Operator::ShiftRight | Operator::ShiftUnsigned => {
+                Some(left.max(Primitive::Int))
+            }
         }
     }
 
     pub(crate) fn apply(self, left: &Value, right: &Value) -> Flow<Value> {
-        let result = left.operand().zip(right.operand()).and_then(|(left, right)| self.result(left, right));
+        let result = left
+            .operand()
+            .zip(right.operand())
+            .and_then(|(left, right)| self.result(left, right));
         let by_zero = || fault!(Arithmetic, "/ by zero");
         Ok(match result {
-            Some(Primitive::Double) => Value::Double(self.on_doubles(left.double()?, right.double()?)),
+            Some(Primitive::Double) => {
+                Value::Double(self.on_doubles(left.double()?, right.double()?))
+            }
             // A double has enough digits for the result to round as if it were computed in floats.
-            Some(Primitive::Float) => Value::Float(self.on_doubles(left.float()?.into(), right.float()?.into()) as f32),
-            Some(Primitive::Long) => Value::Long(self.on_longs(left.long()?, right.long()?).ok_or_else(by_zero)?),
-            Some(Primitive::Boolean) => Value::Bool(self.on_longs(left.boolean()?.into(), right.boolean()?.into()) == Some(1)),
-            Some(_) => Value::Int(self.on_ints(left.int()?, right.long()? as i32).ok_or_else(by_zero)?),
-            None if self == Operator::Add && (left.as_str().is_some() || right.as_str().is_some()) => left.joined(right)?,
-            None => return Err(inapplicable(Operator::SYMBOLS[self as usize].0, left, right)),
+            Some(Primitive::Float) => {
+                Value::Float(self.on_doubles(left.float()?.into(), right.float()?.into()) as f32)
+            }
+            Some(Primitive::Long) => Value::Long(
+                self.on_longs(left.long()?, right.long()?)
+                    .ok_or_else(by_zero)?,
+            ),
+            Some(Primitive::Boolean) => Value::Bool(
+                self.on_longs(left.boolean()?.into(), right.boolean()?.into()) == Some(1),
+            ),
+            Some(_) => Value::Int(
+                self.on_ints(left.int()?, right.long()? as i32)
+                    .ok_or_else(by_zero)?,
+            ),
+            None if self == Operator::Add
+                && (left.as_str().is_some() || right.as_str().is_some()) =>
+            {
+                left.joined(right)?
+            }
+            None => {
+                return Err(inapplicable(
+                    Operator::SYMBOLS[self as usize].0,
+                    left,
+                    right,
+                ));
+            }
         })
     }
 
@@ -142,20 +180,34 @@ impl Comparison {
     ];
 
     pub(crate) fn of(symbol: &str) -> Option<Comparison> {
-        Comparison::SYMBOLS.iter().find(|(known, _)| *known == symbol).map(|(_, comparison)| *comparison)
+        Comparison::SYMBOLS
+            .iter()
+            .find(|(known, _)| *known == symbol)
+            .map(|(_, comparison)| *comparison)
     }
 
     pub(crate) fn apply(self, left: &Value, right: &Value) -> Flow<bool> {
-        let promoted = left.operand().zip(right.operand()).and_then(|(left, right)| Operator::Add.result(left, right));
+        let promoted = left
+            .operand()
+            .zip(right.operand())
+            .and_then(|(left, right)| Operator::Add.result(left, right));
         Ok(match (promoted, self) {
-            (Some(Primitive::Double), _) => self.holds(left.double()?.partial_cmp(&right.double()?)),
+            (Some(Primitive::Double), _) => {
+                self.holds(left.double()?.partial_cmp(&right.double()?))
+            }
             (Some(Primitive::Float), _) => self.holds(left.float()?.partial_cmp(&right.float()?)),
             (Some(_), _) => self.holds(left.long()?.partial_cmp(&right.long()?)),
             (None, Comparison::Equal) => left.equals(right)?,
             (None, Comparison::NotEqual) => !left.equals(right)?,
             (None, Comparison::Same) => left.is_same(right),
             (None, Comparison::NotSame) => !left.is_same(right),
-            (None, _) => return Err(inapplicable(Comparison::SYMBOLS[self as usize].0, left, right)),
+            (None, _) => {
+                return Err(inapplicable(
+                    Comparison::SYMBOLS[self as usize].0,
+                    left,
+                    right,
+                ));
+            }
         })
     }
 
@@ -187,7 +239,12 @@ impl Unary {
         let (operator, operand) = self.as_binary();
         let result = operator.apply(value, &Value::Int(operand));
         if result.is_err() && !value.is_null() {
-            throw!(ClassCast, "Cannot apply [{}] operation to type [{}].", ["+", "-", "~"][self as usize], value.class_name());
+            throw!(
+                ClassCast,
+                "Cannot apply [{}] operation to type [{}].",
+                ["+", "-", "~"][self as usize],
+                value.class_name()
+            );
         }
         result
     }
@@ -198,7 +255,12 @@ fn inapplicable(symbol: &str, left: &Value, right: &Value) -> Box<Fault> {
     match (left, right) {
         (Value::Null, _) => Value::null_fault("left"),
         (_, Value::Null) => Value::null_fault("right"),
-        _ => fault!(ClassCast, "Cannot apply [{symbol}] operation to types [{}] and [{}].", left.class_name(), right.class_name()),
+        _ => fault!(
+            ClassCast,
+            "Cannot apply [{symbol}] operation to types [{}] and [{}].",
+            left.class_name(),
+            right.class_name()
+        ),
     }
 }
 
@@ -230,12 +292,20 @@ impl Value {
     }
 
     fn digits(&self) -> Option<&str> {
-        if let Object::BigInteger(digits) = self.as_object()? { Some(digits) } else { None }
+        if let Object::BigInteger(digits) = self.as_object()? {
+            Some(digits)
+        } else {
+            None
+        }
     }
 
     #[inline(never)]
     fn big_double(&self) -> Option<f64> {
-        if let Object::BigDecimal(number) = self.as_object()? { decimals::text(number).parse().ok() } else { self.digits()?.parse().ok() }
+        if let Object::BigDecimal(number) = self.as_object()? {
+            decimals::text(number).parse().ok()
+        } else {
+            self.digits()?.parse().ok()
+        }
     }
 
     /// The lowest 64 bits of the whole part of a big number.
@@ -245,38 +315,60 @@ impl Value {
             let size = digits
                 .bytes()
                 .filter(u8::is_ascii_digit)
-                .fold(0_i64, |bits, digit| bits.wrapping_mul(10).wrapping_add((digit - b'0').into()));
-            if digits.starts_with('-') { size.wrapping_neg() } else { size }
+                .fold(0_i64, |bits, digit| {
+                    bits.wrapping_mul(10).wrapping_add((digit - b'0').into())
+                });
+            if digits.starts_with('-') {
+                size.wrapping_neg()
+            } else {
+                size
+            }
         };
         match self.as_object()? {
-            Object::BigDecimal(number) => Some(low_bits(&number.with_scale(0).into_bigint_and_scale().0.to_string())),
+            Object::BigDecimal(number) => Some(low_bits(
+                &number.with_scale(0).into_bigint_and_scale().0.to_string(),
+            )),
             _ => self.digits().map(low_bits),
         }
     }
 
     /// The value of a `BigInteger` or a `BigDecimal`.
     pub(super) fn big_number(&self) -> Flow<Option<bigdecimal::BigDecimal>> {
-        self.is(family::BIG_INTEGER | family::BIG_DECIMAL).then(|| decimals::parse(&self.string()?)).transpose()
+        self.is(family::BIG_INTEGER | family::BIG_DECIMAL)
+            .then(|| decimals::parse(&self.string()?))
+            .transpose()
     }
 
     /// The type that the value has in an operation.
     #[inline]
     fn operand(&self) -> Option<Primitive> {
-        self.primitive().or_else(|| self.digits().map(|_| Primitive::Long))
+        self.primitive()
+            .or_else(|| self.digits().map(|_| Primitive::Long))
     }
 
     #[inline]
     pub(crate) fn boolean(&self) -> Flow<bool> {
-        self.as_bool().ok_or_else(|| self.cannot_cast(Type::BOOLEAN, Cast::Implicit))
+        self.as_bool()
+            .ok_or_else(|| self.cannot_cast(Type::BOOLEAN, Cast::Implicit))
     }
 
     pub(crate) fn int(&self) -> Flow<i32> {
-        let number = if self.operand() <= Some(Primitive::Int) { self.as_i64() } else { None };
-        number.map(|number| number as i32).ok_or_else(|| self.cannot_cast(Type::INT, Cast::Implicit))
+        let number = if self.operand() <= Some(Primitive::Int) {
+            self.as_i64()
+        } else {
+            None
+        };
+        number
+            .map(|number| number as i32)
+            .ok_or_else(|| self.cannot_cast(Type::INT, Cast::Implicit))
     }
 
     pub(crate) fn long(&self) -> Flow<i64> {
-        let number = if self.operand() <= Some(Primitive::Long) { self.as_i64() } else { None };
+        let number = if self.operand() <= Some(Primitive::Long) {
+            self.as_i64()
+        } else {
+            None
+        };
         number.ok_or_else(|| self.cannot_cast(Type::Primitive(Primitive::Long), Cast::Implicit))
     }
 
@@ -285,12 +377,15 @@ impl Value {
     }
 
     pub(crate) fn double(&self) -> Flow<f64> {
-        self.as_f64().ok_or_else(|| self.cannot_cast(Type::DOUBLE, Cast::Implicit))
+        self.as_f64()
+            .ok_or_else(|| self.cannot_cast(Type::DOUBLE, Cast::Implicit))
     }
 
     /// String concatenation.
     pub(crate) fn joined(&self, other: &Value) -> Flow<Value> {
-        let mut text = String::with_capacity(self.as_str().map_or(24, str::len) + other.as_str().map_or(24, str::len));
+        let mut text = String::with_capacity(
+            self.as_str().map_or(24, str::len) + other.as_str().map_or(24, str::len),
+        );
         self.print(&mut text)?;
         other.print(&mut text)?;
         Ok(text.into())

@@ -32,7 +32,11 @@ impl Class {
     }
 
     pub(crate) fn cast<'v>(&self, value: &'v Value) -> Flow<&'v Value> {
-        if value.is(self.family) { Ok(value) } else { Err(value.class_cast_fault(self.name)) }
+        if value.is(self.family) {
+            Ok(value)
+        } else {
+            Err(value.class_cast_fault(self.name))
+        }
     }
 }
 

@@ -41,11 +41,17 @@ impl Value {
             Value::Map(map) => {
                 push(out, "{")?;
                 for (position, (key, value)) in map.entries()?.into_iter().enumerate() {
-                    print_all(&[key, value], [if position > 0 { ", " } else { "" }, "=", ""], out)?;
+                    print_all(
+                        &[key, value],
+                        [if position > 0 { ", " } else { "" }, "=", ""],
+                        out,
+                    )?;
                 }
                 push(out, "}")
             }
-            Value::List(list) if list.kind == ListKind::Entry => print_all(&list.read(), ["", "=", ""], out),
+            Value::List(list) if list.kind == ListKind::Entry => {
+                print_all(&list.read(), ["", "=", ""], out)
+            }
             Value::List(list) if self.is(family::OPTIONAL) => {
                 let class = match list.kind {
                     ListKind::Optional(Some(Primitive::Int)) => "OptionalInt",
@@ -54,9 +60,15 @@ impl Value {
                     _ => "Optional",
                 };
                 push(out, class)?;
-                if list.len() == 0 { push(out, ".empty") } else { print_all(&list.read(), ["[", "", "]"], out) }
+                if list.len() == 0 {
+                    push(out, ".empty")
+                } else {
+                    print_all(&list.read(), ["[", "", "]"], out)
+                }
             }
-            _ if let Some(text) = self.record_class().and_then(|class| class.text) => push(out, &text(self)?),
+            _ if let Some(text) = self.record_class().and_then(|class| class.text) => {
+                push(out, &text(self)?)
+            }
             _ if self.is(family::COLLECTION) => print_all(&self.elements()?, ["[", ", ", "]"], out),
             _ => push(out, &self.scalar_text()?),
         }
@@ -68,20 +80,28 @@ impl Value {
             Value::Null => "null".to_owned(),
             Value::Bool(flag) => flag.to_string(),
             Value::Char(unit) => String::from_utf16_lossy(&[*unit]),
-            Value::Byte(_) | Value::Short(_) | Value::Int(_) | Value::Long(_) => self.long()?.to_string(),
+            Value::Byte(_) | Value::Short(_) | Value::Int(_) | Value::Long(_) => {
+                self.long()?.to_string()
+            }
             Value::Float(number) => java_double(shortest_double(*number)),
             Value::Double(number) => java_double(*number),
-            Value::Point(latitude, longitude) => format!("{}, {}", java_double(*latitude), java_double(*longitude)),
+            Value::Point(latitude, longitude) => {
+                format!("{}, {}", java_double(*latitude), java_double(*longitude))
+            }
             Value::Time(time) => time.text()?,
             Value::Zone(zone) => zone.id(),
             Value::Constant(enumeration, ordinal) => enumeration.text(*ordinal),
             _ => match self.as_object() {
                 Some(Object::BigInteger(digits)) => digits.clone(),
-                Some(Object::BigDecimal(number)) => budget::steps(number.digits() as usize * 8).map(|()| decimals::text(number))?,
+                Some(Object::BigDecimal(number)) => {
+                    budget::steps(number.digits() as usize * 8).map(|()| decimals::text(number))?
+                }
                 Some(Object::Locale(locale)) => locale.to_string(),
                 Some(Object::Builder(text)) => text.lock().clone(),
                 Some(Object::Pattern(pattern)) => pattern.source.clone(),
-                Some(Object::Exception(fault)) if !fault.reason.is_empty() => format!("{}: {}", fault.class.class(), fault.reason),
+                Some(Object::Exception(fault)) if !fault.reason.is_empty() => {
+                    format!("{}: {}", fault.class.class(), fault.reason)
+                }
                 _ => self.class_name().to_owned(),
             },
         })

@@ -53,7 +53,13 @@ impl WireValue {
 
 impl Form {
     fn of(value: &Value) -> Flow<Form> {
-        let items = || value.elements()?.iter().map(Form::of).collect::<Flow<Vec<_>>>();
+        let items = || {
+            value
+                .elements()?
+                .iter()
+                .map(Form::of)
+                .collect::<Flow<Vec<_>>>()
+        };
         Ok(match value {
             Value::Null => Form::Null,
             Value::Bool(flag) => Form::Bool(*flag),
@@ -63,23 +69,34 @@ impl Form {
             Value::Double(number) => Form::Double(*number),
             Value::Text(text) => Form::Text(Arc::clone(text)),
             Value::Point(latitude, longitude) => Form::Point(*latitude, *longitude),
-            Value::Time(time) => Form::Time(time.kind, Box::new((time.total_nanos(), time.zone.id()))),
-            Value::Set(set) => Form::Set(set.order, items()?),
-            Value::Map(map) => {
-                Form::Map(map.order, map.entries()?.iter().map(|(key, value)| Ok((Form::of(key)?, Form::of(value)?))).collect::<Flow<_>>()?)
+            Value::Time(time) => {
+                Form::Time(time.kind, Box::new((time.total_nanos(), time.zone.id())))
             }
+            Value::Set(set) => Form::Set(set.order, items()?),
+            Value::Map(map) => Form::Map(
+                map.order,
+                map.entries()?
+                    .iter()
+                    .map(|(key, value)| Ok((Form::of(key)?, Form::of(value)?)))
+                    .collect::<Flow<_>>()?,
+            ),
             Value::List(list) if value.is(family::COLLECTION | family::ARRAY) => match list.kind {
                 ListKind::Array(element) => Form::Array(element, items()?),
                 ListKind::Keys => Form::Set(Order::Hash, items()?),
                 _ => Form::List(items()?),
             },
             _ if value.is(family::BIG_INTEGER) => Form::BigInteger(value.string()?),
-            _ => throw!(IllegalArgument, "can not write type [class {}]", value.class_name()),
+            _ => throw!(
+                IllegalArgument,
+                "can not write type [class {}]",
+                value.class_name()
+            ),
         })
     }
 
     fn value(self) -> Flow<Value> {
-        let values = |items: Vec<Form>| items.into_iter().map(Form::value).collect::<Flow<Vec<_>>>();
+        let values =
+            |items: Vec<Form>| items.into_iter().map(Form::value).collect::<Flow<Vec<_>>>();
         Ok(match self {
             Form::Null => Value::Null,
             Form::Bool(flag) => flag.into(),
@@ -90,13 +107,20 @@ impl Form {
             Form::BigInteger(digits) => Object::BigInteger(digits).value()?,
             Form::Text(text) => Value::Text(text),
             Form::Point(latitude, longitude) => Value::Point(latitude, longitude),
-            Form::Time(kind, parts) => Time { zone: Zone::named(&parts.1)?, ..Time::of_nanos(kind, parts.0)? }.into(),
+            Form::Time(kind, parts) => Time {
+                zone: Zone::named(&parts.1)?,
+                ..Time::of_nanos(kind, parts.0)?
+            }
+            .into(),
             Form::List(items) => ListKind::List.of(values(items)?)?,
             Form::Array(element, items) => ListKind::Array(element).of(values(items)?)?,
             Form::Set(order, items) => Map::set_of(order, values(items)?)?,
             Form::Map(order, entries) => Value::Map(Map::of(
                 order,
-                entries.into_iter().map(|(key, value)| Ok((key.value()?, value.value()?))).collect::<Flow<_>>()?,
+                entries
+                    .into_iter()
+                    .map(|(key, value)| Ok((key.value()?, value.value()?)))
+                    .collect::<Flow<_>>()?,
             )?),
         })
     }

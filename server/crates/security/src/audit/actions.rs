@@ -1,11 +1,18 @@
-//! Which actions are audited, and in which category. A new action is audited unless it is exempted here. Pure.
+//! Which actions are audited, and in which category. A new action is audited unless it is exempted
+//! here. Pure.
 
 use super::event::Category;
 
 /// The prefixes of actions that only read, whatever their method.
-const READING_FAMILIES: [&str; 4] = ["indices:data/read/", "indices:monitor/", "cluster:monitor/", "security:open/"];
+const READING_FAMILIES: [&str; 4] = [
+    "indices:data/read/",
+    "indices:monitor/",
+    "cluster:monitor/",
+    "security:open/",
+];
 
-/// The other actions that change nothing, and the routine ones of applications, which would flood the log.
+/// The other actions that change nothing, and the routine ones of applications, which would flood
+/// the log.
 const EXEMPT: [&str; 21] = [
     "cluster:admin/ingest/pipeline/simulate",
     "cluster:admin/knn_search_model_action",
@@ -39,9 +46,12 @@ const REPLICATION_FAMILIES: [&str; 6] = [
     "lost_writes:",
 ];
 
-/// Whether a request is recorded as a change. The method counts, because some actions both read and write.
+/// Whether a request is recorded as a change. The method counts, because some actions both read and
+/// write.
 pub fn is_audited(method: &str, action: &str) -> bool {
-    !(matches!(method, "GET" | "HEAD" | "OPTIONS") || is_in(&READING_FAMILIES, action) || EXEMPT.contains(&action))
+    !(matches!(method, "GET" | "HEAD" | "OPTIONS")
+        || is_in(&READING_FAMILIES, action)
+        || EXEMPT.contains(&action))
 }
 
 pub(super) fn category(action: &str) -> Category {
@@ -66,17 +76,33 @@ mod tests {
     #[test]
     fn every_change_is_audited_unless_it_is_exempt() {
         for (method, action, expected) in [
-            ("PUT", "cluster:admin/settings/update", Some(Category::ClusterSettings)),
-            ("PUT", "indices:admin/block/add", Some(Category::IndexSettings)),
+            (
+                "PUT",
+                "cluster:admin/settings/update",
+                Some(Category::ClusterSettings),
+            ),
+            (
+                "PUT",
+                "indices:admin/block/add",
+                Some(Category::IndexSettings),
+            ),
             ("DELETE", "deleted:purge", Some(Category::Replication)),
-            ("POST", "indices:data/write/delete/byquery", Some(Category::IndexEvent)),
+            (
+                "POST",
+                "indices:data/write/delete/byquery",
+                Some(Category::IndexEvent),
+            ),
             ("POST", "cluster:admin/new", Some(Category::ClusterEvent)),
             ("PUT", "security:api/roles", Some(Category::SecurityRequest)),
             ("GET", "security:api/roles", None),
             ("DELETE", "indices:data/read/scroll/clear", None),
             ("POST", "indices:data/write/bulk", None),
         ] {
-            assert_eq!(is_audited(method, action).then(|| category(action)), expected, "{method} {action}");
+            assert_eq!(
+                is_audited(method, action).then(|| category(action)),
+                expected,
+                "{method} {action}"
+            );
         }
     }
 }

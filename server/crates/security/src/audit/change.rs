@@ -38,7 +38,8 @@ impl ChangeOutcome {
     }
 }
 
-/// A change in progress. It is recorded when it is dropped, so a client that hangs up cannot keep it out of the log.
+/// A change in progress. It is recorded when it is dropped, so a client that hangs up cannot keep
+/// it out of the log.
 pub struct AuditedChange {
     /// The configuration from before the change, which may turn the log off.
     security: Option<Arc<SecurityDocument>>,
@@ -61,16 +62,43 @@ impl AuditedChange {
     }
 
     /// Begins the record of what a policy does for the user of `context`.
-    pub fn by_policy(state: &ClusterState, context: &Context, action: Action, policy: &str) -> Self {
-        let audit = AuditTrail::new(AuditDetails { request_id: context.task, ..AuditDetails::default() });
+    pub fn by_policy(
+        state: &ClusterState,
+        context: &Context,
+        action: Action,
+        policy: &str,
+    ) -> Self {
+        let audit = AuditTrail::new(AuditDetails {
+            request_id: context.task,
+            ..AuditDetails::default()
+        });
         audit.add_subject("policy", policy);
-        Self::begin(state, &Context { action, audit, ..context.clone() })
+        Self::begin(
+            state,
+            &Context {
+                action,
+                audit,
+                ..context.clone()
+            },
+        )
     }
 
-    /// Begins the record of what the other cluster of a pair asks for outside REST, for the user of `context`.
+    /// Begins the record of what the other cluster of a pair asks for outside REST, for the user of
+    /// `context`.
     pub fn from_peer(state: &ClusterState, context: &Context, action: Action) -> Self {
-        let details = AuditDetails { request_id: context.task, forwarding: Some(Forwarding::Received), ..AuditDetails::default() };
-        Self::begin(state, &Context { action, audit: AuditTrail::new(details), ..context.clone() })
+        let details = AuditDetails {
+            request_id: context.task,
+            forwarding: Some(Forwarding::Received),
+            ..AuditDetails::default()
+        };
+        Self::begin(
+            state,
+            &Context {
+                action,
+                audit: AuditTrail::new(details),
+                ..context.clone()
+            },
+        )
     }
 
     /// The trail that takes the subjects of the change.
@@ -99,19 +127,40 @@ impl AuditedChange {
 
     /// Records the result of background work.
     pub fn end_with<T>(mut self, result: &Result<T>) {
-        let Err(error) = result else { return self.end(ChangeOutcome::Success) };
+        let Err(error) = result else {
+            return self.end(ChangeOutcome::Success);
+        };
         self.add_error(error);
-        self.end(if error.status() < 500 { ChangeOutcome::Failure } else { ChangeOutcome::Unknown });
+        self.end(if error.status() < 500 {
+            ChangeOutcome::Failure
+        } else {
+            ChangeOutcome::Unknown
+        });
     }
 }
 
 impl Drop for AuditedChange {
     fn drop(&mut self) {
-        let Some(security) = &self.security else { return };
-        let Context { subject, action, audit, .. } = &self.context;
+        let Some(security) = &self.security else {
+            return;
+        };
+        let Context {
+            subject,
+            action,
+            audit,
+            ..
+        } = &self.context;
         let details = audit.with(|details| details.clone()).unwrap_or_default();
-        let outcome = if details.has_failed { ChangeOutcome::Failure } else { self.outcome };
-        let category = if outcome == ChangeOutcome::Refused { Category::ChangeRefused } else { actions::category(action.0) };
+        let outcome = if details.has_failed {
+            ChangeOutcome::Failure
+        } else {
+            self.outcome
+        };
+        let category = if outcome == ChangeOutcome::Refused {
+            Category::ChangeRefused
+        } else {
+            actions::category(action.0)
+        };
         let mut event = Event::new(category)
             .origin(&details)
             .subject(subject)
@@ -128,10 +177,19 @@ impl Drop for AuditedChange {
         // Log collectors cut long lines, so many names take several.
         let indices = Vec::from_iter(details.indices);
         let subjects = Vec::from_iter(details.subjects);
-        for line in 0..indices.len().max(subjects.len()).div_ceil(LIST_ITEMS_MAX).max(1) {
+        for line in 0..indices
+            .len()
+            .max(subjects.len())
+            .div_ceil(LIST_ITEMS_MAX)
+            .max(1)
+        {
             let first = line * LIST_ITEMS_MAX;
-            let part = event.clone().list("audit_trace_resolved_indices", indices.get(first..).unwrap_or_default());
-            part.list("audit_subjects", subjects.get(first..).unwrap_or_default()).record_under(security);
+            let part = event.clone().list(
+                "audit_trace_resolved_indices",
+                indices.get(first..).unwrap_or_default(),
+            );
+            part.list("audit_subjects", subjects.get(first..).unwrap_or_default())
+                .record_under(security);
         }
     }
 }

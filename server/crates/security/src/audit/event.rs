@@ -64,11 +64,17 @@ impl Category {
         }
     }
 
-    /// Whether the category is rate-limited, because a client without permissions can cause any number of its events.
+    /// Whether the category is rate-limited, because a client without permissions can cause any
+    /// number of its events.
     fn is_limited(self) -> bool {
         matches!(
             self,
-            Self::FailedLogin | Self::MissingPrivileges | Self::BadHeaders | Self::SslException | Self::Authenticated | Self::ChangeRefused
+            Self::FailedLogin
+                | Self::MissingPrivileges
+                | Self::BadHeaders
+                | Self::SslException
+                | Self::Authenticated
+                | Self::ChangeRefused
         )
     }
 }
@@ -82,7 +88,10 @@ pub(super) struct Event {
 
 impl Event {
     pub(super) fn new(category: Category) -> Self {
-        Self { category, fields: Map::new() }
+        Self {
+            category,
+            fields: Map::new(),
+        }
     }
 
     pub(super) fn text(mut self, name: &str, text: &str) -> Self {
@@ -98,13 +107,21 @@ impl Event {
     /// An empty list is left out.
     pub(super) fn list(mut self, name: &str, items: &[String]) -> Self {
         if !items.is_empty() {
-            self.fields.insert(name.to_owned(), items.iter().take(LIST_ITEMS_MAX).map(|item| truncated(item)).collect());
+            self.fields.insert(
+                name.to_owned(),
+                items
+                    .iter()
+                    .take(LIST_ITEMS_MAX)
+                    .map(|item| truncated(item))
+                    .collect(),
+            );
         }
         self
     }
 
     pub(super) fn request(self, line: RequestLine<'_>) -> Self {
-        self.text("audit_rest_request_method", line.method).text(PATH, line.path)
+        self.text("audit_rest_request_method", line.method)
+            .text(PATH, line.path)
     }
 
     pub(super) fn address(self, address: Option<IpAddr>) -> Self {
@@ -116,7 +133,10 @@ impl Event {
 
     pub(super) fn user(self, user: &User) -> Self {
         let mut event = self.text(USER, &user.name).address(user.address);
-        event.fields.insert("audit_request_effective_user_is_admin".into(), Value::Bool(user.kind == UserKind::Admin));
+        event.fields.insert(
+            "audit_request_effective_user_is_admin".into(),
+            Value::Bool(user.kind == UserKind::Admin),
+        );
         match user.attributes.get(IMPERSONATED_BY) {
             Some(name) => event.text("audit_request_initiating_user", name),
             None => event,
@@ -140,7 +160,15 @@ impl Event {
     /// Writes the event, unless its category has reached the rate limit.
     pub(super) fn write(self) {
         let now = clock::wall_millis();
-        let left_out = if self.category.is_limited() { BUDGETS.lock().entry(self.category).or_default().take(now / 1000) } else { Some(0) };
+        let left_out = if self.category.is_limited() {
+            BUDGETS
+                .lock()
+                .entry(self.category)
+                .or_default()
+                .take(now / 1000)
+        } else {
+            Some(0)
+        };
         let Some(left_out) = left_out else { return };
         let time = units::iso_time(now);
         let layer = if self.is_rest() { "REST" } else { "TRANSPORT" };
@@ -151,13 +179,18 @@ impl Event {
             ("audit_category", self.category.name()),
             ("audit_request_layer", layer),
         ];
-        let mut line: Map<String, Value> = head.into_iter().map(|(name, text)| (name.to_owned(), Value::from(text))).collect();
+        let mut line: Map<String, Value> = head
+            .into_iter()
+            .map(|(name, text)| (name.to_owned(), Value::from(text)))
+            .collect();
         line.extend(self.fields);
         if left_out > 0 {
             line.insert("audit_events_left_out".into(), left_out.into());
         }
         // Use a single write, so that the line is not interleaved with others.
-        let _ = std::io::stderr().lock().write_all(format!("{}\n", Value::Object(line)).as_bytes());
+        let _ = std::io::stderr()
+            .lock()
+            .write_all(format!("{}\n", Value::Object(line)).as_bytes());
     }
 
     fn is_rest(&self) -> bool {
@@ -166,19 +199,31 @@ impl Event {
 
     fn is_wanted(&self, config: &Value) -> bool {
         let listed = |patterns: &Value, field: &str| {
-            let Some(text) = self.fields.get(field).and_then(Value::as_str) else { return false };
+            let Some(text) = self.fields.get(field).and_then(Value::as_str) else {
+                return false;
+            };
             texts(patterns).any(|one| pattern::matches(one, text))
         };
         if config["enabled"] == false {
             return false;
         }
         if self.category == Category::DocumentRead {
-            return config["compliance"]["enabled"] != false && !listed(&config["compliance"]["read_ignore_users"], USER);
+            return config["compliance"]["enabled"] != false
+                && !listed(&config["compliance"]["read_ignore_users"], USER);
         }
-        if matches!(self.category, Category::SecurityRead | Category::SecurityWrite) {
+        if matches!(
+            self.category,
+            Category::SecurityRead | Category::SecurityWrite
+        ) {
             let compliance = &config["compliance"];
-            let ignored = if self.category == Category::SecurityRead { "read_ignore_users" } else { "write_ignore_users" };
-            return compliance["enabled"] != false && compliance["internal_config"] != false && !listed(&compliance[ignored], USER);
+            let ignored = if self.category == Category::SecurityRead {
+                "read_ignore_users"
+            } else {
+                "write_ignore_users"
+            };
+            return compliance["enabled"] != false
+                && compliance["internal_config"] != false
+                && !listed(&compliance[ignored], USER);
         }
         let audit = &config["audit"];
         let (enabled, disabled) = if self.is_rest() {
@@ -188,14 +233,18 @@ impl Event {
         };
         audit[enabled] != false
             && !texts(&audit[disabled]).any(|name| name.eq_ignore_ascii_case(self.category.name()))
-            // The user name of a failed sign-in is unverified, so claiming an ignored name must not hide the attempt.
+            // The user name of a failed sign-in is unverified, so claiming an ignored name must not
+            // hide the attempt.
             && (self.category == Category::FailedLogin || !listed(&audit["ignore_users"], USER))
             && ![PATH, "audit_request_privilege"].iter().any(|field| listed(&audit["ignore_requests"], field))
     }
 }
 
 pub(super) fn texts(list: &Value) -> impl Iterator<Item = &str> {
-    list.as_array().into_iter().flatten().filter_map(Value::as_str)
+    list.as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(Value::as_str)
 }
 
 fn truncated(text: &str) -> Value {
@@ -211,7 +260,8 @@ struct Budget {
 }
 
 impl Budget {
-    /// Returns how many events were suppressed since the last line, or `None` if this one is suppressed too.
+    /// Returns how many events were suppressed since the last line, or `None` if this one is
+    /// suppressed too.
     fn take(&mut self, second: i64) -> Option<u64> {
         if second != self.second {
             (self.second, self.written) = (second, 0);
@@ -242,15 +292,48 @@ mod tests {
         for (category, config, wanted) in [
             (Category::Authenticated, json!(null), true),
             (Category::Authenticated, json!({"enabled": false}), false),
-            (Category::Authenticated, json!({"audit": {"disabled_rest_categories": ["AUTHENTICATED"]}}), false),
-            (Category::Authenticated, json!({"audit": {"disabled_transport_categories": ["AUTHENTICATED"]}}), true),
-            (Category::Authenticated, json!({"audit": {"ignore_users": ["kibana*"]}}), false),
-            (Category::FailedLogin, json!({"audit": {"ignore_users": ["kibana*"]}}), true),
-            (Category::FailedLogin, json!({"audit": {"ignore_requests": ["/_cat/*"]}}), false),
-            (Category::SecurityWrite, json!({"audit": {"enable_rest": false}}), true),
-            (Category::SecurityWrite, json!({"compliance": {"internal_config": false}}), false),
+            (
+                Category::Authenticated,
+                json!({"audit": {"disabled_rest_categories": ["AUTHENTICATED"]}}),
+                false,
+            ),
+            (
+                Category::Authenticated,
+                json!({"audit": {"disabled_transport_categories": ["AUTHENTICATED"]}}),
+                true,
+            ),
+            (
+                Category::Authenticated,
+                json!({"audit": {"ignore_users": ["kibana*"]}}),
+                false,
+            ),
+            (
+                Category::FailedLogin,
+                json!({"audit": {"ignore_users": ["kibana*"]}}),
+                true,
+            ),
+            (
+                Category::FailedLogin,
+                json!({"audit": {"ignore_requests": ["/_cat/*"]}}),
+                false,
+            ),
+            (
+                Category::SecurityWrite,
+                json!({"audit": {"enable_rest": false}}),
+                true,
+            ),
+            (
+                Category::SecurityWrite,
+                json!({"compliance": {"internal_config": false}}),
+                false,
+            ),
         ] {
-            let event = Event::new(category).request(RequestLine { method: "GET", path: "/_cat/nodes" }).text(USER, "kibanaserver");
+            let event = Event::new(category)
+                .request(RequestLine {
+                    method: "GET",
+                    path: "/_cat/nodes",
+                })
+                .text(USER, "kibanaserver");
             assert_eq!(event.is_wanted(&config), wanted, "{category:?} {config}");
         }
     }

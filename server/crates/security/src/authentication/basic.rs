@@ -1,7 +1,8 @@
-//! HTTP basic authentication: checks credentials against the internal users or LDAP, and caches the result.
+//! HTTP basic authentication: checks credentials against the internal users or LDAP, and caches the
+//! result.
 //!
-//! The cache is keyed by a keyed hash of the credentials and the address. Without the address, anybody could try passwords against the
-//! cache at full speed, past the throttle.
+//! The cache is keyed by a keyed hash of the credentials and the address. Without the address,
+//! anybody could try passwords against the cache at full speed, past the throttle.
 
 use super::config::{Backend, Method};
 use super::ldap::Verdict;
@@ -37,12 +38,20 @@ pub(super) struct Basic {
 impl Basic {
     /// Parses an `Authorization` header.
     pub(super) fn parse(header: &str) -> Option<Self> {
-        let encoded = credentials(header, "Basic").filter(|encoded| encoded.len() <= CREDENTIALS_BYTES_MAX)?;
-        let bytes = STANDARD.decode(encoded).or_else(|_| STANDARD_NO_PAD.decode(encoded)).ok()?;
+        let encoded = credentials(header, "Basic")
+            .filter(|encoded| encoded.len() <= CREDENTIALS_BYTES_MAX)?;
+        let bytes = STANDARD
+            .decode(encoded)
+            .or_else(|_| STANDARD_NO_PAD.decode(encoded))
+            .ok()?;
         // Some clients, Python's among them, encode in Latin-1.
-        let text = String::from_utf8(bytes).unwrap_or_else(|error| error.as_bytes().iter().copied().map(char::from).collect());
+        let text = String::from_utf8(bytes)
+            .unwrap_or_else(|error| error.as_bytes().iter().copied().map(char::from).collect());
         let (name, password) = text.split_once(':')?;
-        (!name.is_empty()).then(|| Self { name: name.to_owned(), password: password.to_owned() })
+        (!name.is_empty()).then(|| Self {
+            name: name.to_owned(),
+            password: password.to_owned(),
+        })
     }
 }
 
@@ -51,7 +60,8 @@ impl Basic {
 pub(super) enum Miss {
     /// The user is unknown, or has another password.
     Wrong,
-    /// A directory is down, and no other domain knows the user. It is no guess, so it does not count towards a block.
+    /// A directory is down, and no other domain knows the user. It is no guess, so it does not
+    /// count towards a block.
     Unchecked,
 }
 
@@ -76,7 +86,8 @@ struct Proof {
 }
 
 enum Source {
-    /// Valid while the user has one of these hashes. Everything else is read from the current document, so changes need no cache flush.
+    /// Valid while the user has one of these hashes. Everything else is read from the current
+    /// document, so changes need no cache flush.
     Internal(Vec<String>),
     Directory(User),
 }
@@ -95,9 +106,16 @@ impl Passwords {
     pub(super) fn flush(&self, name: Option<&str>) {
         let mut proofs = self.proofs.lock();
         let is_meant = |proof: &Proof| {
-            name.is_none_or(|name| proof.name == name || matches!(&proof.source, Source::Directory(user) if user.name == name))
+            name.is_none_or(|name| {
+                proof.name == name
+                    || matches!(&proof.source, Source::Directory(user) if user.name == name)
+            })
         };
-        let keys: Vec<Key> = proofs.iter().filter(|(_, proof)| is_meant(proof)).map(|(key, _)| *key).collect();
+        let keys: Vec<Key> = proofs
+            .iter()
+            .filter(|(_, proof)| is_meant(proof))
+            .map(|(key, _)| *key)
+            .collect();
         for key in keys {
             proofs.pop(&key);
         }
@@ -123,7 +141,10 @@ impl Proof {
     fn user(&self, document: &SecurityDocument) -> Option<User> {
         match &self.source {
             Source::Internal(hashes) => {
-                let user = document.users.get(&self.name).filter(|user| hashes.contains(&user.hash) && !user.is_disabled());
+                let user = document
+                    .users
+                    .get(&self.name)
+                    .filter(|user| hashes.contains(&user.hash) && !user.is_disabled());
                 user.map(|user| internal_user(&self.name, user))
             }
             Source::Directory(user) => Some(user.clone()),
@@ -132,7 +153,8 @@ impl Proof {
 }
 
 impl Authenticator {
-    /// Tries the password in every domain that takes passwords. Returns the user and the position of the domain.
+    /// Tries the password in every domain that takes passwords. Returns the user and the position
+    /// of the domain.
     pub(super) async fn check_password(
         &self,
         cluster: &ClusterService,
@@ -157,11 +179,14 @@ impl Authenticator {
         let anywhere = self.passwords.key(basic, None);
         let proof = match self.remembered(compiled, &anywhere) {
             Some((_, proof)) => Ok(proof),
-            None => Box::pin(self.try_domains(cluster, tasks, compiled, basic, &turn)).await?.map(Arc::new),
+            None => Box::pin(self.try_domains(cluster, tasks, compiled, basic, &turn))
+                .await?
+                .map(Arc::new),
         };
         let proof = match proof {
             Ok(proof) => proof,
-            // The pause is the same for both, so that it does not tell which names are those of internal users.
+            // The pause is the same for both, so that it does not tell which names are those of
+            // internal users.
             Err(miss) => {
                 throttle.fail(turn, tasks).await;
                 return Ok(Err(miss));
@@ -171,15 +196,26 @@ impl Authenticator {
         for key in [here, anywhere] {
             proofs.put(key, Arc::clone(&proof));
         }
-        Ok(proof.user(&compiled.document).map(|user| (user, proof.domain)).ok_or(Miss::Wrong))
+        Ok(proof
+            .user(&compiled.document)
+            .map(|user| (user, proof.domain))
+            .ok_or(Miss::Wrong))
     }
 
-    /// Checks the password of an internal user who is already signed in, under the same throttle. Returns `None` if too many checks are
-    /// waiting.
-    pub async fn confirm_password(&self, tasks: &Tasks, user: &User, password: String, hash: String) -> Option<bool> {
+    /// Checks the password of an internal user who is already signed in, under the same throttle.
+    /// Returns `None` if too many checks are waiting.
+    pub async fn confirm_password(
+        &self,
+        tasks: &Tasks,
+        user: &User,
+        password: String,
+        hash: String,
+    ) -> Option<bool> {
         let throttle = &self.passwords.throttle;
         let turn = throttle.turn(user.address, &user.name).await?;
-        let is_right = throttle.hash(&turn, move || passwords::verify(&password, &hash)).await?;
+        let is_right = throttle
+            .hash(&turn, move || passwords::verify(&password, &hash))
+            .await?;
         if !is_right {
             throttle.fail(turn, tasks).await;
         }
@@ -188,7 +224,9 @@ impl Authenticator {
 
     fn remembered(&self, compiled: &Compiled, key: &Key) -> Option<(User, Arc<Proof>)> {
         let proof = Arc::clone(self.passwords.proofs.lock().get(key)?);
-        if proof.config != compiled.config.id || clock::now().saturating_duration_since(proof.checked) >= self.cache_time {
+        if proof.config != compiled.config.id
+            || clock::now().saturating_duration_since(proof.checked) >= self.cache_time
+        {
             return None;
         }
         Some((proof.user(&compiled.document)?, proof))
@@ -205,14 +243,24 @@ impl Authenticator {
         let mut is_known = false;
         let mut is_down = false;
         for (position, domain) in compiled.config.domains.iter().enumerate() {
-            let Method::Basic(backend) = &domain.method else { continue };
+            let Method::Basic(backend) = &domain.method else {
+                continue;
+            };
             let source = match backend {
                 Backend::OwnAdministrator if basic.name != OWN_ADMINISTRATOR => None,
                 Backend::Internal | Backend::OwnAdministrator => {
                     is_known |= compiled.document.users.contains_key(&basic.name);
                     let hashes = self.matching_hashes(compiled, basic, turn).await?;
                     if let [old, new] = hashes.as_slice() {
-                        rehash(cluster, tasks, SecurityCommand::Rehash { user: basic.name.clone(), old: old.clone(), new: new.clone() });
+                        rehash(
+                            cluster,
+                            tasks,
+                            SecurityCommand::Rehash {
+                                user: basic.name.clone(),
+                                old: old.clone(),
+                                new: new.clone(),
+                            },
+                        );
                     }
                     (!hashes.is_empty()).then_some(Source::Internal(hashes))
                 }
@@ -220,20 +268,45 @@ impl Authenticator {
                     let verdict = directory.sign_in(&basic.name, &basic.password).await;
                     is_known |= matches!(verdict, Verdict::WrongPassword);
                     is_down |= matches!(verdict, Verdict::Unavailable);
-                    if let Verdict::Accepted(user) = verdict { Some(Source::Directory(user)) } else { None }
+                    if let Verdict::Accepted(user) = verdict {
+                        Some(Source::Directory(user))
+                    } else {
+                        None
+                    }
                 }
             };
             if let Some(source) = source {
                 let name = basic.name.clone();
-                return Ok(Ok(Proof { name, domain: position, config: compiled.config.id, checked: clock::now(), source }));
+                return Ok(Ok(Proof {
+                    name,
+                    domain: position,
+                    config: compiled.config.id,
+                    checked: clock::now(),
+                    source,
+                }));
             }
         }
-        Ok(Err(if is_down && !is_known { Miss::Unchecked } else { Miss::Wrong }))
+        Ok(Err(if is_down && !is_known {
+            Miss::Unchecked
+        } else {
+            Miss::Wrong
+        }))
     }
 
-    /// Returns the user's hash, and a new hash if it needs rehashing. Returns an empty list if the password is wrong.
-    async fn matching_hashes(&self, compiled: &Compiled, basic: &Basic, turn: &Turn) -> Result<Vec<String>, Rejection> {
-        let hash = compiled.document.users.get(&basic.name).filter(|user| !user.is_disabled()).map(|user| user.hash.clone());
+    /// Returns the user's hash, and a new hash if it needs rehashing. Returns an empty list if the
+    /// password is wrong.
+    async fn matching_hashes(
+        &self,
+        compiled: &Compiled,
+        basic: &Basic,
+        turn: &Turn,
+    ) -> Result<Vec<String>, Rejection> {
+        let hash = compiled
+            .document
+            .users
+            .get(&basic.name)
+            .filter(|user| !user.is_disabled())
+            .map(|user| user.hash.clone());
         let password = basic.password.clone();
         let decoys = compiled.decoys.clone();
         let work = move || {
@@ -242,10 +315,18 @@ impl Authenticator {
                 return Vec::new();
             }
             let Some(hash) = hash else { return Vec::new() };
-            let new = if passwords::needs_rehash(&password, &hash) { passwords::rehash(&password, &hash).ok() } else { None };
+            let new = if passwords::needs_rehash(&password, &hash) {
+                passwords::rehash(&password, &hash).ok()
+            } else {
+                None
+            };
             std::iter::once(hash).chain(new).collect::<Vec<String>>()
         };
-        self.passwords.throttle.hash(turn, work).await.ok_or(Rejection::Busy)
+        self.passwords
+            .throttle
+            .hash(turn, work)
+            .await
+            .ok_or(Rejection::Busy)
     }
 }
 
@@ -253,7 +334,10 @@ fn rehash(cluster: &ClusterService, tasks: &Tasks, command: SecurityCommand) {
     let cluster = cluster.clone();
     tasks.spawn("rehash-password", async move {
         let context = Context::background(Action("internal:security/rehash"));
-        if let Err(error) = cluster.submit(&context, Command::Security(Box::new(command))).await {
+        if let Err(error) = cluster
+            .submit(&context, Command::Security(Box::new(command)))
+            .await
+        {
             log::debug!(%error, "a bcrypt hash was not replaced; a later sign-in tries again");
         }
     });
@@ -265,8 +349,15 @@ pub fn internal_user(name: &str, user: &InternalUser) -> User {
         name: name.to_owned(),
         backend_roles: user.backend_roles.iter().cloned().collect(),
         roles: user.roles.iter().cloned().collect(),
-        attributes: user.attributes.iter().map(|(key, value)| (format!("{INTERNAL_ATTRIBUTES}{key}"), value.clone())).collect(),
-        account: Some(Box::new(Account { cluster: String::new(), backend_roles: user.backend_roles.iter().cloned().collect() })),
+        attributes: user
+            .attributes
+            .iter()
+            .map(|(key, value)| (format!("{INTERNAL_ATTRIBUTES}{key}"), value.clone()))
+            .collect(),
+        account: Some(Box::new(Account {
+            cluster: String::new(),
+            backend_roles: user.backend_roles.iter().cloned().collect(),
+        })),
         ..User::default()
     }
 }
@@ -277,10 +368,17 @@ mod tests {
 
     #[test]
     fn a_password_may_hold_colons_and_come_in_either_encoding() {
-        let parse = |bytes: &[u8]| Basic::parse(&format!("basic  {}", STANDARD.encode(bytes))).map(|basic| (basic.name, basic.password));
+        let parse = |bytes: &[u8]| {
+            Basic::parse(&format!("basic  {}", STANDARD.encode(bytes)))
+                .map(|basic| (basic.name, basic.password))
+        };
         assert_eq!(parse(b"a:b:c"), Some(("a".into(), "b:c".into())));
         assert_eq!(parse("a:ü".as_bytes()), parse(b"a:\xfc"));
         assert_eq!((parse(b"nothing"), parse(b":b")), (None, None));
-        assert!(["Basic", "Basic !", "Bearer YTpi", ""].iter().all(|header| Basic::parse(header).is_none()));
+        assert!(
+            ["Basic", "Basic !", "Bearer YTpi", ""]
+                .iter()
+                .all(|header| Basic::parse(header).is_none())
+        );
     }
 }

@@ -1,6 +1,7 @@
 //! The sign-in configuration: the `dynamic` section of OpenSearch's `config.yml`, parsed.
 //!
-//! An unusable section is skipped and reported, so that one broken domain does not disable the others.
+//! An unusable section is skipped and reported, so that one broken domain does not disable the
+//! others.
 
 use super::Rejection;
 use super::certificate::CertificateUsers;
@@ -111,29 +112,45 @@ impl SignInConfig {
             Ok(proxies) => config.proxies = proxies,
             Err(reason) => config.unusable.push(format!("[http.xff]: {reason}")),
         }
-        let mut domains: Vec<_> = section.get("authc").entries().filter(|(_, domain)| domain.is_enabled()).collect();
+        let mut domains: Vec<_> = section
+            .get("authc")
+            .entries()
+            .filter(|(_, domain)| domain.is_enabled())
+            .collect();
         domains.sort_by_key(|(name, domain)| (domain.number("order").unwrap_or(0), *name));
         for (name, domain) in domains {
             config.add_domain(name, domain, folder);
         }
-        for (name, source) in section.get("authz").entries().filter(|(_, source)| source.is_enabled()) {
+        for (name, source) in section
+            .get("authz")
+            .entries()
+            .filter(|(_, source)| source.is_enabled())
+        {
             match source.text("authorization_backend.type").unwrap_or("noop") {
                 "noop" => {}
-                "ldap" | "ldap2" => match RoleSource::parse(source.get("authorization_backend.config"), folder) {
-                    Ok(source) => config.role_sources.push(source),
-                    Err(reason) => config.unusable.push(format!("[authz.{name}]: {reason}")),
-                },
-                other => config.unusable.push(format!("[authz.{name}]: the backend [{other}] is not supported")),
+                "ldap" | "ldap2" => {
+                    match RoleSource::parse(source.get("authorization_backend.config"), folder) {
+                        Ok(source) => config.role_sources.push(source),
+                        Err(reason) => config.unusable.push(format!("[authz.{name}]: {reason}")),
+                    }
+                }
+                other => config.unusable.push(format!(
+                    "[authz.{name}]: the backend [{other}] is not supported"
+                )),
             }
             config.remark_on_host_names(name, source.get("authorization_backend.config"));
         }
         for (name, listener) in section.get("auth_failure_listeners").entries() {
             if let Err(reason) = config.listeners.add(listener) {
-                config.unusable.push(format!("[auth_failure_listeners.{name}]: {reason}"));
+                config
+                    .unusable
+                    .push(format!("[auth_failure_listeners.{name}]: {reason}"));
             }
         }
         if section.flag("on_behalf_of.enabled", false) {
-            config.unusable.push("[on_behalf_of]: on-behalf-of tokens are not supported".into());
+            config
+                .unusable
+                .push("[on_behalf_of]: on-behalf-of tokens are not supported".into());
         }
         config
     }
@@ -145,13 +162,21 @@ impl SignInConfig {
 
     /// Whether the password of an internal user reaches a domain that checks it.
     pub fn lets_internal_users_in(&self) -> bool {
-        let mut reached = self.domains.iter().take_while(|domain| domain.challenge() != Some(Rejection::Bearer));
+        let mut reached = self
+            .domains
+            .iter()
+            .take_while(|domain| domain.challenge() != Some(Rejection::Bearer));
         reached.any(|domain| matches!(domain.method, Method::Basic(Backend::Internal)))
     }
 
     /// Whether a domain signs in others than internal users.
     pub fn has_external_users(&self) -> bool {
-        self.domains.iter().any(|domain| !matches!(domain.method, Method::Basic(Backend::Internal | Backend::OwnAdministrator)))
+        self.domains.iter().any(|domain| {
+            !matches!(
+                domain.method,
+                Method::Basic(Backend::Internal | Backend::OwnAdministrator)
+            )
+        })
     }
 
     /// Returns the names of the domains whose keys are fetched from a provider.
@@ -159,7 +184,8 @@ impl SignInConfig {
         self.key_sets().into_iter().map(|(name, _)| name).collect()
     }
 
-    /// Returns the domains that accept tokens which are meant for others, by name, each with the remedy.
+    /// Returns the domains that accept tokens which are meant for others, by name, each with the
+    /// remedy.
     pub fn loose_domains(&self) -> BTreeMap<String, String> {
         let mut loose = BTreeMap::new();
         for domain in &self.domains {
@@ -192,11 +218,19 @@ impl SignInConfig {
         }
     }
 
-    /// Lets `admin` sign in with its password. The domain comes first and does not challenge, so the others work as before.
+    /// Lets `admin` sign in with its password. The domain comes first and does not challenge, so
+    /// the others work as before.
     pub(super) fn admit_own_administrator(&mut self) {
         if !self.lets_internal_users_in() {
             let method = Method::Basic(Backend::OwnAdministrator);
-            self.domains.insert(0, Domain { name: "own_administrator".into(), method, challenges: false });
+            self.domains.insert(
+                0,
+                Domain {
+                    name: "own_administrator".into(),
+                    method,
+                    challenges: false,
+                },
+            );
         }
     }
 
@@ -205,36 +239,59 @@ impl SignInConfig {
             Ok(method) => method,
             Err(reason) => return self.unusable.push(format!("[authc.{name}]: {reason}")),
         };
-        let hides =
-            |earlier: &&Domain| earlier.challenge().is_some() && std::mem::discriminant(&earlier.method) != std::mem::discriminant(&method);
+        let hides = |earlier: &&Domain| {
+            earlier.challenge().is_some()
+                && std::mem::discriminant(&earlier.method) != std::mem::discriminant(&method)
+        };
         if let Some(earlier) = self.domains.iter().find(hides) {
             let earlier = &earlier.name;
             self.remarks.push(format!("[{earlier}] challenges before [{name}] is tried; give [{name}] a lower order and no challenge"));
         }
-        for part in ["authentication_backend.config", "http_authenticator.config.openid_connect_idp"] {
+        for part in [
+            "authentication_backend.config",
+            "http_authenticator.config.openid_connect_idp",
+        ] {
             self.remark_on_host_names(name, domain.get(part));
         }
-        let names_client = domain.get("http_authenticator.config").text(CLIENT_ID).is_some();
+        let names_client = domain
+            .get("http_authenticator.config")
+            .text(CLIENT_ID)
+            .is_some();
         if names_client && !matches!(&method, Method::Token(issuer) if issuer.console.is_some()) {
             self.remarks.push(format!("[{name}]: [{CLIENT_ID}] has no effect without [openid_connect_url], or with another [jwt_header]"));
         }
-        self.domains.push(Domain { name: name.to_owned(), method, challenges: domain.flag("http_authenticator.challenge", true) });
+        self.domains.push(Domain {
+            name: name.to_owned(),
+            method,
+            challenges: domain.flag("http_authenticator.challenge", true),
+        });
     }
 
     fn method(&self, domain: Section<'_>, folder: &Path) -> Result<Method, String> {
         let kind = domain.text("http_authenticator.type").unwrap_or_default();
         let config = domain.get("http_authenticator.config");
-        match (kind, domain.text("authentication_backend.type").unwrap_or("internal")) {
+        match (
+            kind,
+            domain
+                .text("authentication_backend.type")
+                .unwrap_or("internal"),
+        ) {
             ("basic", "internal" | "intern") => Ok(Method::Basic(Backend::Internal)),
-            ("basic", "ldap" | "ldap2") => {
-                Ok(Method::Basic(Backend::Ldap(Box::new(Directory::parse(domain.get("authentication_backend.config"), folder)?))))
+            ("basic", "ldap" | "ldap2") => Ok(Method::Basic(Backend::Ldap(Box::new(
+                Directory::parse(domain.get("authentication_backend.config"), folder)?,
+            )))),
+            ("jwt" | "openid", "noop") => {
+                Ok(Method::Token(Box::new(Issuer::parse(config, folder)?)))
             }
-            ("jwt" | "openid", "noop") => Ok(Method::Token(Box::new(Issuer::parse(config, folder)?))),
             ("clientcert", "noop") => Ok(Method::Certificate(CertificateUsers::parse(config)?)),
-            ("proxy" | "extended-proxy", "noop") if self.proxies.is_none() => Err("a proxy domain needs [http.xff.enabled]".into()),
+            ("proxy" | "extended-proxy", "noop") if self.proxies.is_none() => {
+                Err("a proxy domain needs [http.xff.enabled]".into())
+            }
             ("proxy" | "extended-proxy", "noop") => Ok(Method::Proxy(ProxyHeaders::parse(config)?)),
             ("basic" | "jwt" | "openid" | "clientcert" | "proxy" | "extended-proxy", backend) => {
-                Err(format!("the type [{kind}] is not supported with the backend [{backend}]"))
+                Err(format!(
+                    "the type [{kind}] is not supported with the backend [{backend}]"
+                ))
             }
             _ => Err(format!("the type [{kind}] is not supported")),
         }
@@ -270,7 +327,8 @@ impl TokenLimits {
     }
 }
 
-/// A section of the configuration. Like OpenSearch, it accepts dotted keys for nested objects, and strings for booleans and numbers.
+/// A section of the configuration. Like OpenSearch, it accepts dotted keys for nested objects, and
+/// strings for booleans and numbers.
 #[derive(Clone, Copy)]
 pub(super) struct Section<'a>(pub(super) &'a Value);
 
@@ -283,7 +341,11 @@ impl<'a> Section<'a> {
     }
 
     pub(super) fn entries(self) -> impl Iterator<Item = (&'a str, Section<'a>)> {
-        self.0.as_object().into_iter().flatten().map(|(name, value)| (name.as_str(), Section(value)))
+        self.0
+            .as_object()
+            .into_iter()
+            .flatten()
+            .map(|(name, value)| (name.as_str(), Section(value)))
     }
 
     /// Returns a non-empty string.
@@ -293,36 +355,65 @@ impl<'a> Section<'a> {
 
     /// Returns the strings of a list. A single string counts as a list of one.
     pub(super) fn list(self, path: &str) -> Vec<String> {
-        let items = self.get(path).0.as_array().into_iter().flatten().filter_map(Value::as_str);
+        let items = self
+            .get(path)
+            .0
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(Value::as_str);
         items.chain(self.text(path)).map(str::to_owned).collect()
     }
 
     /// Like [`Self::list`], and splits at commas.
     pub(super) fn split_list(self, path: &str) -> Vec<String> {
-        self.list(path).iter().flat_map(|text| split_list(text)).collect()
+        self.list(path)
+            .iter()
+            .flat_map(|text| split_list(text))
+            .collect()
     }
 
     /// Compiles a list of patterns with `*` and `?`, or of the form `/regex/`.
     pub(super) fn patterns(self, path: &str) -> Result<Patterns, String> {
         // The limits that roles put on a regular expression would disable domains that work.
         let compile = |text: &str| match regex_of(text) {
-            Some(expression) => Regex::new(&format!("^(?:{expression})$")).map(Pattern::Regex).ok(),
+            Some(expression) => Regex::new(&format!("^(?:{expression})$"))
+                .map(Pattern::Regex)
+                .ok(),
             None => Pattern::parse(text).ok(),
         };
-        let parse = |text: &String| compile(text).ok_or_else(|| format!("[{text}] in [{path}] is not a regular expression"));
-        self.list(path).iter().map(parse).collect::<Result<_, _>>().map(Patterns)
+        let parse = |text: &String| {
+            compile(text).ok_or_else(|| format!("[{text}] in [{path}] is not a regular expression"))
+        };
+        self.list(path)
+            .iter()
+            .map(parse)
+            .collect::<Result<_, _>>()
+            .map(Patterns)
     }
 
     pub(super) fn flag(self, path: &str, default: bool) -> bool {
-        self.get(path).0.as_bool().or_else(|| self.text(path).map(|text| text.eq_ignore_ascii_case("true"))).unwrap_or(default)
+        self.get(path)
+            .0
+            .as_bool()
+            .or_else(|| {
+                self.text(path)
+                    .map(|text| text.eq_ignore_ascii_case("true"))
+            })
+            .unwrap_or(default)
     }
 
     pub(super) fn count(self, path: &str, default: u64) -> u64 {
-        self.number(path).and_then(|number| u64::try_from(number).ok()).unwrap_or(default)
+        self.number(path)
+            .and_then(|number| u64::try_from(number).ok())
+            .unwrap_or(default)
     }
 
     fn number(self, path: &str) -> Option<i64> {
-        self.get(path).0.as_i64().or_else(|| self.text(path)?.parse().ok())
+        self.get(path)
+            .0
+            .as_i64()
+            .or_else(|| self.text(path)?.parse().ok())
     }
 
     fn is_enabled(self) -> bool {
@@ -341,7 +432,10 @@ pub(super) enum Authorities {
 impl Authorities {
     /// Reads the keys `pemtrustedcas_content` and `pemtrustedcas_filepath` after `prefix`.
     pub(super) fn parse(config: Section<'_>, prefix: &str, folder: &Path) -> Self {
-        match (config.text(&format!("{prefix}pemtrustedcas_content")), config.text(&format!("{prefix}pemtrustedcas_filepath"))) {
+        match (
+            config.text(&format!("{prefix}pemtrustedcas_content")),
+            config.text(&format!("{prefix}pemtrustedcas_filepath")),
+        ) {
             (Some(text), _) => Self::Text(text.to_owned()),
             (None, Some(path)) => Self::File(folder.join(path)),
             (None, None) => Self::System,
@@ -383,28 +477,51 @@ mod tests {
         });
         let config = SignInConfig::parse(&json!({"authc": authc}), Path::new(""));
         assert_eq!(
-            config.domains.iter().map(|domain| domain.name.as_str()).collect::<Vec<_>>(),
+            config
+                .domains
+                .iter()
+                .map(|domain| domain.name.as_str())
+                .collect::<Vec<_>>(),
             ["certificates", "passwords", "same_order"]
         );
         assert_eq!(config.unusable.len(), 3, "{:?}", config.unusable);
-        assert_eq!(config.unusable[1], "[authc.tickets]: the type [kerberos] is not supported");
+        assert_eq!(
+            config.unusable[1],
+            "[authc.tickets]: the type [kerberos] is not supported"
+        );
         assert!(config.remarks[0].starts_with("[passwords] challenges before [same_order]"));
     }
 
     #[test]
     fn a_regex_that_no_role_could_have_is_still_a_pattern_here() {
-        for (pattern, matching, other) in [(r"/svc-\w{1,64}/", "svc-backup", "admin"), ("/a)|(b/", "a", "c")] {
+        for (pattern, matching, other) in [
+            (r"/svc-\w{1,64}/", "svc-backup", "admin"),
+            ("/a)|(b/", "a", "c"),
+        ] {
             assert!(Pattern::parse(pattern).is_err(), "{pattern}");
-            let patterns = Section(&json!({"skip_users": [pattern]})).patterns("skip_users").unwrap();
-            assert!(patterns.matches(matching) && !patterns.matches(other), "{pattern}");
+            let patterns = Section(&json!({"skip_users": [pattern]}))
+                .patterns("skip_users")
+                .unwrap();
+            assert!(
+                patterns.matches(matching) && !patterns.matches(other),
+                "{pattern}"
+            );
         }
     }
 
     #[test]
     fn the_default_config_accepts_passwords_and_an_invalid_one_accepts_nobody() {
         let config = SignInConfig::parse(&default_config(), Path::new(""));
-        assert!(config.lets_internal_users_in() && config.unusable.is_empty() && config.remarks.is_empty());
-        for nonsense in [json!(null), json!([1]), json!({"authc": {"a": 1}, "http": "x"})] {
+        assert!(
+            config.lets_internal_users_in()
+                && config.unusable.is_empty()
+                && config.remarks.is_empty()
+        );
+        for nonsense in [
+            json!(null),
+            json!([1]),
+            json!({"authc": {"a": 1}, "http": "x"}),
+        ] {
             assert!(!SignInConfig::parse(&nonsense, Path::new("")).lets_somebody_in());
         }
     }

@@ -1,7 +1,7 @@
 //! The OpenID clients as which the console signs people in.
 //!
-//! The browser runs the authorization code flow with the provider, and then sends its token like any other client. So a node keeps no
-//! session and no client secret, and all of this is public.
+//! The browser runs the authorization code flow with the provider, and then sends its token like
+//! any other client. So a node keeps no session and no client secret, and all of this is public.
 
 use super::Authenticator;
 use super::config::{Method, Section};
@@ -49,7 +49,9 @@ impl Authenticator {
     #[tandem_common::boxed]
     pub async fn console_clients(&self, state: &ClusterState) -> Vec<ConsoleClient> {
         let mut clients = Vec::new();
-        let Some(document) = &state.security else { return clients };
+        let Some(document) = &state.security else {
+            return clients;
+        };
         if !self.enabled {
             return clients;
         }
@@ -60,7 +62,11 @@ impl Authenticator {
                 && let Some(keys) = issuer.key_set()
             {
                 let provider = keys.endpoints().await;
-                clients.push(ConsoleClient { domain: domain.name.clone(), registration: registration.clone(), provider });
+                clients.push(ConsoleClient {
+                    domain: domain.name.clone(),
+                    registration: registration.clone(),
+                    provider,
+                });
             }
         }
         clients

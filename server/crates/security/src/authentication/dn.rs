@@ -5,7 +5,11 @@ fn attributes(dn: &str) -> Vec<(String, String)> {
     let mut parts = Vec::new();
     let mut part = Vec::new();
     let mut bytes = dn.bytes().peekable();
-    let hex = |byte: u8| char::from(byte).to_digit(16).and_then(|digit| u8::try_from(digit).ok());
+    let hex = |byte: u8| {
+        char::from(byte)
+            .to_digit(16)
+            .and_then(|digit| u8::try_from(digit).ok())
+    };
     while let Some(byte) = bytes.next() {
         match byte {
             b',' | b'+' => parts.push(std::mem::take(&mut part)),
@@ -33,7 +37,11 @@ fn attributes(dn: &str) -> Vec<(String, String)> {
 
 /// Returns the values of one type of attribute, such as `cn`.
 pub(super) fn values(dn: &str, kind: &str) -> Vec<String> {
-    attributes(dn).into_iter().filter(|(other, _)| other.eq_ignore_ascii_case(kind)).map(|(_, value)| value).collect()
+    attributes(dn)
+        .into_iter()
+        .filter(|(other, _)| other.eq_ignore_ascii_case(kind))
+        .map(|(_, value)| value)
+        .collect()
 }
 
 /// Whether `dn` is in `listed`, ignoring case and spaces around its components.
@@ -43,7 +51,11 @@ pub(super) fn is_listed(listed: &[String], dn: &str) -> bool {
     }
     let ours = attributes(dn);
     listed.iter().map(|other| attributes(other)).any(|theirs| {
-        theirs.len() == ours.len() && theirs.iter().zip(&ours).all(|(one, other)| one.0 == other.0 && one.1.eq_ignore_ascii_case(&other.1))
+        theirs.len() == ours.len()
+            && theirs
+                .iter()
+                .zip(&ours)
+                .all(|(one, other)| one.0 == other.0 && one.1.eq_ignore_ascii_case(&other.1))
     })
 }
 
@@ -55,7 +67,13 @@ mod tests {
     fn an_escaped_comma_does_not_begin_an_attribute() {
         let admins = ["cn=kirk, OU=client".to_owned()];
         assert!(is_listed(&admins, "CN=Kirk,OU=client"));
-        for other in [r"CN=kirk\,OU=client", "OU=client,CN=kirk", "CN=kirk", "CN=kirk,OU=client,O=x", ""] {
+        for other in [
+            r"CN=kirk\,OU=client",
+            "OU=client,CN=kirk",
+            "CN=kirk",
+            "CN=kirk,OU=client,O=x",
+            "",
+        ] {
             assert!(!is_listed(&admins, other), "{other}");
         }
         assert_eq!(values(r"CN=Doe\, J\C3\B6rg,OU=a,OU=b", "cn"), ["Doe, Jörg"]);

@@ -1,6 +1,8 @@
-//! Remembers the issuers of validly signed tokens that are not the issuer of their domain's discovery document, for `tandem doctor`.
+//! Remembers the issuers of validly signed tokens that are not the issuer of their domain's
+//! discovery document, for `tandem doctor`.
 //!
-//! During an upgrade their tokens still sign in, so the operator can list a legitimate one before it is refused.
+//! During an upgrade their tokens still sign in, so the operator can list a legitimate one before
+//! it is refused.
 
 use super::Authenticator;
 use super::config::Method;
@@ -8,7 +10,8 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_state::ClusterState;
 
-/// How many issuers a node remembers for a domain. With a provider that serves many tenants, a stranger can choose them.
+/// How many issuers a node remembers for a domain. With a provider that serves many tenants, a
+/// stranger can choose them.
 const ISSUERS_MAX: usize = 64;
 const ISSUER_CHARS_MAX: usize = 256;
 
@@ -26,7 +29,10 @@ pub type ForeignIssuers = BTreeMap<String, BTreeSet<ForeignIssuer>>;
 
 impl ForeignIssuer {
     pub(super) fn new(issuer: &str, expected: Option<String>) -> Self {
-        Self { issuer: issuer.chars().take(ISSUER_CHARS_MAX).collect(), expected }
+        Self {
+            issuer: issuer.chars().take(ISSUER_CHARS_MAX).collect(),
+            expected,
+        }
     }
 }
 
@@ -39,16 +45,26 @@ impl Authenticator {
         }
     }
 
-    /// Returns what this node has seen since its start, for each domain that takes its issuer from a discovery document.
+    /// Returns what this node has seen since its start, for each domain that takes its issuer from
+    /// a discovery document.
     pub fn foreign_issuers(&self, state: &ClusterState) -> ForeignIssuers {
         let mut found = ForeignIssuers::new();
-        let Some(document) = &state.security else { return found };
+        let Some(document) = &state.security else {
+            return found;
+        };
         for domain in &self.compiled(document).config.domains {
-            let Method::Token(issuer) = &domain.method else { continue };
+            let Method::Token(issuer) = &domain.method else {
+                continue;
+            };
             if !issuer.discovers_issuer {
                 continue;
             }
-            let mut seen = self.foreign_issuers.lock().get(&domain.name).cloned().unwrap_or_default();
+            let mut seen = self
+                .foreign_issuers
+                .lock()
+                .get(&domain.name)
+                .cloned()
+                .unwrap_or_default();
             // The domain may have got another provider since.
             let expected = issuer.key_set().and_then(|keys| keys.issuer());
             seen.retain(|foreign| foreign.expected == expected);

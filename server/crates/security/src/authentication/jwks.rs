@@ -1,6 +1,7 @@
 //! The cache of the public keys of a token issuer.
 //!
-//! `key_refresh` keeps it fresh, so a request waits for the provider only if its token names an unknown key.
+//! `key_refresh` keeps it fresh, so a request waits for the provider only if its token names an
+//! unknown key.
 
 use super::key_files;
 use super::provider::{Endpoints, Provider, Published};
@@ -26,7 +27,8 @@ const NO_KEYS_INTERVAL: Duration = Duration::from_secs(5);
 const UNKNOWN_KEY_INTERVAL: Duration = Duration::from_secs(1);
 /// While the provider is down, its keys are used for this long.
 const USABLE_FOR: Duration = Duration::from_secs(24 * 3600);
-/// How far the wall clock may have been set back since keys were stored. Beyond that, their age is unknown.
+/// How far the wall clock may have been set back since keys were stored. Beyond that, their age is
+/// unknown.
 const CLOCK_STEP_MILLIS_MAX: i64 = 3_600_000;
 const FETCH_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long new keys wait for a slow disk before they are used.
@@ -82,7 +84,8 @@ impl KeySet {
         self.known(id)
     }
 
-    /// Returns the addresses at which a browser signs in, if they are known. It does not wait for the provider.
+    /// Returns the addresses at which a browser signs in, if they are known. It does not wait for
+    /// the provider.
     pub(super) async fn endpoints(&self) -> Option<Endpoints> {
         self.read_file_once().await;
         self.usable()?.endpoints.clone()
@@ -90,11 +93,16 @@ impl KeySet {
 
     /// Returns the issuer of the discovery document. If no document has named one, its URL does.
     pub(super) fn issuer(&self) -> Option<String> {
-        let named = self.fetched.load().as_ref().and_then(|fetched| fetched.issuer.clone());
+        let named = self
+            .fetched
+            .load()
+            .as_ref()
+            .and_then(|fetched| fetched.issuer.clone());
         named.or_else(|| self.provider.issuer_by_url().map(str::to_owned))
     }
 
-    /// Fetches the keys if that is due. The first call always does, because a key from the file may have been withdrawn.
+    /// Fetches the keys if that is due. The first call always does, because a key from the file may
+    /// have been withdrawn.
     pub(super) async fn refresh(&self) {
         self.read_file_once().await;
         let has_failed = self.failure.lock().is_some();
@@ -122,24 +130,42 @@ impl KeySet {
     }
 
     fn usable(&self) -> Option<Arc<Fetched>> {
-        self.fetched.load_full().filter(|fetched| fetched.age_when_received.saturating_add(age(fetched.received_at)) < USABLE_FOR)
+        self.fetched.load_full().filter(|fetched| {
+            fetched
+                .age_when_received
+                .saturating_add(age(fetched.received_at))
+                < USABLE_FOR
+        })
     }
 
     fn has_keys(&self) -> bool {
-        self.usable().is_some_and(|fetched| !fetched.keys.is_empty())
+        self.usable()
+            .is_some_and(|fetched| !fetched.keys.is_empty())
     }
 
     fn known(&self, id: Option<&str>) -> Vec<DecodingKey> {
-        let Some(fetched) = self.usable() else { return Vec::new() };
-        fetched.keys.iter().filter(|(other, _)| id.is_none() || other.as_deref() == id).map(|(_, key)| key.clone()).collect()
+        let Some(fetched) = self.usable() else {
+            return Vec::new();
+        };
+        fetched
+            .keys
+            .iter()
+            .filter(|(other, _)| id.is_none() || other.as_deref() == id)
+            .map(|(_, key)| key.clone())
+            .collect()
     }
 
     /// Every fetch comes after this, so the file never replaces newer keys.
     async fn read_file_once(&self) {
         let read = || async {
-            let Some(path) = self.file.clone() else { return };
+            let Some(path) = self.file.clone() else {
+                return;
+            };
             match key_files::read(path).await {
-                Ok(Some(published)) if published.fetched_at_millis <= clock::wall_millis().saturating_add(CLOCK_STEP_MILLIS_MAX) => {
+                Ok(Some(published))
+                    if published.fetched_at_millis
+                        <= clock::wall_millis().saturating_add(CLOCK_STEP_MILLIS_MAX) =>
+                {
                     let age = clock::wall_since(published.fetched_at_millis);
                     self.accept(published, age);
                 }
@@ -152,17 +178,24 @@ impl KeySet {
 
     /// Waits for a fetch that is running, which then counts as the last attempt.
     async fn fetch_unless_tried_within(&self, interval: Duration) {
-        let Some(mut attempted) = clock::timeout(FETCH_TIMEOUT, self.attempted.lock()).await else { return };
+        let Some(mut attempted) = clock::timeout(FETCH_TIMEOUT, self.attempted.lock()).await else {
+            return;
+        };
         if attempted.is_some_and(|at| age(at) < interval) {
             return;
         }
 
-        // Record the attempt before the fetch too, because the fetch is cancelled if the client disconnects.
+        // Record the attempt before the fetch too, because the fetch is cancelled if the client
+        // disconnects.
         *attempted = Some(clock::now());
         let failure = match clock::timeout(FETCH_TIMEOUT, Box::pin(self.provider.fetch())).await {
             Some(Ok(mut published)) => {
-                published.endpoints = published.endpoints.or_else(|| self.fetched.load().as_ref()?.endpoints.clone());
-                published.issuer = published.issuer.or_else(|| self.fetched.load().as_ref()?.issuer.clone());
+                published.endpoints = published
+                    .endpoints
+                    .or_else(|| self.fetched.load().as_ref()?.endpoints.clone());
+                published.issuer = published
+                    .issuer
+                    .or_else(|| self.fetched.load().as_ref()?.issuer.clone());
                 self.write_file(published.clone()).await;
                 self.accept(published, Duration::ZERO);
                 None
@@ -175,35 +208,56 @@ impl KeySet {
         // An outage is logged when it begins and ends, not at each retry.
         let earlier = std::mem::replace(&mut *self.failure.lock(), failure.clone());
         match failure {
-            Some(error) if earlier.as_ref() != Some(&error) => log::warn!(%error, "the keys of a token issuer were not fetched"),
+            Some(error) if earlier.as_ref() != Some(&error) => {
+                log::warn!(%error, "the keys of a token issuer were not fetched")
+            }
             None if earlier.is_some() => log::info!("the keys of a token issuer are fetched again"),
             _ => {}
         }
     }
 
     async fn write_file(&self, published: Published) {
-        let Some(path) = self.file.clone() else { return };
-        if let Some(Err(error)) = clock::timeout(WRITE_WAIT, key_files::write(path, published, USABLE_FOR)).await {
+        let Some(path) = self.file.clone() else {
+            return;
+        };
+        if let Some(Err(error)) =
+            clock::timeout(WRITE_WAIT, key_files::write(path, published, USABLE_FOR)).await
+        {
             log::warn!(%error, "the keys of a token issuer were not stored, and will not outlast a restart");
         }
     }
 
     fn accept(&self, published: Published, age_when_received: Duration) {
-        let keys = published.keys.iter().filter_map(signing_key).take(KEYS_MAX).collect();
+        let keys = published
+            .keys
+            .iter()
+            .filter_map(signing_key)
+            .take(KEYS_MAX)
+            .collect();
         // A file of 0.13 has the issuer only among the endpoints.
-        let issuer = published.issuer.or_else(|| Some(published.endpoints.as_ref()?.issuer.clone()));
-        let fetched = Fetched { received_at: clock::now(), age_when_received, keys, endpoints: published.endpoints, issuer };
+        let issuer = published
+            .issuer
+            .or_else(|| Some(published.endpoints.as_ref()?.issuer.clone()));
+        let fetched = Fetched {
+            received_at: clock::now(),
+            age_when_received,
+            keys,
+            endpoints: published.endpoints,
+            issuer,
+        };
         self.fetched.store(Some(Arc::new(fetched)));
     }
 }
 
-/// Parses a signature key. Symmetric keys are skipped, because a secret in a public document is not secret.
+/// Parses a signature key. Symmetric keys are skipped, because a secret in a public document is not
+/// secret.
 fn signing_key(key: &Value) -> Option<(Option<String>, DecodingKey)> {
     if key["use"].as_str().is_some_and(|purpose| purpose != "sig") {
         return None;
     }
     let parsed = DecodingKey::from_jwk(&serde_json::from_value::<Jwk>(key.clone()).ok()?).ok()?;
-    (parsed.family() != AlgorithmFamily::Hmac).then(|| (key["kid"].as_str().map(str::to_owned), parsed))
+    (parsed.family() != AlgorithmFamily::Hmac)
+        .then(|| (key["kid"].as_str().map(str::to_owned), parsed))
 }
 
 fn age(since: Instant) -> Duration {

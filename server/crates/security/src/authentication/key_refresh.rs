@@ -1,4 +1,5 @@
-//! Fetches the keys of token issuers in the background. A standby may see no token until its leader is lost, and the provider with it.
+//! Fetches the keys of token issuers in the background. A standby may see no token until its leader
+//! is lost, and the provider with it.
 
 use super::Authenticator;
 use std::sync::Arc;
@@ -42,11 +43,22 @@ impl Authenticator {
     /// It has fetched none, or none within their lifetime.
     #[tandem_common::boxed]
     pub async fn require_keys(&self, state: &ClusterState, domain: &str) -> Result<()> {
-        let Some(document) = &state.security else { return Ok(()) };
+        let Some(document) = &state.security else {
+            return Ok(());
+        };
         let compiled = self.compiled(document);
-        let Some((_, keys)) = compiled.config.key_sets().into_iter().find(|(name, _)| *name == domain) else { return Ok(()) };
+        let Some((_, keys)) = compiled
+            .config
+            .key_sets()
+            .into_iter()
+            .find(|(name, _)| *name == domain)
+        else {
+            return Ok(());
+        };
         match keys.why_no_keys().await {
-            Some(reason) => Err(Error::illegal_argument(format!("has no keys of its provider from the last 24 hours: {reason}"))),
+            Some(reason) => Err(Error::illegal_argument(format!(
+                "has no keys of its provider from the last 24 hours: {reason}"
+            ))),
             None => Ok(()),
         }
     }

@@ -1,4 +1,5 @@
-//! OpenSearch's `auth_failure_listeners`: they block an address or a user name after too many failures. Each node counts for itself.
+//! OpenSearch's `auth_failure_listeners`: they block an address or a user name after too many
+//! failures. Each node counts for itself.
 
 use super::config::Section;
 use lru::LruCache;
@@ -35,7 +36,9 @@ impl Listeners {
     pub(super) fn add(&mut self, config: Section<'_>) -> Result<(), &'static str> {
         let clients = |key: &str| {
             let count = usize::try_from(config.count(key, 100_000).min(CLIENTS_MAX)).ok();
-            count.and_then(NonZeroUsize::new).unwrap_or(NonZeroUsize::MIN)
+            count
+                .and_then(NonZeroUsize::new)
+                .unwrap_or(NonZeroUsize::MIN)
         };
         let listener = Listener {
             tries: config.count("allowed_tries", 10),
@@ -54,19 +57,33 @@ impl Listeners {
     }
 
     pub(super) fn blocks_address(&self, address: Option<IpAddr>) -> bool {
-        address.is_some_and(|address| self.by_address.iter().any(|listener| listener.blocks(&address.to_string(), clock::now())))
+        address.is_some_and(|address| {
+            self.by_address
+                .iter()
+                .any(|listener| listener.blocks(&address.to_string(), clock::now()))
+        })
     }
 
     pub(super) fn blocks_name(&self, name: &str) -> bool {
-        self.by_name.iter().any(|listener| listener.blocks(&shortened(name), clock::now()))
+        self.by_name
+            .iter()
+            .any(|listener| listener.blocks(&shortened(name), clock::now()))
     }
 
     /// Counts a request with wrong credentials.
     pub(super) fn count(&self, address: Option<IpAddr>, name: Option<&str>) {
-        for (listeners, client) in [(&self.by_address, address.map(|address| address.to_string())), (&self.by_name, name.map(shortened))] {
+        for (listeners, client) in [
+            (&self.by_address, address.map(|address| address.to_string())),
+            (&self.by_name, name.map(shortened)),
+        ] {
             let Some(client) = client else { continue };
             for listener in listeners {
-                if !address.is_some_and(|address| listener.ignored_hosts.iter().any(|host| covers(host, address))) {
+                if !address.is_some_and(|address| {
+                    listener
+                        .ignored_hosts
+                        .iter()
+                        .any(|host| covers(host, address))
+                }) {
                     listener.count(&client, clock::now());
                 }
             }
@@ -76,12 +93,17 @@ impl Listeners {
 
 impl Listener {
     fn blocks(&self, client: &str, now: Instant) -> bool {
-        self.blocked.lock().peek(client).is_some_and(|since| now.saturating_duration_since(*since) < self.block)
+        self.blocked
+            .lock()
+            .peek(client)
+            .is_some_and(|since| now.saturating_duration_since(*since) < self.block)
     }
 
     fn count(&self, client: &str, now: Instant) {
         let mut tracked = self.tracked.lock();
-        let current = tracked.pop(client).filter(|(start, _)| now.saturating_duration_since(*start) < self.window);
+        let current = tracked
+            .pop(client)
+            .filter(|(start, _)| now.saturating_duration_since(*start) < self.window);
         let (start, failures) = current.unwrap_or((now, 0));
         if failures + 1 >= self.tries {
             self.blocked.lock().put(client.to_owned(), now);
@@ -97,11 +119,19 @@ fn shortened(name: &str) -> String {
 
 /// Whether `host`, an address with wildcards or a network such as `10.0.0.0/8`, includes `address`.
 fn covers(host: &str, address: IpAddr) -> bool {
-    let Some((network, bits)) = host.split_once('/') else { return pattern::matches(host, &address.to_string()) };
-    let Ok(bits) = bits.parse::<u32>() else { return false };
+    let Some((network, bits)) = host.split_once('/') else {
+        return pattern::matches(host, &address.to_string());
+    };
+    let Ok(bits) = bits.parse::<u32>() else {
+        return false;
+    };
     match (network.parse::<IpAddr>(), address) {
-        (Ok(IpAddr::V4(network)), IpAddr::V4(address)) => (network.to_bits() ^ address.to_bits()).leading_zeros() >= bits,
-        (Ok(IpAddr::V6(network)), IpAddr::V6(address)) => (network.to_bits() ^ address.to_bits()).leading_zeros() >= bits,
+        (Ok(IpAddr::V4(network)), IpAddr::V4(address)) => {
+            (network.to_bits() ^ address.to_bits()).leading_zeros() >= bits
+        }
+        (Ok(IpAddr::V6(network)), IpAddr::V6(address)) => {
+            (network.to_bits() ^ address.to_bits()).leading_zeros() >= bits
+        }
         _ => false,
     }
 }
@@ -122,12 +152,22 @@ mod tests {
         listener.count("a", at(11));
         assert!(!listener.blocks("a", at(11)));
         listener.count("a", at(12));
-        assert!(listener.blocks("a", at(16)) && !listener.blocks("b", at(16)) && !listener.blocks("a", at(17)));
+        assert!(
+            listener.blocks("a", at(16))
+                && !listener.blocks("b", at(16))
+                && !listener.blocks("a", at(17))
+        );
     }
 
     #[test]
     fn hosts_are_patterns_or_networks() {
-        for (host, covered) in [("10.1.*", true), ("10.0.0.0/8", true), ("10.0.0.0/16", false), ("::/0", false), ("10.1.2.3/x", false)] {
+        for (host, covered) in [
+            ("10.1.*", true),
+            ("10.0.0.0/8", true),
+            ("10.0.0.0/16", false),
+            ("::/0", false),
+            ("10.1.2.3/x", false),
+        ] {
             assert_eq!(covers(host, "10.1.2.3".parse().unwrap()), covered, "{host}");
         }
     }

@@ -1,6 +1,7 @@
 //! Logs why the user of a token has no roles. That user only sees 403, and the token is in no log.
 //!
-//! Names and roles come from the token, so they are cut short and quoted, and the number of lines is limited.
+//! Names and roles come from the token, so they are cut short and quoted, and the number of lines
+//! is limited.
 
 use super::ENTRIES_MAX;
 use crate::access::{self, AccessControl};
@@ -38,8 +39,12 @@ impl NoBackendRoles {
         if roles_key.is_empty() {
             return Self::NoRolesKey;
         }
-        let claim = roles_key.iter().fold(claims, |claim, key| &claim[key.as_str()]);
-        let nested = split_at_dots(roles_key).into_iter().fold(claims, |claim, key| &claim[key]);
+        let claim = roles_key
+            .iter()
+            .fold(claims, |claim, key| &claim[key.as_str()]);
+        let nested = split_at_dots(roles_key)
+            .into_iter()
+            .fold(claims, |claim, key| &claim[key]);
         match claim {
             Value::Null if nested.is_null() => Self::NoClaim,
             Value::Null => Self::DottedKey,
@@ -50,10 +55,19 @@ impl NoBackendRoles {
 
     fn describe(self, roles_key: &[String]) -> String {
         match self {
-            Self::NoRolesKey => "the domain has no [roles_key], and no role is mapped to the user's name".to_owned(),
-            Self::DottedKey => format!("a nested claim needs a list: set [roles_key] to {:?}", split_at_dots(roles_key)),
-            Self::NoClaim => format!("the token lacks the claim {roles_key:?} that [roles_key] names"),
-            Self::NotAList => format!("the claim {roles_key:?} that [roles_key] names is neither a list nor a string"),
+            Self::NoRolesKey => {
+                "the domain has no [roles_key], and no role is mapped to the user's name".to_owned()
+            }
+            Self::DottedKey => format!(
+                "a nested claim needs a list: set [roles_key] to {:?}",
+                split_at_dots(roles_key)
+            ),
+            Self::NoClaim => {
+                format!("the token lacks the claim {roles_key:?} that [roles_key] names")
+            }
+            Self::NotAList => format!(
+                "the claim {roles_key:?} that [roles_key] names is neither a list nor a string"
+            ),
             Self::EmptyClaim => format!("the claim {roles_key:?} that [roles_key] names is empty"),
         }
     }
@@ -63,7 +77,8 @@ fn split_at_dots(roles_key: &[String]) -> Vec<&str> {
     roles_key.iter().flat_map(|key| key.split('.')).collect()
 }
 
-/// The log of one domain. It is replaced with the configuration, so the next request shows the effect of a correction.
+/// The log of one domain. It is replaced with the configuration, so the next request shows the
+/// effect of a correction.
 pub(super) struct MissingRolesLog {
     roles_key: Vec<String>,
     hasher: RandomState,
@@ -79,11 +94,24 @@ struct Limits {
 
 impl MissingRolesLog {
     pub(super) fn new(roles_key: Vec<String>) -> Self {
-        Self { roles_key, hasher: RandomState::new(), limits: Mutex::new(Limits { users: LruCache::sparse(ENTRIES_MAX), window: None }) }
+        Self {
+            roles_key,
+            hasher: RandomState::new(),
+            limits: Mutex::new(Limits {
+                users: LruCache::sparse(ENTRIES_MAX),
+                window: None,
+            }),
+        }
     }
 
     /// Logs a line if `user` has no role, or none from a claim that the domain asks for.
-    pub(super) fn check(&self, access: &AccessControl, domain: &str, user: &User, cause: Option<NoBackendRoles>) {
+    pub(super) fn check(
+        &self,
+        access: &AccessControl,
+        domain: &str,
+        user: &User,
+        cause: Option<NoBackendRoles>,
+    ) {
         let key = self.hasher.hash_one(&user.name);
         if !self.limits.lock().admits_user(key, clock::now()) {
             return;
@@ -97,11 +125,21 @@ impl MissingRolesLog {
         let reason = if let Some(cause) = cause {
             cause.describe(&self.roles_key)
         } else {
-            let shown: Vec<String> = user.backend_roles.iter().take(ROLES_SHOWN_MAX).map(|role| shortened(role)).collect();
+            let shown: Vec<String> = user
+                .backend_roles
+                .iter()
+                .take(ROLES_SHOWN_MAX)
+                .map(|role| shortened(role))
+                .collect();
             format!("no role is mapped to the user's name or to the backend roles {shown:?}")
         };
         if self.limits.lock().admits_line(clock::now()) {
-            log::warn!(user = shortened(&user.name), domain, reason, "a token gives its user no roles");
+            log::warn!(
+                user = shortened(&user.name),
+                domain,
+                reason,
+                "a token gives its user no roles"
+            );
         }
     }
 }
@@ -109,7 +147,10 @@ impl MissingRolesLog {
 impl Limits {
     /// A user who comes while the window is full is looked at in a later one.
     fn admits_user(&mut self, key: u64, now: Instant) -> bool {
-        let is_recent = self.users.get(&key).is_some_and(|at| now.saturating_duration_since(*at) < USER_INTERVAL);
+        let is_recent = self
+            .users
+            .get(&key)
+            .is_some_and(|at| now.saturating_duration_since(*at) < USER_INTERVAL);
         if is_recent || self.lines(now) >= LINES_MAX {
             return false;
         }
@@ -124,7 +165,8 @@ impl Limits {
     }
 
     fn lines(&mut self, now: Instant) -> u32 {
-        self.window.take_if(|(began, _)| now.saturating_duration_since(*began) >= WINDOW);
+        self.window
+            .take_if(|(began, _)| now.saturating_duration_since(*began) >= WINDOW);
         self.window.map_or(0, |(_, lines)| lines)
     }
 }
@@ -157,8 +199,22 @@ mod tests {
     #[test]
     fn lines_are_limited_for_each_user_and_for_all() {
         let mut limits = MissingRolesLog::new(Vec::new()).limits.into_inner();
-        let mut count_lines = |now| (0..15).filter(|user| limits.admits_user(*user, now) && limits.admits_line(now)).count();
+        let mut count_lines = |now| {
+            (0..15)
+                .filter(|user| limits.admits_user(*user, now) && limits.admits_line(now))
+                .count()
+        };
         let start = clock::now();
-        assert_eq!([start, start, start + WINDOW, start + WINDOW * 2, start + USER_INTERVAL].map(&mut count_lines), [10, 0, 5, 0, 10]);
+        assert_eq!(
+            [
+                start,
+                start,
+                start + WINDOW,
+                start + WINDOW * 2,
+                start + USER_INTERVAL
+            ]
+            .map(&mut count_lines),
+            [10, 0, 5, 0, 10]
+        );
     }
 }

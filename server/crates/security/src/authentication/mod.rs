@@ -1,12 +1,14 @@
 //! Signing in: from the credentials of a request to a [`User`].
 //!
-//! - *What it is*: admin certificates, API tokens, and the domains of the sign-in configuration: passwords (internal users, LDAP), JWT,
-//!   OpenID Connect, client certificates, proxies.
+//! - *What it is*: admin certificates, API tokens, and the domains of the sign-in configuration:
+//!   passwords (internal users, LDAP), JWT, OpenID Connect, client certificates, proxies.
 //! - *Types to know*: [`Authenticator`], [`Request`], [`Rejection`], [`config::SignInConfig`].
-//! - **Invariants**: nobody is signed in without the security document, except by an admin certificate. An unknown user and a wrong
-//!   password cost the same and get the same answer. Passwords are hashed on the blocking pool, a few at a time. Every map is bounded.
+//! - **Invariants**: nobody is signed in without the security document, except by an admin
+//!   certificate. An unknown user and a wrong password cost the same and get the same answer.
+//!   Passwords are hashed on the blocking pool, a few at a time. Every map is bounded.
 //! - *How it fails*: with a [`Rejection`]; the reason goes only to the audit log.
-//! - *How it is tested*: unit tests of the parts; process tests in `cluster-tests/tests/it/sign_in`; LDAP by `scripts/check/ldap-check.sh`.
+//! - *How it is tested*: unit tests of the parts; process tests in
+//!   `cluster-tests/tests/it/sign_in`; LDAP by `scripts/check/ldap-check.sh`.
 
 mod basic;
 mod certificate;
@@ -49,20 +51,24 @@ use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::security::User;
 use tandem_common::settings::SettingValue;
-use tandem_common::settings::catalogue::{AUTHCZ_ADMIN_DN, DATA_PATH, SECURITY_DISABLED, SIGN_IN_CACHE_MINUTES};
+use tandem_common::settings::catalogue::{
+    AUTHCZ_ADMIN_DN, DATA_PATH, SECURITY_DISABLED, SIGN_IN_CACHE_MINUTES,
+};
 use tandem_common::{Settings, log};
 use tandem_state::security::SecurityDocument;
 
 /// The most entries in each cache and each table of clients.
 const ENTRIES_MAX: NonZeroUsize = NonZeroUsize::new(50_000).expect("it is not zero");
-/// Clients send credentials with every request. A user's requests from one address count as one sign-in for this long.
+/// Clients send credentials with every request. A user's requests from one address count as one
+/// sign-in for this long.
 const SESSION: Duration = Duration::from_secs(600);
 
 /// The parts of a request that authentication reads.
 pub trait Request: Sync {
     /// The method and the path.
     fn line(&self) -> RequestLine<'_>;
-    /// The values of the header with this lowercase name. A value that is not UTF-8 is returned as empty.
+    /// The values of the header with this lowercase name. A value that is not UTF-8 is returned as
+    /// empty.
     fn headers(&self, name: &str) -> Vec<&str>;
     /// The headers whose lowercase names start with `prefix`, without that prefix.
     fn headers_below(&self, prefix: &str) -> Vec<(&str, &str)>;
@@ -73,7 +79,8 @@ pub trait Request: Sync {
     /// The subject of the verified client certificate.
     fn certificate(&self) -> Option<&str>;
 
-    /// The value of a header that occurs exactly once. With duplicates, a proxy might have checked a different value.
+    /// The value of a header that occurs exactly once. With duplicates, a proxy might have checked
+    /// a different value.
     fn header(&self, name: &str) -> Option<&str> {
         match self.headers(name).as_slice() {
             [value] => Some(*value),
@@ -119,7 +126,8 @@ pub struct Authenticator {
     admin_dns: Vec<String>,
     cache_time: Duration,
     compiled: ArcSwapOption<Compiled>,
-    /// Held while a document is compiled, so that requests and the background task share one cache of keys.
+    /// Held while a document is compiled, so that requests and the background task share one cache
+    /// of keys.
     compiling: Mutex<()>,
     passwords: basic::Passwords,
     /// When each combination of user and address was last audited, by its hash.
@@ -128,7 +136,8 @@ pub struct Authenticator {
     foreign_issuers: Mutex<ForeignIssuers>,
     /// The seed of the security document, until the document exists.
     pub seed: Mutex<Option<Seed>>,
-    /// Held while this node edits the security document, so that its edits do not conflict with each other.
+    /// Held while this node edits the security document, so that its edits do not conflict with
+    /// each other.
     pub editing: tokio::sync::Mutex<()>,
 }
 
@@ -145,7 +154,8 @@ pub struct Seed {
 /// One version of the security document, prepared for signing in.
 struct Compiled {
     document: Arc<SecurityDocument>,
-    /// Shared with the previous version unless the configuration changed, so that cached keys and counters are kept.
+    /// Shared with the previous version unless the configuration changed, so that cached keys and
+    /// counters are kept.
     config: Arc<SignInConfig>,
     /// The ids of the API tokens, by their hashes.
     tokens: HashMap<String, String>,
@@ -209,12 +219,20 @@ impl Authenticator {
     pub fn flush(&self, user: Option<&str>) {
         self.passwords.flush(user);
         if let Some(compiled) = self.compiled.load_full() {
-            compiled.config.role_sources.iter().for_each(|source| source.flush(user));
+            compiled
+                .config
+                .role_sources
+                .iter()
+                .for_each(|source| source.flush(user));
         }
     }
 
     fn compiled(&self, document: &Arc<SecurityDocument>) -> Arc<Compiled> {
-        let current = || self.compiled.load_full().filter(|compiled| Arc::ptr_eq(&compiled.document, document));
+        let current = || {
+            self.compiled
+                .load_full()
+                .filter(|compiled| Arc::ptr_eq(&compiled.document, document))
+        };
         current().unwrap_or_else(|| {
             let _compiling = self.compiling.lock();
             current().unwrap_or_else(|| self.compile(document))
@@ -223,8 +241,10 @@ impl Authenticator {
 
     fn compile(&self, document: &Arc<SecurityDocument>) -> Arc<Compiled> {
         let before = self.compiled.load_full();
-        let is_alike =
-            |old: &SecurityDocument| old.config == document.config && old.admits_own_administrator == document.admits_own_administrator;
+        let is_alike = |old: &SecurityDocument| {
+            old.config == document.config
+                && old.admits_own_administrator == document.admits_own_administrator
+        };
         let config = match &before {
             Some(before) if is_alike(&before.document) => Arc::clone(&before.config),
             _ => {
@@ -232,7 +252,9 @@ impl Authenticator {
                 if document.admits_own_administrator {
                     config.admit_own_administrator();
                 }
-                config.keep_keys_in(&PathBuf::from(DATA_PATH.get(&self.settings)).join(key_files::FOLDER));
+                config.keep_keys_in(
+                    &PathBuf::from(DATA_PATH.get(&self.settings)).join(key_files::FOLDER),
+                );
                 config.unusable.iter().for_each(|problem| log::warn!(%problem, "a part of the sign-in configuration is not used"));
                 Arc::new(config)
             }
@@ -240,7 +262,11 @@ impl Authenticator {
         let compiled = Arc::new(Compiled {
             document: Arc::clone(document),
             config,
-            tokens: document.api_tokens.iter().map(|(id, token)| (token.hash.clone(), id.clone())).collect(),
+            tokens: document
+                .api_tokens
+                .iter()
+                .map(|(id, token)| (token.hash.clone(), id.clone()))
+                .collect(),
             decoys: passwords::decoys(document.users.values().map(|user| user.hash.as_str())),
         });
         if before.is_none_or(|before| before.document.version <= document.version) {
@@ -251,10 +277,17 @@ impl Authenticator {
 
     /// Whether this request is the user's first from its address in a [`SESSION`].
     fn begins_session(&self, user: &User, domain: &str) -> bool {
-        let key = self.session_hasher.hash_one((&user.name, user.address, domain, user.attributes.get(crate::audit::IMPERSONATED_BY)));
+        let key = self.session_hasher.hash_one((
+            &user.name,
+            user.address,
+            domain,
+            user.attributes.get(crate::audit::IMPERSONATED_BY),
+        ));
         let now = clock::now();
         let mut sessions = self.sessions.lock();
-        let begins = sessions.get(&key).is_none_or(|since| now.saturating_duration_since(*since) >= SESSION);
+        let begins = sessions
+            .get(&key)
+            .is_none_or(|since| now.saturating_duration_since(*since) >= SESSION);
         if begins {
             sessions.put(key, now);
         }
@@ -262,10 +295,16 @@ impl Authenticator {
     }
 }
 
-/// Returns the hash under which an API token is stored. A token is too long to guess, so a fast hash is enough.
+/// Returns the hash under which an API token is stored. A token is too long to guess, so a fast
+/// hash is enough.
 pub fn token_hash(token: &str) -> String {
     let digest = ring::digest::digest(&ring::digest::SHA256, token.as_bytes());
-    digest.as_ref().iter().flat_map(|byte| [byte >> 4, byte & 15]).filter_map(|digit| char::from_digit(u32::from(digit), 16)).collect()
+    digest
+        .as_ref()
+        .iter()
+        .flat_map(|byte| [byte >> 4, byte & 15])
+        .filter_map(|digit| char::from_digit(u32::from(digit), 16))
+        .collect()
 }
 
 /// Returns the credentials of an `Authorization` header of this scheme.

@@ -1,4 +1,5 @@
-//! Requests that come through a trusted proxy: the client's address, and the user that the proxy has signed in.
+//! Requests that come through a trusted proxy: the client's address, and the user that the proxy
+//! has signed in.
 
 use super::Request;
 use super::config::Section;
@@ -20,9 +21,18 @@ impl Proxies {
         if !xff.flag("enabled", false) {
             return Ok(None);
         }
-        let trusted = Regex::new(&format!("^(?:{})$", xff.text("internalProxies").unwrap_or(INTERNAL_PROXIES)));
+        let trusted = Regex::new(&format!(
+            "^(?:{})$",
+            xff.text("internalProxies").unwrap_or(INTERNAL_PROXIES)
+        ));
         let trusted = trusted.map_err(|_| "[internalProxies] is not a regular expression")?;
-        Ok(Some(Self { trusted, header: xff.text("remoteIpHeader").unwrap_or("x-forwarded-for").to_ascii_lowercase() }))
+        Ok(Some(Self {
+            trusted,
+            header: xff
+                .text("remoteIpHeader")
+                .unwrap_or("x-forwarded-for")
+                .to_ascii_lowercase(),
+        }))
     }
 
     /// Returns the client's address if `peer` is a trusted proxy that names one.
@@ -30,14 +40,22 @@ impl Proxies {
         self.client_in(peer, &request.headers(&self.header))
     }
 
-    /// Each proxy appends the address that it saw, so only the part of the list after the last untrusted address is reliable.
+    /// Each proxy appends the address that it saw, so only the part of the list after the last
+    /// untrusted address is reliable.
     fn client_in(&self, peer: IpAddr, headers: &[&str]) -> Option<IpAddr> {
         let mut client = None;
-        for hop in headers.iter().flat_map(|header| header.split(',')).rev().map(str::trim) {
+        for hop in headers
+            .iter()
+            .flat_map(|header| header.split(','))
+            .rev()
+            .map(str::trim)
+        {
             if !self.trusted.is_match(&client.unwrap_or(peer).to_string()) {
                 break;
             }
-            let address = hop.parse::<IpAddr>().or_else(|_| hop.parse::<SocketAddr>().map(|address| address.ip()));
+            let address = hop
+                .parse::<IpAddr>()
+                .or_else(|_| hop.parse::<SocketAddr>().map(|address| address.ip()));
             client = Some(address.ok()?.to_canonical());
         }
         client
@@ -56,22 +74,40 @@ impl ProxyHeaders {
     pub(super) fn parse(config: Section<'_>) -> Result<Self, String> {
         let separator = Regex::new(config.text("roles_separator").unwrap_or(","));
         Ok(Self {
-            user: config.text("user_header").unwrap_or("x-proxy-user").to_ascii_lowercase(),
-            roles: config.text("roles_header").unwrap_or("x-proxy-roles").to_ascii_lowercase(),
+            user: config
+                .text("user_header")
+                .unwrap_or("x-proxy-user")
+                .to_ascii_lowercase(),
+            roles: config
+                .text("roles_header")
+                .unwrap_or("x-proxy-roles")
+                .to_ascii_lowercase(),
             separator: separator.map_err(|_| "[roles_separator] is not a regular expression")?,
-            attribute_prefix: config.text("attr_header_prefix").map(str::to_ascii_lowercase),
+            attribute_prefix: config
+                .text("attr_header_prefix")
+                .map(str::to_ascii_lowercase),
         })
     }
 
     /// Returns the user of a request that a trusted proxy has forwarded.
     pub(super) fn user(&self, request: &dyn Request) -> Option<User> {
         let name = request.header(&self.user).filter(|name| !name.is_empty())?;
-        let roles = self.separator.split(request.header(&self.roles).unwrap_or_default()).map(str::trim).filter(|role| !role.is_empty());
-        let attributes = self.attribute_prefix.iter().flat_map(|prefix| request.headers_below(prefix)).chain([("username", name)]);
+        let roles = self
+            .separator
+            .split(request.header(&self.roles).unwrap_or_default())
+            .map(str::trim)
+            .filter(|role| !role.is_empty());
+        let attributes = self
+            .attribute_prefix
+            .iter()
+            .flat_map(|prefix| request.headers_below(prefix))
+            .chain([("username", name)]);
         Some(User {
             name: name.to_owned(),
             backend_roles: roles.map(str::to_owned).collect(),
-            attributes: attributes.map(|(key, value)| (format!("attr.proxy.{key}"), value.to_owned())).collect(),
+            attributes: attributes
+                .map(|(key, value)| (format!("attr.proxy.{key}"), value.to_owned()))
+                .collect(),
             ..User::default()
         })
     }
@@ -83,17 +119,25 @@ mod tests {
 
     #[test]
     fn a_client_cannot_choose_its_address() {
-        let proxies = Proxies::parse(Section(&serde_json::json!({"enabled": true}))).unwrap().unwrap();
+        let proxies = Proxies::parse(Section(&serde_json::json!({"enabled": true})))
+            .unwrap()
+            .unwrap();
         for (peer, headers, expected) in [
             ("10.0.0.1", vec!["192.0.2.1"], Some("192.0.2.1")),
-            ("10.0.0.1", vec!["10.9.9.9, 192.0.2.1:80", "172.16.0.1"], Some("192.0.2.1")),
+            (
+                "10.0.0.1",
+                vec!["10.9.9.9, 192.0.2.1:80", "172.16.0.1"],
+                Some("192.0.2.1"),
+            ),
             ("10.0.0.1", vec!["nonsense, 192.0.2.1"], Some("192.0.2.1")),
             ("10.0.0.1", vec!["10.0.0.2"], Some("10.0.0.2")),
             ("10.0.0.1", vec!["nonsense"], None),
             ("10.0.0.1", vec![], None),
             ("110.0.0.1", vec!["10.0.0.2"], None),
         ] {
-            let client = proxies.client_in(peer.parse().unwrap(), &headers).map(|client| client.to_string());
+            let client = proxies
+                .client_in(peer.parse().unwrap(), &headers)
+                .map(|client| client.to_string());
             assert_eq!(client.as_deref(), expected, "{peer} {headers:?}");
         }
     }

@@ -23,24 +23,33 @@ pub(super) fn install() {
     let _ = PROVIDER.install_default();
 }
 
-/// Parses a `signing_key`: a public key in PEM, with or without its first and last line, or a shared secret in base64.
+/// Parses a `signing_key`: a public key in PEM, with or without its first and last line, or a
+/// shared secret in base64.
 pub(super) fn parse_key(text: &str) -> Result<DecodingKey, &'static str> {
-    let body = text.split("-----").filter(|part| !part.starts_with("BEGIN ") && !part.starts_with("END "));
-    let encoded: String = body.flat_map(str::chars).filter(|letter| !letter.is_whitespace() && *letter != '=').collect();
-    let bytes = STANDARD_NO_PAD.decode(encoded).map_err(|_| "[signing_key] is neither PEM nor base64")?;
+    let body = text
+        .split("-----")
+        .filter(|part| !part.starts_with("BEGIN ") && !part.starts_with("END "));
+    let encoded: String = body
+        .flat_map(str::chars)
+        .filter(|letter| !letter.is_whitespace() && *letter != '=')
+        .collect();
+    let bytes = STANDARD_NO_PAD
+        .decode(encoded)
+        .map_err(|_| "[signing_key] is neither PEM nor base64")?;
     // A public key must never count as a shared secret, with which anybody could sign.
     if let Ok((_, info)) = SubjectPublicKeyInfo::from_der(&bytes) {
         let key: &[u8] = &info.subject_public_key.data;
         return match info.algorithm.algorithm.to_id_string().as_str() {
             "1.2.840.113549.1.1.1" => Ok(DecodingKey::from_rsa_der(key)),
-            "1.2.840.10045.2.1" if matches!(key.len(), 65 | 97) => Ok(DecodingKey::from_ec_der(key)),
+            "1.2.840.10045.2.1" if matches!(key.len(), 65 | 97) => {
+                Ok(DecodingKey::from_ec_der(key))
+            }
             "1.3.101.112" => Ok(DecodingKey::from_ed_der(key)),
             _ => Err("[signing_key] must be an RSA, P-256, P-384 or Ed25519 key"),
         };
     }
     // Keys and certificates in DER start with a long sequence.
-    let is_der =
-        matches!(bytes.as_slice(), [0x30, 0x82, high, low, rest @ ..] if usize::from(u16::from_be_bytes([*high, *low])) == rest.len());
+    let is_der = matches!(bytes.as_slice(), [0x30, 0x82, high, low, rest @ ..] if usize::from(u16::from_be_bytes([*high, *low])) == rest.len());
     if is_der || text.contains("-----") {
         return Err("[signing_key] must be a PUBLIC KEY in PEM");
     }
@@ -55,12 +64,18 @@ struct RingVerifier {
     key: DecodingKey,
 }
 
-fn verifier(algorithm: &Algorithm, key: &DecodingKey) -> jsonwebtoken::errors::Result<Box<dyn JwtVerifier>> {
+fn verifier(
+    algorithm: &Algorithm,
+    key: &DecodingKey,
+) -> jsonwebtoken::errors::Result<Box<dyn JwtVerifier>> {
     // The token names the algorithm, so it must not decide how the key is read.
     if !key.family().algorithms().contains(algorithm) {
         return Err(ErrorKind::InvalidAlgorithm.into());
     }
-    Ok(Box::new(RingVerifier { algorithm: *algorithm, key: key.clone() }))
+    Ok(Box::new(RingVerifier {
+        algorithm: *algorithm,
+        key: key.clone(),
+    }))
 }
 
 impl JwtVerifier for RingVerifier {
@@ -72,7 +87,9 @@ impl JwtVerifier for RingVerifier {
 impl Verifier<Vec<u8>> for RingVerifier {
     fn verify(&self, message: &[u8], signed: &Vec<u8>) -> Result<(), BadSignature> {
         let bytes = self.key.try_get_as_bytes().unwrap_or_default();
-        let shared = |algorithm: hmac::Algorithm| hmac::verify(&hmac::Key::new(algorithm, bytes), message, signed);
+        let shared = |algorithm: hmac::Algorithm| {
+            hmac::verify(&hmac::Key::new(algorithm, bytes), message, signed)
+        };
         let public = |algorithm: &'static dyn signature::VerificationAlgorithm| {
             signature::UnparsedPublicKey::new(algorithm, bytes).verify(message, signed)
         };
@@ -80,7 +97,8 @@ impl Verifier<Vec<u8>> for RingVerifier {
             DecodingKeyKind::RsaModulusExponent { n, e } => {
                 // Some providers write the modulus with a sign byte, which `ring` refuses.
                 let n = n.strip_prefix(&[0_u8]).unwrap_or(n.as_slice());
-                signature::RsaPublicKeyComponents { n, e: e.as_slice() }.verify(parameters, message, signed)
+                signature::RsaPublicKeyComponents { n, e: e.as_slice() }
+                    .verify(parameters, message, signed)
             }
             DecodingKeyKind::SecretOrDer(_) => public(parameters),
         };

@@ -1,7 +1,8 @@
 //! Slows down password guessing without delaying other clients.
 //!
-//! Each address may run one password check at a time per user name, and a few in total. After a failure, its permit (a "turn") is held for
-//! a delay that grows with its failures. The delay does not depend on the user name, so it does not reveal which names exist.
+//! Each address may run one password check at a time per user name, and a few in total. After a
+//! failure, its permit (a "turn") is held for a delay that grows with its failures. The delay does
+//! not depend on the user name, so it does not reveal which names exist.
 
 use super::ENTRIES_MAX;
 use lru::LruCache;
@@ -35,7 +36,8 @@ const HASHING_MAX: usize = 8;
 pub(super) struct Throttle {
     sources: Mutex<LruCache<Option<IpAddr>, Arc<Source>>>,
     hashing: Arc<Semaphore>,
-    /// All addresses that have used up their free failures share one place in the queue for `hashing`.
+    /// All addresses that have used up their free failures share one place in the queue for
+    /// `hashing`.
     suspects: Arc<Semaphore>,
     pause_max: Duration,
 }
@@ -47,7 +49,8 @@ struct Source {
     lanes: Mutex<HashMap<String, Weak<Lane>>>,
 }
 
-/// The requests of one address for one user name. If many connections send the same password, one hashes it and the rest hit the cache.
+/// The requests of one address for one user name. If many connections send the same password, one
+/// hashes it and the rest hit the cache.
 struct Lane {
     turn: Arc<Semaphore>,
     has_failed: AtomicBool,
@@ -73,24 +76,43 @@ impl Throttle {
 
     /// Waits for a turn. Returns `None` if too many requests are waiting, or on timeout.
     pub(super) async fn turn(&self, address: Option<IpAddr>, name: &str) -> Option<Turn> {
-        let source = Arc::clone(self.sources.lock().get_or_insert(address.map(network), Source::new));
+        let source = Arc::clone(
+            self.sources
+                .lock()
+                .get_or_insert(address.map(network), Source::new),
+        );
         if Arc::strong_count(&source) > WAITING_PER_SOURCE_MAX {
             return None;
         }
         let lane = source.lane(name);
-        if lane.has_failed.load(Ordering::Relaxed) && Arc::strong_count(&lane) > WAITING_AFTER_FAILURE_MAX {
+        if lane.has_failed.load(Ordering::Relaxed)
+            && Arc::strong_count(&lane) > WAITING_AFTER_FAILURE_MAX
+        {
             return None;
         }
         let permits = async { Some([acquire(&lane.turn).await?, acquire(&source.turns).await?]) };
         let permits = clock::timeout(WAIT_MAX, permits).await??;
-        Some(Turn { source, lane, _permits: permits })
+        Some(Turn {
+            source,
+            lane,
+            _permits: permits,
+        })
     }
 
-    /// Runs `work` on the blocking pool once a processor is free for hashing. Returns `None` if that takes too long.
-    pub(super) async fn hash<T: Send + 'static>(&self, turn: &Turn, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+    /// Runs `work` on the blocking pool once a processor is free for hashing. Returns `None` if
+    /// that takes too long.
+    pub(super) async fn hash<T: Send + 'static>(
+        &self,
+        turn: &Turn,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Option<T> {
         let is_suspect = turn.source.failures() > FAILURES_FREE;
         let permits = async {
-            let suspect = if is_suspect { acquire(&self.suspects).await } else { None };
+            let suspect = if is_suspect {
+                acquire(&self.suspects).await
+            } else {
+                None
+            };
             (suspect, acquire(&self.hashing).await)
         };
         let permits = clock::timeout(WAIT_MAX, permits).await?;
@@ -102,7 +124,8 @@ impl Throttle {
         blocking::run(work).await.ok()
     }
 
-    /// Counts a failure and sleeps. A separate task holds the turn meanwhile, so that disconnecting does not shorten the delay.
+    /// Counts a failure and sleeps. A separate task holds the turn meanwhile, so that disconnecting
+    /// does not shorten the delay.
     pub(super) async fn fail(&self, turn: Turn, tasks: &Tasks) {
         let failures = turn.source.failures().saturating_add(1);
         *turn.source.failures.lock() = (failures, clock::now());
@@ -119,10 +142,13 @@ impl Throttle {
     }
 
     fn pause_after(&self, failures: u32) -> Duration {
-        PAUSE_STEP.saturating_mul(failures.saturating_sub(FAILURES_FREE)).min(self.pause_max)
+        PAUSE_STEP
+            .saturating_mul(failures.saturating_sub(FAILURES_FREE))
+            .min(self.pause_max)
     }
 
-    /// Delays the rejection of a request that got no turn, so that its client does not retry immediately.
+    /// Delays the rejection of a request that got no turn, so that its client does not retry
+    /// immediately.
     pub(super) async fn refuse(&self) {
         clock::sleep(self.pause_max).await;
     }
@@ -131,12 +157,20 @@ impl Throttle {
 impl Source {
     fn new() -> Arc<Self> {
         let turns = Arc::new(Semaphore::new(TURNS_PER_SOURCE));
-        Arc::new(Self { failures: Mutex::new((0, clock::now())), turns, lanes: Mutex::default() })
+        Arc::new(Self {
+            failures: Mutex::new((0, clock::now())),
+            turns,
+            lanes: Mutex::default(),
+        })
     }
 
     fn failures(&self) -> u32 {
         let (count, last) = *self.failures.lock();
-        if clock::now().saturating_duration_since(last) < FORGET_AFTER { count } else { 0 }
+        if clock::now().saturating_duration_since(last) < FORGET_AFTER {
+            count
+        } else {
+            0
+        }
     }
 
     fn lane(&self, name: &str) -> Arc<Lane> {
@@ -145,7 +179,10 @@ impl Source {
             return lane;
         }
         lanes.retain(|_, lane| lane.strong_count() > 0);
-        let lane = Arc::new(Lane { turn: Arc::new(Semaphore::new(1)), has_failed: AtomicBool::new(false) });
+        let lane = Arc::new(Lane {
+            turn: Arc::new(Semaphore::new(1)),
+            has_failed: AtomicBool::new(false),
+        });
         lanes.insert(name.to_owned(), Arc::downgrade(&lane));
         lane
     }
@@ -159,7 +196,9 @@ async fn acquire(semaphore: &Arc<Semaphore>) -> Option<OwnedSemaphorePermit> {
 fn network(address: IpAddr) -> IpAddr {
     match address {
         IpAddr::V4(_) => address,
-        IpAddr::V6(address) => IpAddr::V6(Ipv6Addr::from_bits(address.to_bits() & (u128::MAX << 64))),
+        IpAddr::V6(address) => {
+            IpAddr::V6(Ipv6Addr::from_bits(address.to_bits() & (u128::MAX << 64)))
+        }
     }
 }
 
@@ -171,7 +210,10 @@ mod tests {
     #[test]
     fn the_pause_grows_with_each_failure_after_the_free_ones() {
         let throttle = Throttle::new(Duration::from_secs(5));
-        assert_eq!([1, 10, 11, 30, 10_000].map(|failures| throttle.pause_after(failures).as_millis()), [0, 0, 5, 100, 5_000]);
+        assert_eq!(
+            [1, 10, 11, 30, 10_000].map(|failures| throttle.pause_after(failures).as_millis()),
+            [0, 0, 5, 100, 5_000]
+        );
     }
 
     #[tokio::test]
@@ -179,11 +221,31 @@ mod tests {
         let throttle = Throttle::new(Duration::from_secs(5));
         let tasks = Tasks::new();
         let address = |text: &str| text.parse::<IpAddr>().ok();
-        let turn = throttle.turn(address("2001:db8::1"), "admin").await.unwrap();
+        let turn = throttle
+            .turn(address("2001:db8::1"), "admin")
+            .await
+            .unwrap();
         *turn.source.failures.lock() = (10_000, clock::now());
         assert!(throttle.fail(turn, &tasks).now_or_never().is_none());
-        assert!(throttle.turn(address("2001:db8::2"), "admin").now_or_never().is_none());
-        assert!(throttle.turn(address("2001:db8::1"), "other").now_or_never().flatten().is_some());
-        assert!(throttle.turn(address("2001:db8:1::1"), "admin").now_or_never().flatten().is_some());
+        assert!(
+            throttle
+                .turn(address("2001:db8::2"), "admin")
+                .now_or_never()
+                .is_none()
+        );
+        assert!(
+            throttle
+                .turn(address("2001:db8::1"), "other")
+                .now_or_never()
+                .flatten()
+                .is_some()
+        );
+        assert!(
+            throttle
+                .turn(address("2001:db8:1::1"), "admin")
+                .now_or_never()
+                .flatten()
+                .is_some()
+        );
     }
 }

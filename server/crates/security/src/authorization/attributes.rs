@@ -1,4 +1,5 @@
-//! Substitutes `${…}` in index patterns and DLS queries. A substituted value cannot widen a pattern or change the structure of a query.
+//! Substitutes `${…}` in index patterns and DLS queries. A substituted value cannot widen a pattern
+//! or change the structure of a query.
 
 use super::pattern::{Pattern, is_dated, regex_of};
 use super::query_syntax::{self, Syntax};
@@ -10,7 +11,12 @@ use tandem_common::security::User;
 const NOT_IN_NAMES: [char; 7] = ['*', '?', ',', '/', '\\', '<', '>'];
 
 /// The variables that give a list of quoted names.
-const ROLE_LISTS: [&str; 4] = ["user.roles", "user_roles", "user.securityRoles", "user_securityRoles"];
+const ROLE_LISTS: [&str; 4] = [
+    "user.roles",
+    "user_roles",
+    "user.securityRoles",
+    "user_securityRoles",
+];
 const MATCH_NONE: &str = r#"{"match_none":{}}"#;
 
 /// The values that `${…}` can refer to.
@@ -24,7 +30,10 @@ pub(super) struct Attributes<'a> {
 /// A part of a text with placeholders.
 pub(super) enum Piece<'a> {
     Text(&'a str),
-    Placeholder { name: &'a str, default: Option<&'a str> },
+    Placeholder {
+        name: &'a str,
+        default: Option<&'a str>,
+    },
 }
 
 /// Splits a text at its placeholders: `${name}` and `${name:-default}`.
@@ -33,7 +42,9 @@ pub(super) fn pieces(mut text: &str) -> Vec<Piece<'_>> {
     while let Some((before, rest)) = text.split_once("${")
         && let Some((inner, after)) = rest.split_once('}')
     {
-        let (name, default) = inner.split_once(":-").map_or((inner, None), |(name, default)| (name, Some(default)));
+        let (name, default) = inner
+            .split_once(":-")
+            .map_or((inner, None), |(name, default)| (name, Some(default)));
         pieces.extend([Piece::Text(before), Piece::Placeholder { name, default }]);
         text = after;
     }
@@ -43,18 +54,29 @@ pub(super) fn pieces(mut text: &str) -> Vec<Piece<'_>> {
 
 impl Attributes<'_> {
     fn value(self, name: &str) -> Option<String> {
-        let quoted =
-            |names: &BTreeSet<String>| names.iter().map(|name| Value::from(name.as_str()).to_string()).collect::<Vec<_>>().join(",");
+        let quoted = |names: &BTreeSet<String>| {
+            names
+                .iter()
+                .map(|name| Value::from(name.as_str()).to_string())
+                .collect::<Vec<_>>()
+                .join(",")
+        };
         match name {
             "user.name" | "user_name" => Some(self.user.name.clone()),
             "user.roles" | "user_roles" => Some(quoted(&self.user.backend_roles)),
             "user.securityRoles" | "user_securityRoles" => Some(quoted(self.roles)),
             // OpenSearch also accepts the name with underscores in place of dots.
-            _ => self.user.attributes.iter().find(|(key, _)| *key == name || key.replace('.', "_") == name).map(|(_, value)| value.clone()),
+            _ => self
+                .user
+                .attributes
+                .iter()
+                .find(|(key, _)| *key == name || key.replace('.', "_") == name)
+                .map(|(_, value)| value.clone()),
         }
     }
 
-    /// Returns an index pattern for this user. Returns `Ok(None)`, which matches nothing, if a value is empty or invalid in an index name.
+    /// Returns an index pattern for this user. Returns `Ok(None)`, which matches nothing, if a
+    /// value is empty or invalid in an index name.
     ///
     /// # Errors
     /// The name of an attribute that the user lacks.
@@ -65,9 +87,15 @@ impl Attributes<'_> {
                 Piece::Text(text) => filled.push_str(text),
                 Piece::Placeholder { name, default } => match self.value(name) {
                     None => filled.push_str(default.ok_or_else(|| name.to_owned())?),
-                    Some(value) if value.is_empty() || value.contains(NOT_IN_NAMES) => return Ok(None),
-                    Some(value) if regex_of(template).is_some() => filled.push_str(&regex::escape(&value)),
-                    Some(value) if is_dated(template) => filled.push_str(&value.replace('{', "\\{").replace('}', "\\}")),
+                    Some(value) if value.is_empty() || value.contains(NOT_IN_NAMES) => {
+                        return Ok(None);
+                    }
+                    Some(value) if regex_of(template).is_some() => {
+                        filled.push_str(&regex::escape(&value))
+                    }
+                    Some(value) if is_dated(template) => {
+                        filled.push_str(&value.replace('{', "\\{").replace('}', "\\}"))
+                    }
                     Some(value) => filled.push_str(&value),
                 },
             }
@@ -84,28 +112,44 @@ impl Attributes<'_> {
     }
 }
 
-/// Substitutes the placeholders of a query and parses it. If a value would be read as the syntax of a query string, a pattern or a script,
-/// the query matches nothing.
-pub(super) fn fill_query(template: &str, value_of: &dyn Fn(&str) -> Option<String>) -> Result<Value, String> {
+/// Substitutes the placeholders of a query and parses it. If a value would be read as the syntax of
+/// a query string, a pattern or a script, the query matches nothing.
+pub(super) fn fill_query(
+    template: &str,
+    value_of: &dyn Fn(&str) -> Option<String>,
+) -> Result<Value, String> {
     let marked = substitute(template, &mut |slot| Ok(query_syntax::marker(slot.number)));
     let syntaxes = match marked.and_then(|marked| parse(&marked)) {
         Ok(query) => query_syntax::syntaxes(&query),
-        // A placeholder is part of a number, as in `1${a}`. Where the others stand is unknown, so all must be plain words.
-        Err(_) => (0..pieces(template).len()).map(|number| (number, Syntax::QueryString)).collect(),
+        // A placeholder is part of a number, as in `1${a}`. Where the others stand is unknown, so
+        // all must be plain words.
+        Err(_) => (0..pieces(template).len())
+            .map(|number| (number, Syntax::QueryString))
+            .collect(),
     };
 
     let mut has_unsafe_value = false;
     let filled = substitute(template, &mut |slot| {
         // The author of the role has written the default.
         let Some(value) = value_of(slot.name) else {
-            return slot.default.map(str::to_owned).ok_or_else(|| format!("unknown attribute [{}]", slot.name));
+            return slot
+                .default
+                .map(str::to_owned)
+                .ok_or_else(|| format!("unknown attribute [{}]", slot.name));
         };
-        let syntax = syntaxes.get(&slot.number).copied().unwrap_or(Syntax::Literal);
+        let syntax = syntaxes
+            .get(&slot.number)
+            .copied()
+            .unwrap_or(Syntax::Literal);
         let literal = syntax.literal(&value, slot.is_in_string && ROLE_LISTS.contains(&slot.name));
         has_unsafe_value |= literal.is_none();
         Ok(literal.unwrap_or_default())
     })?;
-    parse(if has_unsafe_value { MATCH_NONE } else { &filled })
+    parse(if has_unsafe_value {
+        MATCH_NONE
+    } else {
+        &filled
+    })
 }
 
 /// A placeholder in a query.
@@ -117,8 +161,12 @@ struct Slot<'a> {
     is_in_string: bool,
 }
 
-/// Inside a JSON string, a value is escaped. Elsewhere it must be a list of scalars, or it is quoted as one string.
-fn substitute(template: &str, value_of: &mut dyn FnMut(Slot<'_>) -> Result<String, String>) -> Result<String, String> {
+/// Inside a JSON string, a value is escaped. Elsewhere it must be a list of scalars, or it is
+/// quoted as one string.
+fn substitute(
+    template: &str,
+    value_of: &mut dyn FnMut(Slot<'_>) -> Result<String, String>,
+) -> Result<String, String> {
     let mut filled = String::new();
     let mut in_string = false;
     let mut escaped = false;
@@ -131,14 +179,23 @@ fn substitute(template: &str, value_of: &mut dyn FnMut(Slot<'_>) -> Result<Strin
                 }
                 filled.push_str(text);
             }
-            Piece::Placeholder { .. } if escaped => return Err("a placeholder follows a backslash".into()),
+            Piece::Placeholder { .. } if escaped => {
+                return Err("a placeholder follows a backslash".into());
+            }
             Piece::Placeholder { name, default } => {
-                let value = value_of(Slot { number, name, default, is_in_string: in_string })?;
+                let value = value_of(Slot {
+                    number,
+                    name,
+                    default,
+                    is_in_string: in_string,
+                })?;
                 let quoted = Value::from(value.as_str()).to_string();
                 let is_scalar = |item: &Value| !item.is_array() && !item.is_object();
                 if in_string {
                     filled.push_str(&quoted[1..quoted.len() - 1]);
-                } else if serde_json::from_str::<Vec<Value>>(&format!("[{value}]")).is_ok_and(|items| items.iter().all(is_scalar)) {
+                } else if serde_json::from_str::<Vec<Value>>(&format!("[{value}]"))
+                    .is_ok_and(|items| items.iter().all(is_scalar))
+                {
                     filled.push_str(&value);
                 } else {
                     filled.push_str(&quoted);
@@ -167,19 +224,41 @@ mod tests {
         let inside = r#"{"term":{"a\"":"x-${v}"}}"#;
         let outside = r#"{"terms":{"a":[${v}]}}"#;
         for (template, value, expected) in [
-            (inside, r#""}},{"match_all":{"#, json!({"term": {"a\"": "x-\"}},{\"match_all\":{"}})),
+            (
+                inside,
+                r#""}},{"match_all":{"#,
+                json!({"term": {"a\"": "x-\"}},{\"match_all\":{"}}),
+            ),
             (inside, "\\", json!({"term": {"a\"": "x-\\"}})),
             (inside, "${v}", json!({"term": {"a\"": "x-${v}"}})),
             (outside, r#""b", 2"#, json!({"terms": {"a": ["b", 2]}})),
             (outside, "", json!({"terms": {"a": []}})),
             (outside, "b", json!({"terms": {"a": ["b"]}})),
-            (outside, r#"1],"b":[2"#, json!({"terms": {"a": ["1],\"b\":[2"]}})),
-            (outside, r#"{"index":"i"}"#, json!({"terms": {"a": ["{\"index\":\"i\"}"]}})),
+            (
+                outside,
+                r#"1],"b":[2"#,
+                json!({"terms": {"a": ["1],\"b\":[2"]}}),
+            ),
+            (
+                outside,
+                r#"{"index":"i"}"#,
+                json!({"terms": {"a": ["{\"index\":\"i\"}"]}}),
+            ),
         ] {
-            assert_eq!(fill_query(template, &|_| Some(value.to_owned())).unwrap(), expected, "{value}");
+            assert_eq!(
+                fill_query(template, &|_| Some(value.to_owned())).unwrap(),
+                expected,
+                "{value}"
+            );
         }
-        assert_eq!(fill_query(r#"{"term":{"a":"${v:-none}"}}"#, &|_| None).unwrap(), json!({"term": {"a": "none"}}));
-        assert_eq!(fill_query(inside, &|_| None).unwrap_err(), "unknown attribute [v]");
+        assert_eq!(
+            fill_query(r#"{"term":{"a":"${v:-none}"}}"#, &|_| None).unwrap(),
+            json!({"term": {"a": "none"}})
+        );
+        assert_eq!(
+            fill_query(inside, &|_| None).unwrap_err(),
+            "unknown attribute [v]"
+        );
     }
 
     #[test]
@@ -192,7 +271,11 @@ mod tests {
         let field_named_like_a_query = r#"{"term":{"wildcard":"${v}"}}"#;
         let wildcard = r#"{"wildcard":{"owner":"${v}*"}}"#;
         for (template, value, expected) in [
-            (query_string, "ann.lee@example.com", Some("owner:ann.lee@example.com")),
+            (
+                query_string,
+                "ann.lee@example.com",
+                Some("owner:ann.lee@example.com"),
+            ),
             (query_string, "*", None),
             (query_string, "a OR b", None),
             (query_string, ">a", None),
@@ -211,8 +294,13 @@ mod tests {
             (r#"{"prefix":{"owner":"${v}"}}"#, "", None),
             (r#"{"wrapper":{"query":"${v}"}}"#, "e30=", None),
         ] {
-            let filled = fill_query(template, &|_| Some(value.to_owned())).unwrap().to_string();
-            assert!(filled.contains(expected.unwrap_or(MATCH_NONE)), "{template} {value}: {filled}");
+            let filled = fill_query(template, &|_| Some(value.to_owned()))
+                .unwrap()
+                .to_string();
+            assert!(
+                filled.contains(expected.unwrap_or(MATCH_NONE)),
+                "{template} {value}: {filled}"
+            );
         }
     }
 }

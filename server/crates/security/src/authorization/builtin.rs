@@ -1,10 +1,12 @@
-//! The built-in roles and action groups. Their names and contents are those of OpenSearch's security plugin, with this server's own
-//! replication actions added.
+//! The built-in roles and action groups. Their names and contents are those of OpenSearch's
+//! security plugin, with this server's own replication actions added.
 
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
-use tandem_state::security::{ActionGroup, Flags, IndexPermission, Role, RoleMapping, SecurityDocument};
+use tandem_state::security::{
+    ActionGroup, Flags, IndexPermission, Role, RoleMapping, SecurityDocument,
+};
 
 /// Names, separated by blanks.
 type Names = &'static str;
@@ -46,8 +48,10 @@ const INDEX_GROUPS: &[(&str, Names)] = &[
     ),
 ];
 
-const TENANT_GROUPS: &[(&str, Names)] =
-    &[("kibana_all_read", "kibana:saved_objects/*/read"), ("kibana_all_write", "kibana:saved_objects/*/write")];
+const TENANT_GROUPS: &[(&str, Names)] = &[
+    ("kibana_all_read", "kibana:saved_objects/*/read"),
+    ("kibana_all_write", "kibana:saved_objects/*/write"),
+];
 
 const DASHBOARDS: Names = ".kibana .kibana-6 .kibana_* .opensearch_dashboards .opensearch_dashboards-6 .opensearch_dashboards_*";
 const DASHBOARDS_TASKS: Names = ".tasks .management-beats";
@@ -153,7 +157,10 @@ const DEFAULT_ROLES: &[BuiltinRole] = &[
 ];
 
 /// Built-in entries cannot be changed.
-const RESERVED: Flags = Flags { reserved: true, hidden: false };
+const RESERVED: Flags = Flags {
+    reserved: true,
+    hidden: false,
+};
 
 fn listed(names: Names) -> Vec<String> {
     names.split_whitespace().map(str::to_owned).collect()
@@ -161,19 +168,25 @@ fn listed(names: Names) -> Vec<String> {
 
 /// The built-in (`static`) roles.
 pub fn builtin_roles() -> &'static BTreeMap<String, Role> {
-    static BUILT: LazyLock<BTreeMap<String, Role>> = LazyLock::new(|| build_roles(ROLES, &RESERVED));
+    static BUILT: LazyLock<BTreeMap<String, Role>> =
+        LazyLock::new(|| build_roles(ROLES, &RESERVED));
     &BUILT
 }
 
-/// The built-in roles that a stored role of the same name replaces, because earlier releases left these names to their users.
+/// The built-in roles that a stored role of the same name replaces, because earlier releases left
+/// these names to their users.
 pub fn default_roles() -> &'static BTreeMap<String, Role> {
-    static BUILT: LazyLock<BTreeMap<String, Role>> = LazyLock::new(|| build_roles(DEFAULT_ROLES, &Flags::default()));
+    static BUILT: LazyLock<BTreeMap<String, Role>> =
+        LazyLock::new(|| build_roles(DEFAULT_ROLES, &Flags::default()));
     &BUILT
 }
 
 /// Returns the role that is in effect under a name.
 pub fn effective_role<'a>(document: &'a SecurityDocument, name: &str) -> Option<&'a Role> {
-    builtin_roles().get(name).or_else(|| document.roles.get(name)).or_else(|| default_roles().get(name))
+    builtin_roles()
+        .get(name)
+        .or_else(|| document.roles.get(name))
+        .or_else(|| default_roles().get(name))
 }
 
 fn build_roles(roles: &[BuiltinRole], flags: &Flags) -> BTreeMap<String, Role> {
@@ -184,10 +197,20 @@ fn build_roles(roles: &[BuiltinRole], flags: &Flags) -> BTreeMap<String, Role> {
     };
     let role = |&(name, cluster, indices): &BuiltinRole| {
         let index_permissions = indices.iter().map(permission).collect();
-        let all_tenants = (name == "all_access").then(|| json!({"tenant_patterns": ["*"], "allowed_actions": ["kibana_all_write"]}));
+        let all_tenants = (name == "all_access")
+            .then(|| json!({"tenant_patterns": ["*"], "allowed_actions": ["kibana_all_write"]}));
         let cluster_permissions = listed(cluster);
         let tenant_permissions = all_tenants.into_iter().collect();
-        (name.to_owned(), Role { cluster_permissions, index_permissions, tenant_permissions, description: None, flags: flags.clone() })
+        (
+            name.to_owned(),
+            Role {
+                cluster_permissions,
+                index_permissions,
+                tenant_permissions,
+                description: None,
+                flags: flags.clone(),
+            },
+        )
     };
     roles.iter().map(role).collect()
 }
@@ -197,9 +220,19 @@ pub fn builtin_action_groups() -> &'static BTreeMap<String, ActionGroup> {
     static BUILT: LazyLock<BTreeMap<String, ActionGroup>> = LazyLock::new(|| {
         let unlimited: &[(&str, Names)] = &[("unlimited", "*")];
         let mut built = BTreeMap::new();
-        for (kind, groups) in [("cluster", CLUSTER_GROUPS), ("index", INDEX_GROUPS), ("kibana", TENANT_GROUPS), ("all", unlimited)] {
+        for (kind, groups) in [
+            ("cluster", CLUSTER_GROUPS),
+            ("index", INDEX_GROUPS),
+            ("kibana", TENANT_GROUPS),
+            ("all", unlimited),
+        ] {
             for &(name, actions) in groups {
-                let group = ActionGroup { allowed_actions: listed(actions), kind: Some(kind.into()), description: None, flags: RESERVED };
+                let group = ActionGroup {
+                    allowed_actions: listed(actions),
+                    kind: Some(kind.into()),
+                    description: None,
+                    flags: RESERVED,
+                };
                 built.insert(name.to_owned(), group);
             }
         }
@@ -211,7 +244,14 @@ pub fn builtin_action_groups() -> &'static BTreeMap<String, ActionGroup> {
 /// The role mappings that a new security document begins with. They can be changed.
 pub fn builtin_role_mappings() -> BTreeMap<String, RoleMapping> {
     let mapping = |(role, backend_roles, users): (&str, Names, Names)| {
-        (role.to_owned(), RoleMapping { backend_roles: listed(backend_roles), users: listed(users), ..RoleMapping::default() })
+        (
+            role.to_owned(),
+            RoleMapping {
+                backend_roles: listed(backend_roles),
+                users: listed(users),
+                ..RoleMapping::default()
+            },
+        )
     };
     let mappings = [
         ("all_access", "admin", ""),

@@ -1,4 +1,5 @@
-//! The patterns of roles, role mappings and sign-in domains: exact, `*`, `?`, `/regex/` and `<date math>`.
+//! The patterns of roles, role mappings and sign-in domains: exact, `*`, `?`, `/regex/` and
+//! `<date math>`.
 
 use regex::{Regex, RegexBuilder};
 use tandem_common::env::clock;
@@ -39,7 +40,9 @@ impl Pattern {
             let build = |text: &str| RegexBuilder::new(text).size_limit(REGEX_BYTES_MAX).build();
             // It must be valid by itself, or a stray parenthesis would undo the anchors.
             let built = build(expression).and_then(|_| build(&format!("^(?:{expression})$")));
-            return built.map(Pattern::Regex).map_err(|error| Error::illegal_argument(format!("invalid pattern [{text}]: {error}")));
+            return built.map(Pattern::Regex).map_err(|error| {
+                Error::illegal_argument(format!("invalid pattern [{text}]: {error}"))
+            });
         }
         let is_literal = |text: &str| !text.contains(['*', '?']);
         Ok(match text.strip_suffix('*') {
@@ -63,7 +66,8 @@ impl Pattern {
             Pattern::Prefix(prefix) => text.starts_with(prefix.as_str()),
             Pattern::Glob(glob) => matches_glob(glob, text),
             Pattern::Regex(regex) => regex.is_match(text),
-            Pattern::Dated(dated) => date_math_names(dated.clone(), clock::wall_millis).is_ok_and(|glob| matches_glob(&glob, text)),
+            Pattern::Dated(dated) => date_math_names(dated.clone(), clock::wall_millis)
+                .is_ok_and(|glob| matches_glob(&glob, text)),
         }
     }
 
@@ -77,7 +81,8 @@ impl Pattern {
         is_under(prefix, text)
     }
 
-    /// Whether it matches every name that a request's wildcard can match. False negatives are possible.
+    /// Whether it matches every name that a request's wildcard can match. False negatives are
+    /// possible.
     fn covers(&self, wildcard: &str) -> bool {
         let is_unsure = match self {
             Pattern::Exact(_) | Pattern::Prefix(_) => false,
@@ -87,9 +92,12 @@ impl Pattern {
         !(is_unsure && wildcard.contains('*')) && self.matches(wildcard)
     }
 
-    /// Whether it matches some name that a request's wildcard can match. False positives are possible.
+    /// Whether it matches some name that a request's wildcard can match. False positives are
+    /// possible.
     fn overlaps(&self, wildcard: &str) -> bool {
-        let Some((theirs, _)) = wildcard.split_once('*') else { return self.matches(wildcard) };
+        let Some((theirs, _)) = wildcard.split_once('*') else {
+            return self.matches(wildcard);
+        };
         match self {
             Pattern::Exact(exact) => matches_glob(wildcard, exact),
             Pattern::Prefix(text) | Pattern::Glob(text) => {
@@ -108,7 +116,12 @@ pub(crate) struct Patterns(pub(crate) Vec<Pattern>);
 impl Patterns {
     /// Parses the patterns. An invalid pattern matches nothing.
     pub(super) fn of<'a>(texts: impl IntoIterator<Item = &'a String>) -> Self {
-        Self(texts.into_iter().filter_map(|text| Pattern::parse(text).ok()).collect())
+        Self(
+            texts
+                .into_iter()
+                .filter_map(|text| Pattern::parse(text).ok())
+                .collect(),
+        )
     }
 
     pub(crate) fn matches(&self, text: &str) -> bool {
@@ -117,17 +130,25 @@ impl Patterns {
 
     /// Whether a pattern that spells out the prefix of a drill matches.
     pub(super) fn matches_under(&self, prefix: &str, text: &str) -> bool {
-        self.0.iter().any(|pattern| pattern.is_under(prefix) && pattern.matches(text))
+        self.0
+            .iter()
+            .any(|pattern| pattern.is_under(prefix) && pattern.matches(text))
     }
 
-    /// Whether a pattern that spells out the prefix of a drill matches every name that a wildcard can match.
+    /// Whether a pattern that spells out the prefix of a drill matches every name that a wildcard
+    /// can match.
     pub(super) fn covers_under(&self, prefix: &str, wildcard: &str) -> bool {
-        self.0.iter().any(|pattern| pattern.is_under(prefix) && pattern.covers(wildcard))
+        self.0
+            .iter()
+            .any(|pattern| pattern.is_under(prefix) && pattern.covers(wildcard))
     }
 
-    /// Whether `text` is literally among the patterns. Used for permissions that `*` does not grant.
+    /// Whether `text` is literally among the patterns. Used for permissions that `*` does not
+    /// grant.
     pub(super) fn spells(&self, text: &str) -> bool {
-        self.0.iter().any(|pattern| matches!(pattern, Pattern::Exact(exact) if exact == text))
+        self.0
+            .iter()
+            .any(|pattern| matches!(pattern, Pattern::Exact(exact) if exact == text))
     }
 
     pub(super) fn covers(&self, wildcard: &str) -> bool {
@@ -162,7 +183,11 @@ mod tests {
             ("<logs-{now/d{'x'}}-*>", "logs-x-1", true),
             ("<logs-{now/d}>", "logs-1970.01.01", false),
         ] {
-            assert_eq!(Pattern::parse_index(pattern).unwrap().matches(name), expected, "{pattern} {name}");
+            assert_eq!(
+                Pattern::parse_index(pattern).unwrap().matches(name),
+                expected,
+                "{pattern} {name}"
+            );
         }
         for invalid in ["/(/", "/a)|(b/", "<a{now>"] {
             assert!(Pattern::parse_index(invalid).is_err(), "{invalid}");
@@ -182,7 +207,11 @@ mod tests {
             ("ab", "a*", false, true),
         ] {
             let parsed = Pattern::parse(pattern).unwrap();
-            assert_eq!((parsed.covers(wildcard), parsed.overlaps(wildcard)), (covers, overlaps), "{pattern} {wildcard}");
+            assert_eq!(
+                (parsed.covers(wildcard), parsed.overlaps(wildcard)),
+                (covers, overlaps),
+                "{pattern} {wildcard}"
+            );
         }
     }
 }

@@ -1,12 +1,22 @@
-//! Keeps the value of a `${…}` from being read as syntax, where a string of a DLS query has a language of its own.
+//! Keeps the value of a `${…}` from being read as syntax, where a string of a DLS query has a
+//! language of its own.
 
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// Surrounds the number of a placeholder while the places of the placeholders are looked up. It is a private-use character.
+/// Surrounds the number of a placeholder while the places of the placeholders are looked up. It is
+/// a private-use character.
 const MARK: char = '\u{F8FF}';
 /// The queries whose keys are names of fields, and whose strings are plain values.
-const LITERAL_QUERIES: [&str; 7] = ["term", "terms", "match", "match_phrase", "range", "ids", "fuzzy"];
+const LITERAL_QUERIES: [&str; 7] = [
+    "term",
+    "terms",
+    "match",
+    "match_phrase",
+    "range",
+    "ids",
+    "fuzzy",
+];
 const OPERATORS: [&str; 4] = ["AND", "OR", "NOT", "TO"];
 
 /// The language of the string that a placeholder is in.
@@ -40,9 +50,15 @@ pub(super) fn syntaxes(query: &Value) -> BTreeMap<usize, Syntax> {
     let mut open: Vec<(&Value, Option<Syntax>)> = vec![(query, None)];
     while let Some((value, syntax)) = open.pop() {
         match value {
-            Value::String(text) => note_markers(text, syntax.unwrap_or(Syntax::Literal), &mut found),
+            Value::String(text) => {
+                note_markers(text, syntax.unwrap_or(Syntax::Literal), &mut found)
+            }
             Value::Array(items) => open.extend(items.iter().map(|item| (item, syntax))),
-            Value::Object(fields) => open.extend(fields.iter().map(|(key, inner)| (inner, syntax_below(key, syntax)))),
+            Value::Object(fields) => open.extend(
+                fields
+                    .iter()
+                    .map(|(key, inner)| (inner, syntax_below(key, syntax))),
+            ),
             Value::Null | Value::Bool(_) | Value::Number(_) => {}
         }
     }
@@ -89,8 +105,8 @@ fn note_markers(text: &str, syntax: Syntax, found: &mut BTreeMap<usize, Syntax>)
 }
 
 impl Syntax {
-    /// Returns the text that stands for exactly this value; `None` if there is none. `is_quoted_list` is for the lists of roles, whose items
-    /// the node has quoted itself.
+    /// Returns the text that stands for exactly this value; `None` if there is none.
+    /// `is_quoted_list` is for the lists of roles, whose items the node has quoted itself.
     pub(super) fn literal(self, value: &str, is_quoted_list: bool) -> Option<String> {
         let is_safe = match self {
             Syntax::Literal => true,
@@ -99,7 +115,9 @@ impl Syntax {
             Syntax::Prefix => true,
             Syntax::Pattern => return Some(escape_pattern(value)),
             Syntax::QueryString => is_quoted_list || is_plain_word(value),
-            Syntax::Script => value.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.'),
+            Syntax::Script => value
+                .bytes()
+                .all(|byte| byte.is_ascii_digit() || byte == b'.'),
             Syntax::Quoted(quote) => !value.contains([quote, '\\']),
             Syntax::Encoded => false,
         };

@@ -20,10 +20,12 @@ pub struct DeltaRequest {
     pub lease: String,
     /// The `source` label of that lease.
     pub lease_source: String,
-    /// Whether the source keeps all its retained history, because the target will copy the translog too.
+    /// Whether the source keeps all its retained history, because the target will copy the translog
+    /// too.
     pub whole_log: bool,
-    /// Whether the target is a copy of the source's shard. Only its lease may reach further back than the replicas' history: each copy
-    /// trims on its own, and a replica that lacks the history of a follower's lease is failed.
+    /// Whether the target is a copy of the source's shard. Only its lease may reach further back
+    /// than the replicas' history: each copy trims on its own, and a replica that lacks the history
+    /// of a follower's lease is failed.
     pub is_replica: bool,
 }
 
@@ -32,7 +34,8 @@ pub struct DeltaRequest {
 pub struct DeltaBegin {
     /// The last operation that both sides share; -1 when they share an empty history.
     pub shared: SeqNo,
-    /// The checkpoint of the pinned state, which the target will reach. A retention lease keeps the history above it.
+    /// The checkpoint of the pinned state, which the target will reach. A retention lease keeps the
+    /// history above it.
     pub checkpoint: SeqNo,
     /// The lineage of the source's translog, up to the checkpoint.
     pub lineage: Lineage,
@@ -106,7 +109,12 @@ pub struct TombstoneChunk {
 impl DeltaBegin {
     /// About how many bytes it takes on the wire.
     pub fn bytes(&self) -> usize {
-        let forks: usize = self.lineage.forks.iter().map(|fork| fork.parent.0.len() + 8).sum();
+        let forks: usize = self
+            .lineage
+            .forks
+            .iter()
+            .map(|fork| fork.parent.0.len() + 8)
+            .sum();
         MESSAGE_BYTES + 6 * 8 + self.lineage.history.0.len() + forks + 16 * self.lineage.terms.len()
     }
 }
@@ -121,14 +129,23 @@ impl LiveChunk {
 impl DeltaDocument {
     /// About how many bytes it takes on the wire.
     pub fn bytes(&self) -> usize {
-        MESSAGE_BYTES + 3 * 8 + self.id.len() + self.routing.as_ref().map_or(0, String::len) + self.source.len()
+        MESSAGE_BYTES
+            + 3 * 8
+            + self.id.len()
+            + self.routing.as_ref().map_or(0, String::len)
+            + self.source.len()
     }
 }
 
 impl DocumentChunk {
     /// About how many bytes it takes on the wire.
     pub fn bytes(&self) -> usize {
-        MESSAGE_BYTES + self.documents.iter().map(DeltaDocument::bytes).sum::<usize>()
+        MESSAGE_BYTES
+            + self
+                .documents
+                .iter()
+                .map(DeltaDocument::bytes)
+                .sum::<usize>()
     }
 }
 
@@ -137,7 +154,12 @@ impl Tombstone {
     pub(crate) fn all(versions: &crate::engine::VersionMap, checkpoint: SeqNo) -> Vec<Tombstone> {
         let deletions = versions.deletions(checkpoint);
         deletions
-            .map(|(id, last)| Tombstone { id: id.to_owned(), seq_no: last.seq_no, op_term: last.op_term, version: last.version })
+            .map(|(id, last)| Tombstone {
+                id: id.to_owned(),
+                seq_no: last.seq_no,
+                op_term: last.op_term,
+                version: last.version,
+            })
             .collect()
     }
 
@@ -154,7 +176,8 @@ impl TombstoneChunk {
     }
 }
 
-/// The target's interface to the source, in this process or over the network. Any error ends the attempt.
+/// The target's interface to the source, in this process or over the network. Any error ends the
+/// attempt.
 pub trait DeltaPeer: Send + Sync {
     /// Returns which documents up to `shared` are live, starting at `from`.
     fn live(&self, from: SeqNo) -> impl Future<Output = Result<LiveChunk>> + Send;
@@ -162,7 +185,8 @@ pub trait DeltaPeer: Send + Sync {
     /// Returns the live documents above `shared`, starting at `from`.
     fn documents(&self, from: SeqNo) -> impl Future<Output = Result<DocumentChunk>> + Send;
 
-    /// Returns the requested documents. If they exceed the size of one response, `next` is the first one that was left out.
+    /// Returns the requested documents. If they exceed the size of one response, `next` is the
+    /// first one that was left out.
     fn fetch(&self, wanted: SeqNoSet) -> impl Future<Output = Result<DocumentChunk>> + Send;
 
     /// Returns the tombstones up to the checkpoint, starting at `from`.

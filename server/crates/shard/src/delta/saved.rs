@@ -1,7 +1,9 @@
-//! The file in which a copy saves the data that it discards, as JSON lines. A delta resync writes each document version that it drops, and
-//! each document that it restores after this copy had deleted it. A promotion to an earlier moment writes each operation after that moment.
+//! The file in which a copy saves the data that it discards, as JSON lines. A delta resync writes
+//! each document version that it drops, and each document that it restores after this copy had
+//! deleted it. A promotion to an earlier moment writes each operation after that moment.
 //!
-//! These are the lost writes that `failover` reads and replays. Lines of releases before 0.11 have neither `fork` nor `created`.
+//! These are the lost writes that `failover` reads and replays. Lines of releases before 0.11 have
+//! neither `fork` nor `created`.
 
 use super::DeltaDocument;
 use crate::operation::{LoggedKind, LoggedOperation};
@@ -21,11 +23,13 @@ pub(super) enum Reason {
     Dropped,
     /// This copy had deleted the document, and the resync restored this version.
     BroughtBack,
-    /// This copy discarded the leader's delete of the document without applying it. The line has no source.
+    /// This copy discarded the leader's delete of the document without applying it. The line has no
+    /// source.
     DroppedDelete,
 }
 
-/// A saved file that is being written. It is created with the first line, and has a temporary name until it is complete.
+/// A saved file that is being written. It is created with the first line, and has a temporary name
+/// until it is complete.
 pub(crate) struct SavedFile {
     path: PathBuf,
     partial: PathBuf,
@@ -55,19 +59,47 @@ struct Line<'a> {
 }
 
 impl SavedFile {
-    /// Creates the file at `path`, replacing any leftover of an earlier attempt. `fork` is the last operation that the copy keeps.
+    /// Creates the file at `path`, replacing any leftover of an earlier attempt. `fork` is the last
+    /// operation that the copy keeps.
     pub(crate) fn begin(path: PathBuf, fork: Checkpoint) -> Result<SavedFile> {
         let partial = path.with_extension("partial");
         fs::remove_file_if_exists(&partial)?;
-        Ok(SavedFile { path, partial, fork, file: None, buffer: Vec::new() })
+        Ok(SavedFile {
+            path,
+            partial,
+            fork,
+            file: None,
+            buffer: Vec::new(),
+        })
     }
 
     /// Adds a line.
-    pub(super) fn add(&mut self, reason: Reason, document: &DeltaDocument, created: bool) -> Result<()> {
-        let DeltaDocument { id, routing, seq_no, op_term, version, source } = document;
+    pub(super) fn add(
+        &mut self,
+        reason: Reason,
+        document: &DeltaDocument,
+        created: bool,
+    ) -> Result<()> {
+        let DeltaDocument {
+            id,
+            routing,
+            seq_no,
+            op_term,
+            version,
+            source,
+        } = document;
         let routing = routing.as_deref();
         let fork = self.fork.clone();
-        let line = Line { reason, id, routing, seq_no: seq_no.0, op_term: op_term.0, version: *version, fork, created };
+        let line = Line {
+            reason,
+            id,
+            routing,
+            seq_no: seq_no.0,
+            op_term: op_term.0,
+            version: *version,
+            fork,
+            created,
+        };
         self.add_line(&line, Some(&source[..]))
     }
 
@@ -77,23 +109,54 @@ impl SavedFile {
             LoggedKind::Index { source } => (Reason::Dropped, Some(&source[..])),
             LoggedKind::Delete => (Reason::DroppedDelete, None),
         };
-        let LoggedOperation { id, routing, seq_no, op_term, version, .. } = operation;
+        let LoggedOperation {
+            id,
+            routing,
+            seq_no,
+            op_term,
+            version,
+            ..
+        } = operation;
         let routing = routing.as_deref();
         let fork = self.fork.clone();
-        self.add_line(&Line { reason, id, routing, seq_no: seq_no.0, op_term: op_term.0, version: *version, fork, created: false }, source)
+        self.add_line(
+            &Line {
+                reason,
+                id,
+                routing,
+                seq_no: seq_no.0,
+                op_term: op_term.0,
+                version: *version,
+                fork,
+                created: false,
+            },
+            source,
+        )
     }
 
     fn add_line(&mut self, line: &Line<'_>, source: Option<&[u8]>) -> Result<()> {
-        serde_json::to_writer(&mut self.buffer, line).map_err(|error| Error::internal(format!("cannot write a document: {error}")))?;
+        serde_json::to_writer(&mut self.buffer, line)
+            .map_err(|error| Error::internal(format!("cannot write a document: {error}")))?;
         if let Some(source) = source {
-            // Copy the source verbatim, except that line breaks become spaces. In valid JSON they can only be white space.
+            // Copy the source verbatim, except that line breaks become spaces. In valid JSON they
+            // can only be white space.
             self.buffer.pop();
             self.buffer.extend_from_slice(b",\"_source\":");
-            self.buffer.extend(source.iter().map(|byte| if matches!(byte, b'\n' | b'\r') { b' ' } else { *byte }));
+            self.buffer.extend(source.iter().map(|byte| {
+                if matches!(byte, b'\n' | b'\r') {
+                    b' '
+                } else {
+                    *byte
+                }
+            }));
             self.buffer.push(b'}');
         }
         self.buffer.push(b'\n');
-        if self.buffer.len() >= WRITE_BYTES { self.write() } else { Ok(()) }
+        if self.buffer.len() >= WRITE_BYTES {
+            self.write()
+        } else {
+            Ok(())
+        }
     }
 
     fn write(&mut self) -> Result<()> {
@@ -115,7 +178,9 @@ impl SavedFile {
     /// Makes the file durable. Returns its path, unless it is empty.
     pub(crate) fn finish(mut self) -> Result<Option<PathBuf>> {
         self.write()?;
-        let Some(file) = &self.file else { return Ok(None) };
+        let Some(file) = &self.file else {
+            return Ok(None);
+        };
         file.sync_all()?;
         fs::rename(&self.partial, &self.path)?;
         fs::sync_folder(self.folder())?;
@@ -129,7 +194,8 @@ impl SavedFile {
 }
 
 impl Drop for SavedFile {
-    /// Removes the partial file. An aborted attempt has discarded nothing, so nothing needs to be saved.
+    /// Removes the partial file. An aborted attempt has discarded nothing, so nothing needs to be
+    /// saved.
     fn drop(&mut self) {
         if self.file.is_some()
             && let Err(error) = fs::remove_file_if_exists(&self.partial)
@@ -149,8 +215,17 @@ mod tests {
     fn each_document_is_a_line_with_its_source_as_it_was_sent() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("saved/file.ndjson");
-        let fork = Checkpoint { history: HistoryId("h".into()), seq_no: SeqNo(4) };
-        assert_eq!(SavedFile::begin(path.clone(), fork.clone()).unwrap().finish().unwrap(), None);
+        let fork = Checkpoint {
+            history: HistoryId("h".into()),
+            seq_no: SeqNo(4),
+        };
+        assert_eq!(
+            SavedFile::begin(path.clone(), fork.clone())
+                .unwrap()
+                .finish()
+                .unwrap(),
+            None
+        );
         assert!(!path.exists());
         let mut saved = SavedFile::begin(path.clone(), fork).unwrap();
         let document = DeltaDocument {
@@ -162,7 +237,17 @@ mod tests {
             source: Bytes::from_static(b"{\r\n \"x\": 1.50}\n"),
         };
         saved.add(Reason::Dropped, &document, true).unwrap();
-        saved.add(Reason::BroughtBack, &DeltaDocument { routing: None, source: Bytes::from_static(b"{}"), ..document }, false).unwrap();
+        saved
+            .add(
+                Reason::BroughtBack,
+                &DeltaDocument {
+                    routing: None,
+                    source: Bytes::from_static(b"{}"),
+                    ..document
+                },
+                false,
+            )
+            .unwrap();
         assert_eq!(saved.finish().unwrap(), Some(path.clone()));
         let expected = concat!(
             r#"{"reason":"dropped","_id":"a\"b","_routing":"r","_seq_no":7,"_primary_term":2,"_version":3,"#,
@@ -171,6 +256,9 @@ mod tests {
             r#"{"reason":"brought_back","_id":"a\"b","_seq_no":7,"_primary_term":2,"_version":3,"fork":{"history":"h","seq_no":4},"_source":{}}"#,
             "\n"
         );
-        assert_eq!(String::from_utf8(fs::read(&path).unwrap()).unwrap(), expected);
+        assert_eq!(
+            String::from_utf8(fs::read(&path).unwrap()).unwrap(),
+            expected
+        );
     }
 }

@@ -1,8 +1,9 @@
 //! A set of sequence numbers, and its compressed form for the wire.
 //!
-//! Sequence numbers are dense, so the wire form is a list of fixed-size blocks. Each block uses the shorter of two encodings: the raw
-//! bitmap, or the lengths of its alternating runs of absent and present numbers. For an index without updates, a block takes a few bytes.
-//! Other releases read this form, so it is not Roaring's own.
+//! Sequence numbers are dense, so the wire form is a list of fixed-size blocks. Each block uses the
+//! shorter of two encodings: the raw bitmap, or the lengths of its alternating runs of absent and
+//! present numbers. For an index without updates, a block takes a few bytes. Other releases read
+//! this form, so it is not Roaring's own.
 
 use roaring::RoaringTreemap;
 use std::collections::BTreeSet;
@@ -24,7 +25,9 @@ const FORM_RUNS: u8 = 1;
 pub struct SeqNoSet(RoaringTreemap);
 
 fn damaged(detail: &str) -> Error {
-    Error::illegal_argument(format!("a set of sequence numbers cannot be read: {detail}"))
+    Error::illegal_argument(format!(
+        "a set of sequence numbers cannot be read: {detail}"
+    ))
 }
 
 impl SeqNoSet {
@@ -55,7 +58,8 @@ impl SeqNoSet {
 
     /// Iterates in ascending order, starting at `from`.
     pub fn iter_from(&self, from: SeqNo) -> impl Iterator<Item = SeqNo> + '_ {
-        self.numbers_from(from.0.max(0).cast_unsigned()).map(|number| SeqNo(number.cast_signed()))
+        self.numbers_from(from.0.max(0).cast_unsigned())
+            .map(|number| SeqNo(number.cast_signed()))
     }
 
     fn numbers_from(&self, from: u64) -> impl Iterator<Item = u64> + '_ {
@@ -75,19 +79,27 @@ impl SeqNoSet {
         self.0 |= other.0;
     }
 
-    /// Encodes the blocks starting with the one that contains `from`, up to about `bytes_max` bytes but at least one block. Also returns
-    /// the first sequence number that is not covered, if any blocks remain.
+    /// Encodes the blocks starting with the one that contains `from`, up to about `bytes_max` bytes
+    /// but at least one block. Also returns the first sequence number that is not covered, if any
+    /// blocks remain.
     pub fn encode(&self, from: SeqNo, bytes_max: usize) -> (Vec<u8>, Option<SeqNo>) {
         let mut bytes = Vec::new();
-        let mut numbers = self.numbers_from(from.0.max(0).cast_unsigned() / BLOCK_LENGTH * BLOCK_LENGTH).peekable();
+        let mut numbers = self
+            .numbers_from(from.0.max(0).cast_unsigned() / BLOCK_LENGTH * BLOCK_LENGTH)
+            .peekable();
         while let Some(block) = numbers.peek().map(|first| first / BLOCK_LENGTH) {
             if !bytes.is_empty() && bytes.len() >= bytes_max {
                 return (bytes, Some(SeqNo((block * BLOCK_LENGTH).cast_signed())));
             }
-            let in_block = std::iter::from_fn(|| numbers.next_if(|number| number / BLOCK_LENGTH == block));
+            let in_block =
+                std::iter::from_fn(|| numbers.next_if(|number| number / BLOCK_LENGTH == block));
             let offsets: Vec<u64> = in_block.map(|number| number % BLOCK_LENGTH).collect();
             let runs = runs_of(&offsets);
-            let (form, body) = if runs.len() < BITMAP_BYTES { (FORM_RUNS, runs) } else { (FORM_BITS, bitmap_of(&offsets)) };
+            let (form, body) = if runs.len() < BITMAP_BYTES {
+                (FORM_RUNS, runs)
+            } else {
+                (FORM_BITS, bitmap_of(&offsets))
+            };
             bytes.extend_from_slice(&block.to_le_bytes());
             bytes.push(form);
             bytes.extend_from_slice(&u32::try_from(body.len()).unwrap_or(u32::MAX).to_le_bytes());
@@ -96,20 +108,30 @@ impl SeqNoSet {
         (bytes, None)
     }
 
-    /// Decodes the output of [`Self::encode`]. Rejects sequence numbers above `highest`, which bounds the memory that any input can take.
+    /// Decodes the output of [`Self::encode`]. Rejects sequence numbers above `highest`, which
+    /// bounds the memory that any input can take.
     ///
     /// # Errors
-    /// [`Error::IllegalArgument`] if the input is malformed or has a sequence number above `highest`.
+    /// [`Error::IllegalArgument`] if the input is malformed or has a sequence number above
+    /// `highest`.
     pub fn decode(mut bytes: &[u8], highest: SeqNo) -> Result<SeqNoSet> {
         let mut set = RoaringTreemap::new();
         let mut blocks = BTreeSet::new();
         let highest = u64::try_from(highest.0).ok();
         while !bytes.is_empty() {
-            let (header, rest) = bytes.split_at_checked(BLOCK_HEADER).ok_or_else(|| damaged("a block is cut off"))?;
-            let (block, header) = header.split_first_chunk::<8>().ok_or_else(|| damaged("no block number"))?;
+            let (header, rest) = bytes
+                .split_at_checked(BLOCK_HEADER)
+                .ok_or_else(|| damaged("a block is cut off"))?;
+            let (block, header) = header
+                .split_first_chunk::<8>()
+                .ok_or_else(|| damaged("no block number"))?;
             let (form, length) = header.split_first().ok_or_else(|| damaged("no form"))?;
-            let length = length.first_chunk::<4>().map(|length| u32::from_le_bytes(*length) as usize);
-            let (body, rest) = length.and_then(|length| rest.split_at_checked(length)).ok_or_else(|| damaged("a block is cut off"))?;
+            let length = length
+                .first_chunk::<4>()
+                .map(|length| u32::from_le_bytes(*length) as usize);
+            let (body, rest) = length
+                .and_then(|length| rest.split_at_checked(length))
+                .ok_or_else(|| damaged("a block is cut off"))?;
             let block = u64::from_le_bytes(*block);
             if highest.is_none_or(|highest| block > highest / BLOCK_LENGTH) {
                 return Err(damaged("a block lies above what was asked for"));
@@ -120,10 +142,12 @@ impl SeqNoSet {
             let first = block * BLOCK_LENGTH;
             match *form {
                 FORM_BITS if body.len() == BITMAP_BYTES => {
-                    let offsets = (0..BLOCK_LENGTH).filter(|offset| body[(offset / 8) as usize] & (1u8 << (offset % 8)) != 0);
+                    let offsets = (0..BLOCK_LENGTH)
+                        .filter(|offset| body[(offset / 8) as usize] & (1u8 << (offset % 8)) != 0);
                     set.extend(offsets.map(|offset| first + offset));
                 }
-                FORM_RUNS => insert_runs(&mut set, first, body).ok_or_else(|| damaged("runs leave their block"))?,
+                FORM_RUNS => insert_runs(&mut set, first, body)
+                    .ok_or_else(|| damaged("runs leave their block"))?,
                 _ => return Err(damaged("unknown form of a block")),
             }
             bytes = rest;
@@ -144,7 +168,8 @@ fn bitmap_of(offsets: &[u64]) -> Vec<u8> {
     bitmap
 }
 
-/// Encodes them as the lengths of the alternating runs of absent and present numbers, in variable-length integers.
+/// Encodes them as the lengths of the alternating runs of absent and present numbers, in
+/// variable-length integers.
 fn runs_of(offsets: &[u64]) -> Vec<u8> {
     let mut runs = Vec::new();
     let mut end = 0;
@@ -235,14 +260,26 @@ mod tests {
         assert!(bytes < 500, "{bytes}");
         let mixed = set((0..1_000_000).filter(|n| (n * n / 7) % 5 < 2));
         let (same, bytes) = decoded(&mixed, 10_000);
-        assert!(same == mixed && bytes < 1_000_000 / 8 + 16 * (8192 / 16 + BLOCK_HEADER), "{bytes}");
+        assert!(
+            same == mixed && bytes < 1_000_000 / 8 + 16 * (8192 / 16 + BLOCK_HEADER),
+            "{bytes}"
+        );
     }
 
     #[test]
     fn the_wire_form_is_that_of_earlier_releases() {
-        let runs = vec![1, 0, 0, 0, 0, 0, 0, 0, FORM_RUNS, 5, 0, 0, 0, 5, 2, 0xf9, 0xff, 0x03];
-        let bitmap = [vec![0, 0, 0, 0, 0, 0, 0, 0, FORM_BITS, 0, 0x20, 0, 0], vec![0x55; BITMAP_BYTES]].concat();
-        for (numbers, bytes) in [(set([65_541, 65_542]), runs), (set((0..65_536).step_by(2)), bitmap)] {
+        let runs = vec![
+            1, 0, 0, 0, 0, 0, 0, 0, FORM_RUNS, 5, 0, 0, 0, 5, 2, 0xf9, 0xff, 0x03,
+        ];
+        let bitmap = [
+            vec![0, 0, 0, 0, 0, 0, 0, 0, FORM_BITS, 0, 0x20, 0, 0],
+            vec![0x55; BITMAP_BYTES],
+        ]
+        .concat();
+        for (numbers, bytes) in [
+            (set([65_541, 65_542]), runs),
+            (set((0..65_536).step_by(2)), bitmap),
+        ] {
             assert_eq!(SeqNoSet::decode(&bytes, SeqNo(70_000)).unwrap(), numbers);
             assert_eq!(numbers.encode(SeqNo(0), usize::MAX), (bytes, None));
         }

@@ -1,6 +1,10 @@
-//! The source side of a delta resync: a pinned searcher, and the requests that the target makes of it.
+//! The source side of a delta resync: a pinned searcher, and the requests that the target makes of
+//! it.
 
-use super::messages::{DeltaBegin, DeltaDocument, DeltaPeer, DeltaRequest, DocumentChunk, LiveChunk, Tombstone, TombstoneChunk};
+use super::messages::{
+    DeltaBegin, DeltaDocument, DeltaPeer, DeltaRequest, DocumentChunk, LiveChunk, Tombstone,
+    TombstoneChunk,
+};
 use super::{ADDRESS_WINDOW, ALL_OPERATIONS, ANSWER_BYTES, DOCUMENTS_ABOVE_MAX, SeqNoSet};
 use crate::{IndexShard, Inner};
 use parking_lot::Mutex;
@@ -25,7 +29,11 @@ pub struct DeltaSource {
 }
 
 /// Takes the next page of an ordered list: at least one item, and at most about one message.
-fn page<T, U>(items: &[T], bytes: impl Fn(&U) -> usize, read: impl Fn(&T) -> Result<U>) -> Result<(Vec<U>, Option<&T>)> {
+fn page<T, U>(
+    items: &[T],
+    bytes: impl Fn(&U) -> usize,
+    read: impl Fn(&T) -> Result<U>,
+) -> Result<(Vec<U>, Option<&T>)> {
     let mut taken = Vec::new();
     let mut total = 0;
     for item in items {
@@ -61,24 +69,41 @@ impl DeltaSource {
     /// # Errors
     /// The index cannot be read.
     pub fn documents_from(&self, from: SeqNo) -> Result<DocumentChunk> {
-        let Some(first) = self.above.iter_from(from).next() else { return Ok(DocumentChunk { documents: Vec::new(), next: None }) };
+        let Some(first) = self.above.iter_from(from).next() else {
+            return Ok(DocumentChunk {
+                documents: Vec::new(),
+                next: None,
+            });
+        };
         let mut window = self.window.lock();
-        if window.binary_search_by_key(&first, |(seq_no, _)| *seq_no).is_err() {
+        if window
+            .binary_search_by_key(&first, |(seq_no, _)| *seq_no)
+            .is_err()
+        {
             // Free the old window first.
             *window = Vec::new();
             *window = self.addresses_from(first)?;
         }
         let start = window.partition_point(|(seq_no, _)| *seq_no < first);
         let rest = window.get(start..).unwrap_or_default();
-        let read = |(seq_no, address): &(SeqNo, DocAddress)| document_at(&self.searcher, *seq_no, *address);
+        let read = |(seq_no, address): &(SeqNo, DocAddress)| {
+            document_at(&self.searcher, *seq_no, *address)
+        };
         let (documents, _) = page(rest, DeltaDocument::bytes, read)?;
-        let next = documents.last().and_then(|last| self.above.iter_from(last.seq_no.next()).next());
+        let next = documents
+            .last()
+            .and_then(|last| self.above.iter_from(last.seq_no.next()).next());
         Ok(DocumentChunk { documents, next })
     }
 
     /// Returns the window of addresses that begins at `first`. Blocking.
     fn addresses_from(&self, first: SeqNo) -> Result<Vec<(SeqNo, DocAddress)>> {
-        let last = self.above.iter_from(first).take(ADDRESS_WINDOW).last().unwrap_or(first);
+        let last = self
+            .above
+            .iter_from(first)
+            .take(ADDRESS_WINDOW)
+            .last()
+            .unwrap_or(first);
         let mut addresses = Vec::new();
         self.searcher.visit_live(first..=last, |seq_no, address| {
             addresses.push((seq_no, address));
@@ -97,16 +122,23 @@ impl DeltaSource {
         let wanted: Vec<SeqNo> = wanted.iter().collect();
         let read = |seq_no: &SeqNo| {
             let address = found.get(seq_no).copied();
-            let address = address.ok_or_else(|| Error::ResourceNotFound { reason: format!("no live document of operation [{seq_no}]") })?;
+            let address = address.ok_or_else(|| Error::ResourceNotFound {
+                reason: format!("no live document of operation [{seq_no}]"),
+            })?;
             document_at(&self.searcher, *seq_no, address)
         };
         let (documents, next) = page(&wanted, DeltaDocument::bytes, read)?;
-        Ok(DocumentChunk { documents, next: next.copied() })
+        Ok(DocumentChunk {
+            documents,
+            next: next.copied(),
+        })
     }
 
     /// See [`DeltaPeer::tombstones`].
     pub fn tombstones_from(&self, from: SeqNo) -> TombstoneChunk {
-        let start = self.tombstones.partition_point(|tombstone| tombstone.seq_no < from);
+        let start = self
+            .tombstones
+            .partition_point(|tombstone| tombstone.seq_no < from);
         let mut rest = self.tombstones.get(start..).unwrap_or_default().iter();
         let mut bytes = 0;
         let within = |tombstone: &&Tombstone| {
@@ -122,15 +154,21 @@ impl DeltaSource {
 impl Inner {
     /// Pins the current state of this copy for a target. Blocking.
     fn pin(&self, request: &DeltaRequest, kept_from: Option<Arc<SeqNo>>) -> Result<DeltaSource> {
-        // Load the searcher before reading the version map, so that any write in between is above the searcher's checkpoint.
+        // Load the searcher before reading the version map, so that any write in between is above
+        // the searcher's checkpoint.
         let searcher = ShardSearcher::clone(&self.searcher.load());
         let checkpoint = searcher.checkpoint;
         let mut lineage = self.log.lineage();
         lineage.truncate(checkpoint);
-        let shared = lineage.last_shared(checkpoint, &request.lineage, request.max_seq_no).ok_or_else(|| Error::HistoryMismatch {
-            seq_no: -1,
-            detail: format!("[{}] and [{}] have no history in common", lineage.history, request.lineage.history),
-        })?;
+        let shared = lineage
+            .last_shared(checkpoint, &request.lineage, request.max_seq_no)
+            .ok_or_else(|| Error::HistoryMismatch {
+                seq_no: -1,
+                detail: format!(
+                    "[{}] and [{}] have no history in common",
+                    lineage.history, request.lineage.history
+                ),
+            })?;
         let mut live = SeqNoSet::default();
         let mut above = SeqNoSet::default();
         let mut window = Vec::new();
@@ -147,7 +185,10 @@ impl Inner {
             Ok(())
         })?;
         if request.is_replica && above.len() > DOCUMENTS_ABOVE_MAX {
-            let reason = format!("{} has more than [{DOCUMENTS_ABOVE_MAX}] documents above [{shared}]: copy its files", self.shard);
+            let reason = format!(
+                "{} has more than [{DOCUMENTS_ABOVE_MAX}] documents above [{shared}]: copy its files",
+                self.shard
+            );
             return Err(Error::illegal_argument(reason));
         }
         // The scan is not in the order of sequence numbers, so a part of its result has gaps.
@@ -157,7 +198,10 @@ impl Inner {
         window.sort_unstable_by_key(|(seq_no, _)| *seq_no);
         let (mut tombstones, operation_id_max): (Vec<Tombstone>, u64) = {
             let sequencer = self.sequencer.lock();
-            (Tombstone::all(&sequencer.versions, checkpoint), sequencer.operation_ids.highest())
+            (
+                Tombstone::all(&sequencer.versions, checkpoint),
+                sequencer.operation_ids.highest(),
+            )
         };
         tombstones.sort_unstable_by_key(|tombstone| tombstone.seq_no);
         let begin = DeltaBegin {
@@ -169,34 +213,50 @@ impl Inner {
             live_shared: live.len(),
             live_above: above.len(),
         };
-        Ok(DeltaSource { begin, searcher, live, above, window: Mutex::new(window), tombstones, _kept_from: kept_from })
+        Ok(DeltaSource {
+            begin,
+            searcher,
+            live,
+            above,
+            window: Mutex::new(window),
+            tombstones,
+            _kept_from: kept_from,
+        })
     }
 }
 
 impl IndexShard {
-    /// Pins the current state for the target that `request` describes, and takes a retention lease on the history above it.
+    /// Pins the current state for the target that `request` describes, and takes a retention lease
+    /// on the history above it.
     ///
     /// # Errors
-    /// [`Error::HistoryMismatch`] if the two copies have no history in common; [`Error::IllegalArgument`] if they differ so much that a
-    /// file copy is better.
+    /// [`Error::HistoryMismatch`] if the two copies have no history in common;
+    /// [`Error::IllegalArgument`] if they differ so much that a file copy is better.
     #[tandem_common::boxed]
     pub async fn begin_delta(&self, request: DeltaRequest) -> Result<Arc<DeltaSource>> {
         let inner = self.inner.clone();
         let lease = request.lease.clone();
         let whole_log = request.whole_log;
-        let kept_from = (whole_log && !request.is_replica).then(|| inner.keep_history_from(self.history().lowest_retained));
+        let kept_from = (whole_log && !request.is_replica)
+            .then(|| inner.keep_history_from(self.history().lowest_retained));
         self.refresh().await?;
-        // Take the lease first, so that it covers the state that is pinned next. An existing lease with this name advances to the pin,
-        // unless the target copies the translog.
-        let from = if whole_log && request.is_replica { self.history().lowest_retained } else { inner.searcher.load().checkpoint.next() };
+        // Take the lease first, so that it covers the state that is pinned next. An existing lease
+        // with this name advances to the pin, unless the target copies the translog.
+        let from = if whole_log && request.is_replica {
+            self.history().lowest_retained
+        } else {
+            inner.searcher.load().checkpoint.next()
+        };
         match self.add_lease(&lease, from, &request.lease_source).await {
             Err(Error::RetentionLeaseAlreadyExists { .. }) => {}
             other => drop(other?),
         }
         let source = request.lease_source.clone();
-        let pinned = blocking::run_stoppable(Lane::Stores, move || inner.pin(&request, kept_from)).await?;
+        let pinned =
+            blocking::run_stoppable(Lane::Stores, move || inner.pin(&request, kept_from)).await?;
         if !whole_log {
-            self.renew_lease(&lease, pinned.begin.checkpoint.next(), &source).await?;
+            self.renew_lease(&lease, pinned.begin.checkpoint.next(), &source)
+                .await?;
         }
         Ok(Arc::new(pinned))
     }
@@ -223,9 +283,14 @@ impl DeltaPeer for Arc<DeltaSource> {
 }
 
 /// Returns the addresses of the live documents that the given operations wrote.
-pub(crate) fn find_operations(searcher: &ShardSearcher, wanted: &SeqNoSet) -> Result<HashMap<SeqNo, DocAddress>> {
+pub(crate) fn find_operations(
+    searcher: &ShardSearcher,
+    wanted: &SeqNoSet,
+) -> Result<HashMap<SeqNo, DocAddress>> {
     let mut found = HashMap::new();
-    let (Some(lowest), Some(highest)) = (wanted.iter().next(), wanted.iter().last()) else { return Ok(found) };
+    let (Some(lowest), Some(highest)) = (wanted.iter().next(), wanted.iter().last()) else {
+        return Ok(found);
+    };
     searcher.visit_live(lowest..=highest, |seq_no, address| {
         if wanted.contains(seq_no) {
             found.insert(seq_no, address);
@@ -236,15 +301,33 @@ pub(crate) fn find_operations(searcher: &ShardSearcher, wanted: &SeqNoSet) -> Re
 }
 
 /// Reads the whole document at an address.
-pub(crate) fn document_at(searcher: &ShardSearcher, seq_no: SeqNo, address: DocAddress) -> Result<DeltaDocument> {
-    let Found { op_term, version, .. } = searcher.found_at(address)?;
+pub(crate) fn document_at(
+    searcher: &ShardSearcher,
+    seq_no: SeqNo,
+    address: DocAddress,
+) -> Result<DeltaDocument> {
+    let Found {
+        op_term, version, ..
+    } = searcher.found_at(address)?;
     let document = searcher.stored(address)?;
-    let id = document.text(searcher.schema.id()).map(str::to_owned).ok_or_else(|| not_whole(seq_no))?;
+    let id = document
+        .text(searcher.schema.id())
+        .map(str::to_owned)
+        .ok_or_else(|| not_whole(seq_no))?;
     let routing = document.text(searcher.schema.routing()).map(str::to_owned);
     let source = document.into_bytes(searcher.schema.source());
-    Ok(DeltaDocument { id, routing, seq_no, op_term, version, source })
+    Ok(DeltaDocument {
+        id,
+        routing,
+        seq_no,
+        op_term,
+        version,
+        source,
+    })
 }
 
 pub(super) fn not_whole(seq_no: SeqNo) -> Error {
-    Error::Corrupt { reason: format!("the document of operation [{seq_no}] is not whole") }
+    Error::Corrupt {
+        reason: format!("the document of operation [{seq_no}] is not whole"),
+    }
 }

@@ -2,10 +2,12 @@
 //!
 //! This order of steps makes it safe:
 //!
-//! 1. All operations of this copy are committed and durable. Its files are hard-linked or read, never modified.
+//! 1. All operations of this copy are committed and durable. Its files are hard-linked or read,
+//!    never modified.
 //! 2. Documents above the shared history are written to the saved file before they are dropped.
 //! 3. The whole generation is durable before it is marked complete.
-//! 4. The switch writes one small file. A crash before it leaves the current generation, a crash after it the new one.
+//! 4. The switch writes one small file. A crash before it leaves the current generation, a crash
+//!    after it the new one.
 
 use super::messages::{DeltaBegin, DeltaDocument, DeltaPeer, Tombstone};
 use super::rebuild::Rebuild;
@@ -42,11 +44,12 @@ pub struct DeltaOptions {
     pub id: u64,
     /// The source's mapping, at the version that the source reports or later.
     pub mapping: Arc<Mapping>,
-    /// The file that receives dropped and restored documents. It must be unique per attempt, and outside the copy's folder, which is
-    /// deleted when the copy relocates.
+    /// The file that receives dropped and restored documents. It must be unique per attempt, and
+    /// outside the copy's folder, which is deleted when the copy relocates.
     pub saved: PathBuf,
-    /// Whether the new generation adopts the translog copied with [`CopiedLog::beside`](crate::CopiedLog::beside). Otherwise it gets
-    /// an empty translog that starts after the checkpoint.
+    /// Whether the new generation adopts the translog copied with
+    /// [`CopiedLog::beside`](crate::CopiedLog::beside). Otherwise it gets an empty translog that
+    /// starts after the checkpoint.
     pub whole_log: bool,
 }
 
@@ -80,7 +83,8 @@ pub struct PreparedGeneration {
     pub shared: SeqNo,
     /// The source's checkpoint that the generation reflects.
     pub checkpoint: SeqNo,
-    /// This copy's max sequence number at preparation. Any later operation invalidates the generation.
+    /// This copy's max sequence number at preparation. Any later operation invalidates the
+    /// generation.
     pub replaces: SeqNo,
     /// The statistics of the resync.
     pub report: DeltaReport,
@@ -98,16 +102,19 @@ struct Work {
     rebuild: Option<Rebuild>,
     /// Whether documents are tried before they are indexed.
     screens: bool,
-    /// The live documents of the current generation: `live` within the shared history, `above` after it.
+    /// The live documents of the current generation: `live` within the shared history, `above`
+    /// after it.
     live: SeqNoSet,
     above: Vec<(SeqNo, DocAddress)>,
     present: ShardSearcher,
     /// The hashed ids of the documents above the shared history.
     dropped_ids: HashSet<u64>,
     hasher: foldhash::quality::RandomState,
-    /// The ids whose last operation above the shared history is a delete, as far as the retained translog shows.
+    /// The ids whose last operation above the shared history is a delete, as far as the retained
+    /// translog shows.
     deleted: HashSet<String>,
-    /// The hashed ids that an operation above the shared history has created, as far as the retained translog shows.
+    /// The hashed ids that an operation above the shared history has created, as far as the
+    /// retained translog shows.
     created_ids: HashSet<u64>,
     saved: SavedFile,
     tombstones: Vec<Tombstone>,
@@ -116,17 +123,31 @@ struct Work {
 }
 
 fn inconsistent_response(detail: impl std::fmt::Display) -> Error {
-    Error::Corrupt { reason: format!("inconsistent response from the source of a delta resync: {detail}") }
+    Error::Corrupt {
+        reason: format!("inconsistent response from the source of a delta resync: {detail}"),
+    }
 }
 
 impl Work {
-    /// Links the files of the durable commit and opens them as the next generation. If their schema does not fit, it begins empty.
-    fn open(inner: &Inner, begin: DeltaBegin, order: DeltaOptions, files: &FilesLease) -> Result<Work> {
-        let DeltaOptions { id, mapping, saved, whole_log } = order;
+    /// Links the files of the durable commit and opens them as the next generation. If their schema
+    /// does not fit, it begins empty.
+    fn open(
+        inner: &Inner,
+        begin: DeltaBegin,
+        order: DeltaOptions,
+        files: &FilesLease,
+    ) -> Result<Work> {
+        let DeltaOptions {
+            id,
+            mapping,
+            saved,
+            whole_log,
+        } = order;
         let base = inner.base.clone();
         let abandoned: Option<PreparedGeneration> = generation::waiting(&base)?;
         generation::discard_next(&base)?;
-        // The abandoned generation never took effect, so no document was dropped and its saved file is obsolete.
+        // The abandoned generation never took effect, so no document was dropped and its saved file
+        // is obsolete.
         if let Some(saved) = abandoned.and_then(|abandoned| abandoned.report.saved) {
             fs::remove_file_if_exists(&saved)?;
         }
@@ -161,7 +182,13 @@ impl Work {
             hasher: foldhash::quality::RandomState::default(),
             deleted: HashSet::new(),
             created_ids: HashSet::new(),
-            saved: SavedFile::begin(saved, Checkpoint { history: begin.lineage.history_at(begin.shared).clone(), seq_no: begin.shared })?,
+            saved: SavedFile::begin(
+                saved,
+                Checkpoint {
+                    history: begin.lineage.history_at(begin.shared).clone(),
+                    seq_no: begin.shared,
+                },
+            )?,
             tombstones: Vec::new(),
             report: DeltaReport::default(),
             highest_term: inner.log.highest_term(),
@@ -190,7 +217,9 @@ impl Work {
         let mut last_is_deletion: HashMap<String, bool> = HashMap::new();
         while next <= end {
             let operations = inner.log.read(next, end, READ_STEP_BYTES)?;
-            let Some(last) = operations.last().map(|operation| operation.seq_no) else { break };
+            let Some(last) = operations.last().map(|operation| operation.seq_no) else {
+                break;
+            };
             for operation in operations {
                 let deletion = operation.kind == LoggedKind::Delete;
                 if !deletion && operation.version == 1 {
@@ -202,7 +231,11 @@ impl Work {
             }
             next = last.next();
         }
-        self.deleted = last_is_deletion.into_iter().filter(|(_, deletion)| *deletion).map(|(id, _)| id).collect();
+        self.deleted = last_is_deletion
+            .into_iter()
+            .filter(|(_, deletion)| *deletion)
+            .map(|(id, _)| id)
+            .collect();
         Ok(())
     }
 
@@ -212,7 +245,11 @@ impl Work {
             let document = document_at(&self.present, seq_no, address)?;
             let hash = self.hasher.hash_one(&document.id);
             self.dropped_ids.insert(hash);
-            self.saved.add(Reason::Dropped, &document, document.version > 1 && self.created_ids.contains(&hash))?;
+            self.saved.add(
+                Reason::Dropped,
+                &document,
+                document.version > 1 && self.created_ids.contains(&hash),
+            )?;
             self.report.dropped += 1;
             planted!(ForkKept, continue);
             self.engine.remove_operation(seq_no, Some(&document.id))?;
@@ -220,16 +257,31 @@ impl Work {
         Ok(())
     }
 
-    /// Removes the shared-history documents that are not `live` on the source. Returns those that this copy lacks.
+    /// Removes the shared-history documents that are not `live` on the source. Returns those that
+    /// this copy lacks.
     fn compare(&mut self, live: &SeqNoSet) -> Result<SeqNoSet> {
         if live.len() != self.begin.live_shared {
-            return Err(inconsistent_response(format!("[{}] live documents of [{}]", live.len(), self.begin.live_shared)));
+            return Err(inconsistent_response(format!(
+                "[{}] live documents of [{}]",
+                live.len(),
+                self.begin.live_shared
+            )));
         }
         let gone = self.live.without(live);
-        let addresses = if self.engine.has_nested() { find_operations(&self.present, &gone)? } else { HashMap::new() };
+        let addresses = if self.engine.has_nested() {
+            find_operations(&self.present, &gone)?
+        } else {
+            HashMap::new()
+        };
         for seq_no in gone.iter() {
-            let document = addresses.get(&seq_no).map(|address| document_at(&self.present, seq_no, *address)).transpose()?;
-            self.engine.remove_operation(seq_no, document.as_ref().map(|document| document.id.as_str()))?;
+            let document = addresses
+                .get(&seq_no)
+                .map(|address| document_at(&self.present, seq_no, *address))
+                .transpose()?;
+            self.engine.remove_operation(
+                seq_no,
+                document.as_ref().map(|document| document.id.as_str()),
+            )?;
             self.report.removed += 1;
         }
         if let Some(rebuild) = &mut self.rebuild {
@@ -238,17 +290,24 @@ impl Work {
         Ok(live.without(&self.live))
     }
 
-    /// Adds some of the documents that stay to a generation that has begun empty. Returns whether there were any.
+    /// Adds some of the documents that stay to a generation that has begun empty. Returns whether
+    /// there were any.
     fn add_kept(&mut self) -> Result<bool> {
-        let Some(rebuild) = &mut self.rebuild else { return Ok(false) };
+        let Some(rebuild) = &mut self.rebuild else {
+            return Ok(false);
+        };
         let batch = rebuild.next_batch(&self.present)?;
         let version = self.begin.mapping_version;
-        let records: Vec<_> = batch.iter().map(|(document, origin)| Record::of_document(document, version, *origin)).collect();
+        let records: Vec<_> = batch
+            .iter()
+            .map(|(document, origin)| Record::of_document(document, version, *origin))
+            .collect();
         self.insert_records(&records)?;
         Ok(!records.is_empty())
     }
 
-    /// Adds the source's documents above the shared history. Their sequence numbers must ascend, starting at `from` or later.
+    /// Adds the source's documents above the shared history. Their sequence numbers must ascend,
+    /// starting at `from` or later.
     fn add_above(&mut self, documents: &[DeltaDocument], from: SeqNo) -> Result<()> {
         let mut lowest = from.max(self.begin.shared.next());
         for document in documents {
@@ -271,10 +330,18 @@ impl Work {
     fn add_shared(&mut self, documents: &[DeltaDocument], asked: &[SeqNo]) -> Result<()> {
         for (document, asked) in documents.iter().zip(asked) {
             if *asked != document.seq_no {
-                return Err(inconsistent_response(format!("operation [{}] was not asked for", document.seq_no)));
+                return Err(inconsistent_response(format!(
+                    "operation [{}] was not asked for",
+                    document.seq_no
+                )));
             }
-            // The document was live at the fork. If this copy has no later version either, it had deleted the document.
-            if self.deleted.contains(&document.id) || !self.dropped_ids.contains(&self.hasher.hash_one(&document.id)) {
+            // The document was live at the fork. If this copy has no later version either, it had
+            // deleted the document.
+            if self.deleted.contains(&document.id)
+                || !self
+                    .dropped_ids
+                    .contains(&self.hasher.hash_one(&document.id))
+            {
                 self.brought_back(document)?;
             }
             self.report.fetched += 1;
@@ -283,7 +350,10 @@ impl Work {
     }
 
     fn insert(&mut self, documents: &[DeltaDocument]) -> Result<()> {
-        let records: Vec<_> = documents.iter().map(|document| Record::of_document(document, self.begin.mapping_version, None)).collect();
+        let records: Vec<_> = documents
+            .iter()
+            .map(|document| Record::of_document(document, self.begin.mapping_version, None))
+            .collect();
         self.insert_records(&records)
     }
 
@@ -291,7 +361,9 @@ impl Work {
         if self.screens {
             self.engine.screen(records);
         }
-        records.iter().try_for_each(|record| self.engine.insert_document(record))
+        records
+            .iter()
+            .try_for_each(|record| self.engine.insert_document(record))
     }
 
     fn brought_back(&mut self, document: &DeltaDocument) -> Result<()> {
@@ -301,12 +373,29 @@ impl Work {
 
     /// Makes the generation durable and marks it complete.
     fn finish(mut self, replaces: SeqNo) -> Result<PreparedGeneration> {
-        let DeltaBegin { shared, checkpoint, lineage, mapping_version, live_shared, live_above, operation_id_max } = self.begin;
-        let payload = CommitPayload::new(checkpoint, self.engine.mapping_version().max(mapping_version), lineage.clone());
-        let searcher = self.engine.adopt(CommitPayload { operation_id_max, ..payload })?;
+        let DeltaBegin {
+            shared,
+            checkpoint,
+            lineage,
+            mapping_version,
+            live_shared,
+            live_above,
+            operation_id_max,
+        } = self.begin;
+        let payload = CommitPayload::new(
+            checkpoint,
+            self.engine.mapping_version().max(mapping_version),
+            lineage.clone(),
+        );
+        let searcher = self.engine.adopt(CommitPayload {
+            operation_id_max,
+            ..payload
+        })?;
         let documents = searcher.count_live()?;
         if documents != live_shared + live_above {
-            return Err(inconsistent_response(format!("the result has [{documents}] documents, not [{live_shared}] and [{live_above}]")));
+            return Err(inconsistent_response(format!(
+                "the result has [{documents}] documents, not [{live_shared}] and [{live_above}]"
+            )));
         }
         drop(self.engine);
         self.report.saved = self.saved.finish()?;
@@ -314,17 +403,32 @@ impl Work {
         if self.whole_log {
             copied_log::adopt(&self.base, &store, checkpoint, &lineage)?;
         } else {
-            Translog::create(&log_folder(&store), checkpoint.next(), lineage, self.highest_term)?;
+            Translog::create(
+                &log_folder(&store),
+                checkpoint.next(),
+                lineage,
+                self.highest_term,
+            )?;
         }
         checked_file::write(&tombstones_file(&store), &(checkpoint, self.tombstones))?;
-        let prepared = PreparedGeneration { id: self.id, generation: self.generation, shared, checkpoint, replaces, report: self.report };
+        let prepared = PreparedGeneration {
+            id: self.id,
+            generation: self.generation,
+            shared,
+            checkpoint,
+            replaces,
+            report: self.report,
+        };
         generation::complete(&self.base, self.generation, &prepared)?;
         Ok(prepared)
     }
 }
 
 /// Runs a step on the blocking pool, moving `work` there and back.
-async fn step<T: Send + 'static>(work: Box<Work>, step: impl FnOnce(&mut Work) -> Result<T> + Send + 'static) -> Result<(Box<Work>, T)> {
+async fn step<T: Send + 'static>(
+    work: Box<Work>,
+    step: impl FnOnce(&mut Work) -> Result<T> + Send + 'static,
+) -> Result<(Box<Work>, T)> {
     let mut work = work;
     blocking::run_in(Lane::Stores, move || {
         let done = step(&mut work)?;
@@ -336,13 +440,16 @@ async fn step<T: Send + 'static>(work: Box<Work>, step: impl FnOnce(&mut Work) -
 /// Checks that the source's cursor advances. Otherwise the resync would never end.
 fn check_advances(next: Option<SeqNo>, from: SeqNo) -> Result<Option<SeqNo>> {
     match next {
-        Some(next) if next <= from => Err(inconsistent_response(format!("after [{from}] it goes on at [{next}]"))),
+        Some(next) if next <= from => Err(inconsistent_response(format!(
+            "after [{from}] it goes on at [{next}]"
+        ))),
         next => Ok(next),
     }
 }
 
 impl Inner {
-    /// Stops accepting writes, flushes, and checks that the global checkpoint covers the whole translog. Returns the max sequence number.
+    /// Stops accepting writes, flushes, and checks that the global checkpoint covers the whole
+    /// translog. Returns the max sequence number.
     async fn settle(self: &Arc<Self>) -> Result<SeqNo> {
         {
             let mut sequencer = self.sequencer.lock();
@@ -355,7 +462,10 @@ impl Inner {
         let end = self.log.max_seq_no();
         let global = self.global();
         if global < end {
-            let reason = format!("{} holds operations up to [{end}] that are not committed above [{global}]", self.shard);
+            let reason = format!(
+                "{} holds operations up to [{end}] that are not committed above [{global}]",
+                self.shard
+            );
             return Err(Error::ShardNotReady { reason });
         }
         Ok(end)
@@ -363,33 +473,58 @@ impl Inner {
 }
 
 impl IndexShard {
-    /// Whether the documents of this copy are indexed as `mapping` would index them, so that a resync need not index them again.
+    /// Whether the documents of this copy are indexed as `mapping` would index them, so that a
+    /// resync need not index them again.
     pub fn fits(&self, mapping: &Arc<Mapping>) -> bool {
-        self.inner.searcher.load().schema.replacement_for(mapping, &self.inner.analysis).is_none()
+        self.inner
+            .searcher
+            .load()
+            .schema
+            .replacement_for(mapping, &self.inner.analysis)
+            .is_none()
     }
 
-    /// Returns the request that describes this copy to the resync source. The copy rejects writes until it is activated again.
+    /// Returns the request that describes this copy to the resync source. The copy rejects writes
+    /// until it is activated again.
     ///
     /// # Errors
     /// [`Error::ShardNotReady`] if the translog has operations above the global checkpoint.
     #[tandem_common::boxed]
-    pub async fn request_delta(&self, lease: &str, lease_source: &str) -> Result<super::DeltaRequest> {
+    pub async fn request_delta(
+        &self,
+        lease: &str,
+        lease_source: &str,
+    ) -> Result<super::DeltaRequest> {
         let max_seq_no = self.inner.settle().await?;
         let lineage = self.inner.log.lineage();
         let lease = lease.to_owned();
         let lease_source = lease_source.to_owned();
-        Ok(super::DeltaRequest { lineage, max_seq_no, lease, lease_source, whole_log: false, is_replica: false })
+        Ok(super::DeltaRequest {
+            lineage,
+            max_seq_no,
+            lease,
+            lease_source,
+            whole_log: false,
+            is_replica: false,
+        })
     }
 
-    /// Builds the next generation of the store from this copy's documents and the source's. Searches continue on the current generation.
+    /// Builds the next generation of the store from this copy's documents and the source's.
+    /// Searches continue on the current generation.
     ///
     /// # Errors
-    /// [`Error::HistoryMismatch`] if the shared history is not what the source claims; [`Error::IllegalState`] if the mapping is too
-    /// old or the copied translog is missing or incomplete; any error of the peer. The current generation is unchanged.
+    /// [`Error::HistoryMismatch`] if the shared history is not what the source claims;
+    /// [`Error::IllegalState`] if the mapping is too old or the copied translog is missing or
+    /// incomplete; any error of the peer. The current generation is unchanged.
     ///
     /// # Cancel safety
     /// Dropping the call ends the attempt; the next one starts over.
-    pub async fn prepare_delta(&self, begin: DeltaBegin, peer: &impl DeltaPeer, order: DeltaOptions) -> Result<PreparedGeneration> {
+    pub async fn prepare_delta(
+        &self,
+        begin: DeltaBegin,
+        peer: &impl DeltaPeer,
+        order: DeltaOptions,
+    ) -> Result<PreparedGeneration> {
         let prepared = self.build_generation(begin, peer, order).await;
         if matches!(prepared, Err(Error::Internal { .. })) {
             // A document may be the cause. The next attempt then sets it aside.
@@ -398,16 +533,33 @@ impl IndexShard {
         prepared
     }
 
-    async fn build_generation(&self, begin: DeltaBegin, peer: &impl DeltaPeer, order: DeltaOptions) -> Result<PreparedGeneration> {
+    async fn build_generation(
+        &self,
+        begin: DeltaBegin,
+        peer: &impl DeltaPeer,
+        order: DeltaOptions,
+    ) -> Result<PreparedGeneration> {
         let inner = &self.inner;
         let replaces = inner.settle().await?;
-        let shared = inner.log.lineage().last_shared(replaces, &begin.lineage, begin.checkpoint);
+        let shared = inner
+            .log
+            .lineage()
+            .last_shared(replaces, &begin.lineage, begin.checkpoint);
         if shared != Some(begin.shared) || begin.checkpoint < begin.shared {
-            let shared = shared.map_or_else(|| "nothing".to_owned(), |shared| format!("up to [{shared}]"));
-            return Err(Error::HistoryMismatch { seq_no: begin.shared.0, detail: format!("this copy shares {shared} with the other") });
+            let shared = shared.map_or_else(
+                || "nothing".to_owned(),
+                |shared| format!("up to [{shared}]"),
+            );
+            return Err(Error::HistoryMismatch {
+                seq_no: begin.shared.0,
+                detail: format!("this copy shares {shared} with the other"),
+            });
         }
         if order.mapping.version < begin.mapping_version {
-            let reason = format!("{} needs mapping version [{}], not [{}]", inner.shard, begin.mapping_version, order.mapping.version);
+            let reason = format!(
+                "{} needs mapping version [{}], not [{}]",
+                inner.shard, begin.mapping_version, order.mapping.version
+            );
             return Err(Error::IllegalState { reason });
         }
         let files = inner.lease_files().await?;
@@ -451,7 +603,8 @@ impl IndexShard {
         blocking::run(move || generation::waiting(&base)).await
     }
 
-    /// Returns the record of the delta resync that built the current generation, or `None` if no resync built it.
+    /// Returns the record of the delta resync that built the current generation, or `None` if no
+    /// resync built it.
     ///
     /// # Errors
     /// [`Error::Corrupt`].
@@ -461,20 +614,32 @@ impl IndexShard {
         blocking::run(move || generation::current_metadata(&base)).await
     }
 
-    /// Switches to a prepared generation. Closes this copy and reopens the store with `open`: inactive, at the source's checkpoint and with
-    /// its lineage. Open searchers keep working. It has the retention leases of the copied translog, or none.
+    /// Switches to a prepared generation. Closes this copy and reopens the store with `open`:
+    /// inactive, at the source's checkpoint and with its lineage. Open searchers keep working. It
+    /// has the retention leases of the copied translog, or none.
     ///
     /// # Errors
-    /// [`Error::IllegalState`] if there is no such generation, or this copy was activated or written to since it was prepared; nothing has
-    /// changed then. Any other error leaves this copy closed, and reopening it gives either the old or the new generation.
+    /// [`Error::IllegalState`] if there is no such generation, or this copy was activated or
+    /// written to since it was prepared; nothing has changed then. Any other error leaves this copy
+    /// closed, and reopening it gives either the old or the new generation.
     #[tandem_common::boxed]
-    pub async fn switch_generation(&self, prepared: &PreparedGeneration, open: OpenShard) -> Result<Arc<IndexShard>> {
+    pub async fn switch_generation(
+        &self,
+        prepared: &PreparedGeneration,
+        open: OpenShard,
+    ) -> Result<Arc<IndexShard>> {
         let inner = &self.inner;
         let waiting = self.prepared_delta().await?;
         {
             let mut sequencer = inner.sequencer.lock();
-            if sequencer.role != Role::Inactive || sequencer.last != prepared.replaces || waiting.as_ref() != Some(prepared) {
-                let reason = format!("{} has no generation [{}] that could replace it", inner.shard, prepared.generation);
+            if sequencer.role != Role::Inactive
+                || sequencer.last != prepared.replaces
+                || waiting.as_ref() != Some(prepared)
+            {
+                let reason = format!(
+                    "{} has no generation [{}] that could replace it",
+                    inner.shard, prepared.generation
+                );
                 return Err(Error::IllegalState { reason });
             }
             sequencer.role = Role::Closed;
@@ -544,9 +709,16 @@ async fn add_shared(work: Box<Work>, peer: &impl DeltaPeer, wanted: SeqNoSet) ->
         let chunk = peer.fetch(asked.iter().copied().collect()).await?;
         work.report.bytes_moved += chunk.bytes() as u64 + 8 * asked.len() as u64;
         if chunk.documents.is_empty() || chunk.documents.len() > asked.len() {
-            return Err(inconsistent_response(format!("[{}] documents for [{}]", chunk.documents.len(), asked.len())));
+            return Err(inconsistent_response(format!(
+                "[{}] documents for [{}]",
+                chunk.documents.len(),
+                asked.len()
+            )));
         }
-        from = chunk.documents.last().map_or(from, |last| last.seq_no.next());
+        from = chunk
+            .documents
+            .last()
+            .map_or(from, |last| last.seq_no.next());
         (work, ()) = step(work, move |work| work.add_shared(&chunk.documents, &asked)).await?;
     }
 }

@@ -24,11 +24,18 @@ impl CommitPayload {
     pub(crate) fn new(checkpoint: SeqNo, mapping_version: u64, mut lineage: Lineage) -> Self {
         lineage.truncate(checkpoint);
         let op_term = lineage.op_term_at(checkpoint).unwrap_or(PrimaryTerm(0));
-        Self { checkpoint, op_term, mapping_version, lineage, operation_id_max: 0 }
+        Self {
+            checkpoint,
+            op_term,
+            mapping_version,
+            lineage,
+            operation_id_max: 0,
+        }
     }
 
     pub(crate) fn to_text(&self) -> Result<String> {
-        serde_json::to_string(self).map_err(|error| Error::internal(format!("cannot write a commit payload: {error}")))
+        serde_json::to_string(self)
+            .map_err(|error| Error::internal(format!("cannot write a commit payload: {error}")))
     }
 
     /// The payload of a commit, from its `meta.json`.
@@ -39,6 +46,8 @@ impl CommitPayload {
         }
         serde_json::from_slice::<Meta>(meta)
             .and_then(|meta| serde_json::from_str(&meta.payload))
-            .map_err(|error| Error::Corrupt { reason: format!("the index commit cannot be read: {error}") })
+            .map_err(|error| Error::Corrupt {
+                reason: format!("the index commit cannot be read: {error}"),
+            })
     }
 }

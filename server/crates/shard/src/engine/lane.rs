@@ -1,8 +1,9 @@
 //! The segments that one thread fills until the next commit.
 //!
-//! A batch is cut into consecutive runs, one for each lane, so that a segment has neighboring operations. A lane indexes only its run. But it
-//! sees every delete of the batch, in its place before, in or after that run. So the lanes together end up with the same live documents as
-//! a single one, and none waits for another.
+//! A batch is cut into consecutive runs, one for each lane, so that a segment has neighboring
+//! operations. A lane indexes only its run. But it sees every delete of the batch, in its place
+//! before, in or after that run. So the lanes together end up with the same live documents as a
+//! single one, and none waits for another.
 
 use super::apply::Record;
 use super::failed;
@@ -39,13 +40,31 @@ pub(super) struct Indexer<'e> {
 }
 
 impl Indexer<'_> {
-    /// Returns the tantivy documents of a record with all its fields. Parses the source unless `parsed` is given.
-    pub(super) fn with_fields(&self, record: &Record<'_>, parsed: Option<ParsedDocument>) -> Vec<IndexDocument> {
-        let Record { meta, mapping_version, origin } = record;
-        assert!(!planted::fails_on(&meta.source), "a planted failure in indexing");
-        let parse = || self.schema.mapping().parse_document(meta.id, &meta.source, ParseMode::Replay(*mapping_version)).unwrap_or_default();
+    /// Returns the tantivy documents of a record with all its fields. Parses the source unless
+    /// `parsed` is given.
+    pub(super) fn with_fields(
+        &self,
+        record: &Record<'_>,
+        parsed: Option<ParsedDocument>,
+    ) -> Vec<IndexDocument> {
+        let Record {
+            meta,
+            mapping_version,
+            origin,
+        } = record;
+        assert!(
+            !planted::fails_on(&meta.source),
+            "a planted failure in indexing"
+        );
+        let parse = || {
+            self.schema
+                .mapping()
+                .parse_document(meta.id, &meta.source, ParseMode::Replay(*mapping_version))
+                .unwrap_or_default()
+        };
         let mut parsed = parsed.unwrap_or_else(parse);
-        self.schema.analyze_values(&mut parsed, self.index.tokenizers(), self.analysis);
+        self.schema
+            .analyze_values(&mut parsed, self.index.tokenizers(), self.analysis);
         let mut documents = self.schema.documents(parsed, meta.clone());
         self.schema.set_origin(&mut documents, *origin);
         derived_source::pack_stored(self.schema, &meta.source, &mut documents);
@@ -60,14 +79,21 @@ impl Indexer<'_> {
     }
 
     fn begin_segment(&self) -> Result<OpenSegment> {
-        let vectors = VectorsWriter::new(self.schema, super::vectors_plugin(self.directory, self.graph_threshold));
-        Ok(OpenSegment::begin(self.index.new_segment()).map_err(failed)?.with_claim(self.writers.claim()).with_vectors(vectors))
+        let vectors = VectorsWriter::new(
+            self.schema,
+            super::vectors_plugin(self.directory, self.graph_threshold),
+        );
+        Ok(OpenSegment::begin(self.index.new_segment())
+            .map_err(failed)?
+            .with_claim(self.writers.claim())
+            .with_vectors(vectors))
     }
 }
 
 #[derive(Default)]
 pub(super) struct Lane {
-    /// The segments that have reached their memory limit. The engine commits as soon as it can once there is one.
+    /// The segments that have reached their memory limit. The engine commits as soon as it can once
+    /// there is one.
     written: Vec<WrittenSegment>,
     open: Option<OpenSegment>,
     /// The document bytes added since the open segment's memory usage was last checked.
@@ -75,10 +101,19 @@ pub(super) struct Lane {
 }
 
 impl Lane {
-    pub(super) fn add(&mut self, indexer: &Indexer<'_>, record: &Record<'_>, parsed: Option<ParsedDocument>) -> Result<()> {
+    pub(super) fn add(
+        &mut self,
+        indexer: &Indexer<'_>,
+        record: &Record<'_>,
+        parsed: Option<ParsedDocument>,
+    ) -> Result<()> {
         let heap_before = heap::of_thread();
         let is_set_aside = indexer.unindexable.contains(&record.meta.seq_no);
-        let documents = if is_set_aside { indexer.without_fields(record) } else { indexer.with_fields(record, parsed) };
+        let documents = if is_set_aside {
+            indexer.without_fields(record)
+        } else {
+            indexer.with_fields(record, parsed)
+        };
         let open = match &mut self.open {
             Some(open) => open,
             vacant @ None => vacant.insert(indexer.begin_segment()?),
@@ -90,7 +125,8 @@ impl Lane {
             open.claim.add_source(bytes);
         }
         // Some analyzers make far more of a text than its size suggests.
-        self.unseen += bytes.max(usize::try_from(heap::of_thread().wrapping_sub(heap_before)).unwrap_or(0));
+        self.unseen +=
+            bytes.max(usize::try_from(heap::of_thread().wrapping_sub(heap_before)).unwrap_or(0));
         if self.unseen >= BYTES_PER_LOOK {
             self.unseen = 0;
             if open.check_full() {
@@ -102,12 +138,20 @@ impl Lane {
 
     /// Deletes the documents that were added under `id`.
     pub(super) fn remove(&mut self, id: &str) {
-        self.written.iter_mut().for_each(|written| written.remove(id));
+        self.written
+            .iter_mut()
+            .for_each(|written| written.remove(id));
         self.open.iter_mut().for_each(|open| open.remove(id));
     }
 
     fn write_open(&mut self) -> Result<()> {
-        self.written.extend(self.open.take().map(OpenSegment::write).transpose().map_err(failed)?);
+        self.written.extend(
+            self.open
+                .take()
+                .map(OpenSegment::write)
+                .transpose()
+                .map_err(failed)?,
+        );
         Ok(())
     }
 

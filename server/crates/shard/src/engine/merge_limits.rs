@@ -1,5 +1,5 @@
-//! Keeps segments out of merges that must not or cannot succeed: those that would be too large or overflow a column, those without room
-//! on the disk, and those that keep failing.
+//! Keeps segments out of merges that must not or cannot succeed: those that would be too large or
+//! overflow a column, those without room on the disk, and those that keep failing.
 
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
@@ -50,10 +50,18 @@ impl MergeLimits {
         let shard = shard.clone();
         let folder = folder.to_owned();
         let index = index.clone();
-        Self { shard, folder, index, values_max: VALUES_MAX, bytes_max: u64::MAX, notes: HashMap::new() }
+        Self {
+            shard,
+            folder,
+            index,
+            values_max: VALUES_MAX,
+            bytes_max: u64::MAX,
+            notes: HashMap::new(),
+        }
     }
 
-    /// Takes the segments with the most values out of `chosen` until no column can overflow. Keeps the order, and at least one.
+    /// Takes the segments with the most values out of `chosen` until no column can overflow. Keeps
+    /// the order, and at least one.
     pub(super) fn fit_columns(&mut self, chosen: &mut Vec<SegmentId>, segments: &[SegmentMeta]) {
         let values_max = self.values_max;
         leave_out_heaviest(chosen, segments, values_max, |segment| self.values(segment));
@@ -62,32 +70,53 @@ impl MergeLimits {
     /// As [`Self::fit_columns`], until the result is not too large.
     pub(super) fn fit_bytes(&mut self, chosen: &mut Vec<SegmentId>, segments: &[SegmentMeta]) {
         let bytes_max = self.bytes_max;
-        leave_out_heaviest(chosen, segments, bytes_max, |segment| self.live_bytes(segment));
+        leave_out_heaviest(chosen, segments, bytes_max, |segment| {
+            self.live_bytes(segment)
+        });
     }
 
-    /// A segment that cannot be read counts as empty. Its merge then finds the damage, and reports it.
+    /// A segment that cannot be read counts as empty. Its merge then finds the damage, and reports
+    /// it.
     fn values(&mut self, segment: &SegmentMeta) -> u64 {
         let note = self.notes.entry(segment.id()).or_default();
-        note.values = note.values.or_else(|| most_values(&self.index.segment(segment.clone())).ok());
+        note.values = note
+            .values
+            .or_else(|| most_values(&self.index.segment(segment.clone())).ok());
         note.values.unwrap_or(0)
     }
 
     /// Returns the part of a segment's size that its live documents make up.
     pub(super) fn live_bytes(&mut self, segment: &SegmentMeta) -> u64 {
-        let bytes = *self.notes.entry(segment.id()).or_default().bytes.get_or_insert_with(|| {
-            let stem = self.folder.join(segment.id().uuid_string());
-            EXTENSIONS.iter().chain(&vectors::EXTENSIONS).filter_map(|extension| fs::file_len(&stem.with_extension(extension)).ok()).sum()
-        });
+        let bytes = *self
+            .notes
+            .entry(segment.id())
+            .or_default()
+            .bytes
+            .get_or_insert_with(|| {
+                let stem = self.folder.join(segment.id().uuid_string());
+                EXTENSIONS
+                    .iter()
+                    .chain(&vectors::EXTENSIONS)
+                    .filter_map(|extension| fs::file_len(&stem.with_extension(extension)).ok())
+                    .sum()
+            });
         (bytes as f64 * f64::from(segment.num_docs()) / f64::from(segment.max_doc().max(1))) as u64
     }
 
     pub(super) fn is_resting(&self, segment: &SegmentMeta) -> bool {
-        self.notes.get(&segment.id()).and_then(|note| note.rests_until).is_some_and(|until| clock::now() < until)
+        self.notes
+            .get(&segment.id())
+            .and_then(|note| note.rests_until)
+            .is_some_and(|until| clock::now() < until)
     }
 
     /// Whether a merge of the segment is to be tried again, because it had no room.
     pub(super) fn awaits_room(&self, segment: &SegmentMeta) -> bool {
-        self.is_resting(segment) && self.notes.get(&segment.id()).is_some_and(|note| note.lacked_room)
+        self.is_resting(segment)
+            && self
+                .notes
+                .get(&segment.id())
+                .is_some_and(|note| note.lacked_room)
     }
 
     pub(super) fn note_no_room(&mut self, sources: &[SegmentId], error: &Error) {
@@ -123,14 +152,24 @@ impl MergeLimits {
     /// Forgets all but the `present` segments, once there are many others.
     pub(super) fn prune(&mut self, present: &[SegmentMeta]) {
         if self.notes.len() > 2 * present.len() {
-            self.notes.retain(|id, _| present.iter().any(|segment| segment.id() == *id));
+            self.notes
+                .retain(|id, _| present.iter().any(|segment| segment.id() == *id));
         }
     }
 }
 
-fn leave_out_heaviest(chosen: &mut Vec<SegmentId>, segments: &[SegmentMeta], weight_max: u64, mut weigh: impl FnMut(&SegmentMeta) -> u64) {
-    let in_merge = segments.iter().filter(|segment| chosen.contains(&segment.id()));
-    let mut weights: Vec<(u64, SegmentId)> = in_merge.map(|segment| (weigh(segment), segment.id())).collect();
+fn leave_out_heaviest(
+    chosen: &mut Vec<SegmentId>,
+    segments: &[SegmentMeta],
+    weight_max: u64,
+    mut weigh: impl FnMut(&SegmentMeta) -> u64,
+) {
+    let in_merge = segments
+        .iter()
+        .filter(|segment| chosen.contains(&segment.id()));
+    let mut weights: Vec<(u64, SegmentId)> = in_merge
+        .map(|segment| (weigh(segment), segment.id()))
+        .collect();
     // Segment ids are random, so they must not break ties.
     weights.sort_by_key(|(weight, _)| *weight);
     while weights.len() > 1

@@ -1,6 +1,7 @@
 //! The merge threads of a node, and the disk space that their merges are going to take.
 //!
-//! Each [`MergeClass`] has threads of its own, so a merge never waits for a far larger one. A thread lives only while its class has work.
+//! Each [`MergeClass`] has threads of its own, so a merge never waits for a far larger one. A
+//! thread lives only while its class has work.
 
 use crate::store::directory::MergeIo;
 use parking_lot::Mutex;
@@ -14,7 +15,8 @@ use tandem_common::{Error, Result, blocking, log, units};
 const MEDIUM_BYTES: u64 = 32 << 20;
 const LARGE_BYTES: u64 = 512 << 20;
 
-/// A node may run one further merge of each class for this much of its index buffer. The largest hold about as much.
+/// A node may run one further merge of each class for this much of its index buffer. The largest
+/// hold about as much.
 const BUFFER_BYTES_PER_THREAD: usize = 128 << 20;
 
 /// A merge needs room for its estimated size, and for this part more.
@@ -73,14 +75,22 @@ pub(super) struct Room {
 impl Room {
     /// Returns the part that the disk still shows as free.
     fn unwritten_bytes(&self) -> u64 {
-        if self.io.is_abandoned() { 0 } else { self.bytes.saturating_sub(self.io.written_bytes()) }
+        if self.io.is_abandoned() {
+            0
+        } else {
+            self.bytes.saturating_sub(self.io.written_bytes())
+        }
     }
 }
 
 impl MergeThreads {
     /// Creates the threads of a node whose index buffer has this size.
     pub(super) fn new(buffer_bytes: usize) -> Self {
-        Self { buffer_bytes, queues: Default::default(), reservations: Mutex::default() }
+        Self {
+            buffer_bytes,
+            queues: Default::default(),
+            reservations: Mutex::default(),
+        }
     }
 
     /// Runs `job` after those of its class that came before it. It must not panic.
@@ -121,19 +131,38 @@ impl MergeThreads {
     /// Reserves the space for a merge into `folder` whose result has about this many bytes.
     ///
     /// # Errors
-    /// [`Error::DiskFull`] if the disk cannot hold it besides what the running merges have yet to write.
-    pub(super) fn reserve_room(&self, folder: &Path, bytes: u64, io: &Arc<MergeIo>) -> Result<Arc<Room>> {
-        let room = Arc::new(Room { bytes: bytes + bytes / ROOM_MARGIN_PART, io: Arc::clone(io) });
+    /// [`Error::DiskFull`] if the disk cannot hold it besides what the running merges have yet to
+    /// write.
+    pub(super) fn reserve_room(
+        &self,
+        folder: &Path,
+        bytes: u64,
+        io: &Arc<MergeIo>,
+    ) -> Result<Arc<Room>> {
+        let room = Arc::new(Room {
+            bytes: bytes + bytes / ROOM_MARGIN_PART,
+            io: Arc::clone(io),
+        });
         // If the disk does not tell, the merge finds out by writing.
         let available = fs::disk_space(folder).map_or(u64::MAX, |space| space.available);
 
         let mut reservations = self.reservations.lock();
         reservations.retain(|other| other.strong_count() > 0);
-        let reserved: u64 = reservations.iter().filter_map(Weak::upgrade).map(|other| other.unwritten_bytes()).sum();
+        let reserved: u64 = reservations
+            .iter()
+            .filter_map(Weak::upgrade)
+            .map(|other| other.unwritten_bytes())
+            .sum();
         if room.bytes > available.saturating_sub(reserved) {
             let [needed, free, taken] = [room.bytes, available, reserved].map(units::format_bytes);
-            let others = if reserved > 0 { format!(", of which running merges need [{taken}]") } else { String::new() };
-            let reason = format!("the merge needs [{needed}] of free disk space, and there are [{free}]{others}");
+            let others = if reserved > 0 {
+                format!(", of which running merges need [{taken}]")
+            } else {
+                String::new()
+            };
+            let reason = format!(
+                "the merge needs [{needed}] of free disk space, and there are [{free}]{others}"
+            );
             return Err(Error::DiskFull { reason });
         }
         reservations.push(Arc::downgrade(&room));
@@ -161,16 +190,31 @@ mod tests {
                 report.send(class).unwrap();
             });
         }
-        threads.submit(MergeClass::Small, move || report.send(MergeClass::Small).unwrap());
-        assert_eq!(reports.recv_timeout(Duration::from_secs(60)), Ok(MergeClass::Small));
+        threads.submit(MergeClass::Small, move || {
+            report.send(MergeClass::Small).unwrap()
+        });
+        assert_eq!(
+            reports.recv_timeout(Duration::from_secs(60)),
+            Ok(MergeClass::Small)
+        );
         drop(closed);
         assert_eq!(reports.iter().count(), 9);
     }
 
     #[test]
     fn the_threads_are_bounded_by_processors_and_by_memory() {
-        let classes = [MergeClass::Small, MergeClass::Medium, MergeClass::Large, MergeClass::Forced];
-        let threads = |processors, megabytes: usize| classes.map(|class| class.threads_max(processors, megabytes << 20));
-        assert_eq!([threads(2, 6_400), threads(64, 200), threads(32, 6_400)], [[2, 1, 1, 2], [8, 2, 2, 2], [16, 16, 8, 8]]);
+        let classes = [
+            MergeClass::Small,
+            MergeClass::Medium,
+            MergeClass::Large,
+            MergeClass::Forced,
+        ];
+        let threads = |processors, megabytes: usize| {
+            classes.map(|class| class.threads_max(processors, megabytes << 20))
+        };
+        assert_eq!(
+            [threads(2, 6_400), threads(64, 200), threads(32, 6_400)],
+            [[2, 1, 1, 2], [8, 2, 2, 2], [16, 16, 8, 8]]
+        );
     }
 }

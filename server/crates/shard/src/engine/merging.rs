@@ -1,4 +1,5 @@
-//! Runs the merges of an index: starts those that are due, puts their results in place, and slows the writes while they fall behind.
+//! Runs the merges of an index: starts those that are due, puts their results in place, and slows
+//! the writes while they fall behind.
 
 use super::merge_threads::MergeClass;
 use super::segments::{Segments, State, read_alive};
@@ -15,10 +16,12 @@ use tantivy::fastfield::AliveBitSet;
 use tantivy::index::{SegmentId, SegmentMeta};
 use tantivy::{DocId, Index, Segment, SegmentReader, TantivyError};
 
-/// Writes are slowed while a merge is under way and more segments than this could be merged. The policy leaves about 40 in a large shard.
+/// Writes are slowed while a merge is under way and more segments than this could be merged. The
+/// policy leaves about 40 in a large shard.
 const SEGMENTS_UNSLOWED: usize = 46;
 
-/// The bytes of writes a second at the first segment beyond that. Every two further segments halve the rate, down to the minimum.
+/// The bytes of writes a second at the first segment beyond that. Every two further segments halve
+/// the rate, down to the minimum.
 const SLOWED_RATE_MAX: u64 = 64 << 20;
 const SLOWED_RATE_MIN: u64 = 256 << 10;
 
@@ -49,11 +52,17 @@ impl From<TantivyError> for MergeFailure {
     fn from(error: TantivyError) -> Self {
         let is_disk = match &error {
             TantivyError::IoError(error) => error.kind() != ErrorKind::InvalidInput,
-            TantivyError::OpenDirectoryError(_) | TantivyError::OpenReadError(_) | TantivyError::OpenWriteError(_) => true,
+            TantivyError::OpenDirectoryError(_)
+            | TantivyError::OpenReadError(_)
+            | TantivyError::OpenWriteError(_) => true,
             TantivyError::DataCorruption(_) => true,
             _ => false,
         };
-        if is_disk { MergeFailure::Disk(failed(error)) } else { MergeFailure::Content(failed(error)) }
+        if is_disk {
+            MergeFailure::Disk(failed(error))
+        } else {
+            MergeFailure::Content(failed(error))
+        }
     }
 }
 
@@ -74,24 +83,37 @@ impl Segments {
         self.start_chosen(|state, idle| state.policy.choose(idle))
     }
 
-    /// As [`Self::start_merges`], for the merge that a quiet shard makes once all others have ended.
+    /// As [`Self::start_merges`], for the merge that a quiet shard makes once all others have
+    /// ended.
     pub(super) fn start_quiet_merge(self: &Arc<Self>) -> Result<()> {
-        self.start_chosen(
-            |state, idle| if state.merges.is_empty() { Vec::from_iter(state.policy.due_when_quiet(idle)) } else { Vec::new() },
-        )
+        self.start_chosen(|state, idle| {
+            if state.merges.is_empty() {
+                Vec::from_iter(state.policy.due_when_quiet(idle))
+            } else {
+                Vec::new()
+            }
+        })
     }
 
-    fn start_chosen(self: &Arc<Self>, choose: impl FnOnce(&mut State, &[SegmentMeta]) -> Vec<Vec<SegmentId>>) -> Result<()> {
+    fn start_chosen(
+        self: &Arc<Self>,
+        choose: impl FnOnce(&mut State, &[SegmentMeta]) -> Vec<Vec<SegmentId>>,
+    ) -> Result<()> {
         let due: Vec<Arc<Merge>> = {
             let mut state = self.state.lock();
             if state.is_closed {
                 return Ok(());
             }
-            let State { policy, committed, .. } = &mut *state;
+            let State {
+                policy, committed, ..
+            } = &mut *state;
             policy.limits.prune(committed);
             let idle = state.idle_segments();
             let chosen = choose(&mut state, &idle);
-            let due = chosen.into_iter().map(|chosen| self.enlist(&mut state, &chosen, MergeClass::of_size)).collect();
+            let due = chosen
+                .into_iter()
+                .map(|chosen| self.enlist(&mut state, &chosen, MergeClass::of_size))
+                .collect();
             self.directory.merges().limit_writes(state.write_rate_max());
             due
         };
@@ -111,42 +133,77 @@ impl Segments {
         let mut state = self.state.lock();
         let idle = state.idle_segments();
         !state.merges.is_empty()
-            || idle.iter().any(|segment| state.policy.limits.awaits_room(segment))
+            || idle
+                .iter()
+                .any(|segment| state.policy.limits.awaits_room(segment))
             || !state.policy.due(&idle).is_empty()
     }
 
     /// Reserves the `chosen` segments for a merge.
-    pub(super) fn enlist(&self, state: &mut State, chosen: &[SegmentId], class: impl FnOnce(u64) -> MergeClass) -> Arc<Merge> {
-        let sources: Vec<SegmentMeta> = state.committed.iter().filter(|segment| chosen.contains(&segment.id())).cloned().collect();
-        let bytes = sources.iter().map(|source| state.policy.limits.live_bytes(source)).sum();
-        self.directory.merges().add(merge::live_docs(&sources, chosen));
-        self.directory.pin(chosen.iter().map(SegmentId::uuid_string));
+    pub(super) fn enlist(
+        &self,
+        state: &mut State,
+        chosen: &[SegmentId],
+        class: impl FnOnce(u64) -> MergeClass,
+    ) -> Arc<Merge> {
+        let sources: Vec<SegmentMeta> = state
+            .committed
+            .iter()
+            .filter(|segment| chosen.contains(&segment.id()))
+            .cloned()
+            .collect();
+        let bytes = sources
+            .iter()
+            .map(|source| state.policy.limits.live_bytes(source))
+            .sum();
+        self.directory
+            .merges()
+            .add(merge::live_docs(&sources, chosen));
+        self.directory
+            .pin(chosen.iter().map(SegmentId::uuid_string));
 
         let sources = sources.iter().map(SegmentMeta::id).collect();
-        let merge = Arc::new(Merge { sources, bytes, class: class(bytes), io: Arc::default() });
+        let merge = Arc::new(Merge {
+            sources,
+            bytes,
+            class: class(bytes),
+            io: Arc::default(),
+        });
         state.merges.push(Arc::clone(&merge));
         merge
     }
 
     /// Runs a merge on one of the node's merge threads, and gives `report` its outcome.
-    pub(super) fn submit(self: &Arc<Self>, merge: Arc<Merge>, report: impl FnOnce(MergeOutcome) + Send + 'static) {
+    pub(super) fn submit(
+        self: &Arc<Self>,
+        merge: Arc<Merge>,
+        report: impl FnOnce(MergeOutcome) + Send + 'static,
+    ) {
         let threads = self.state.lock().writers.merge_threads();
         // A merge that waits for long must not keep the files of a closed index open.
         let segments = Arc::downgrade(self);
-        threads
-            .submit(merge.class, move || report(segments.upgrade().map_or(Err(MergeFailure::Abandoned), |segments| segments.run(&merge))));
+        threads.submit(merge.class, move || {
+            report(
+                segments
+                    .upgrade()
+                    .map_or(Err(MergeFailure::Abandoned), |segments| {
+                        segments.run(&merge)
+                    }),
+            )
+        });
     }
 
     /// Runs a merge on this thread, cleans up after it, and starts those that are due next.
     pub(super) fn run(self: &Arc<Self>, merge: &Arc<Merge>) -> MergeOutcome {
         let index = self.state.lock().index.clone();
         let target = index.new_segment();
-        let outcome = blocking::here(|| Ok(merge.io.enter(|| self.merge_into(merge, &index, &target))));
+        let outcome =
+            blocking::here(|| Ok(merge.io.enter(|| self.merge_into(merge, &index, &target))));
         let outcome = match outcome.unwrap_or_else(|panic| Err(MergeFailure::Content(panic))) {
             Err(_) if merge.io.is_abandoned() => Err(MergeFailure::Abandoned),
-            Err(_) if merge.io.ran_out_of_space() => {
-                Err(MergeFailure::NoRoom(Error::DiskFull { reason: "a merge found no space on the disk".into() }))
-            }
+            Err(_) if merge.io.ran_out_of_space() => Err(MergeFailure::NoRoom(Error::DiskFull {
+                reason: "a merge found no space on the disk".into(),
+            })),
             other => other,
         };
 
@@ -155,10 +212,15 @@ impl Segments {
             state.merges.retain(|other| !Arc::ptr_eq(other, merge));
             match &outcome {
                 Ok(()) | Err(MergeFailure::Abandoned) => {}
-                Err(MergeFailure::NoRoom(error)) => state.policy.limits.note_no_room(&merge.sources, error),
-                Err(MergeFailure::Disk(error) | MergeFailure::Content(error)) => state.policy.limits.note_failure(&merge.sources, error),
+                Err(MergeFailure::NoRoom(error)) => {
+                    state.policy.limits.note_no_room(&merge.sources, error)
+                }
+                Err(MergeFailure::Disk(error) | MergeFailure::Content(error)) => {
+                    state.policy.limits.note_failure(&merge.sources, error)
+                }
             }
-            // The next opening cleans up after a closed index, whose folder may have a new owner already.
+            // The next opening cleans up after a closed index, whose folder may have a new owner
+            // already.
             if !state.is_closed {
                 self.collect_garbage(&state, &[target.id()]);
             }
@@ -175,27 +237,50 @@ impl Segments {
                 return Err(MergeFailure::Abandoned);
             }
             // A source whose documents were all deleted while the merge waited is gone.
-            let present = state.committed.iter().filter(|segment| merge.sources.contains(&segment.id()));
-            let source = |meta: &SegmentMeta| Ok(Source { meta: meta.clone(), alive: read_alive(&index.segment(meta.clone()))? });
-            (present.map(source).collect::<tantivy::Result<Vec<_>>>()?, state.has_vectors, state.writers.merge_threads())
+            let present = state
+                .committed
+                .iter()
+                .filter(|segment| merge.sources.contains(&segment.id()));
+            let source = |meta: &SegmentMeta| {
+                Ok(Source {
+                    meta: meta.clone(),
+                    alive: read_alive(&index.segment(meta.clone()))?,
+                })
+            };
+            (
+                present.map(source).collect::<tantivy::Result<Vec<_>>>()?,
+                state.has_vectors,
+                state.writers.merge_threads(),
+            )
         };
         if sources.is_empty() {
             return Ok(());
         }
-        let _room = threads.reserve_room(self.directory.root(), merge.bytes, &merge.io).map_err(MergeFailure::NoRoom)?;
+        let _room = threads
+            .reserve_room(self.directory.root(), merge.bytes, &merge.io)
+            .map_err(MergeFailure::NoRoom)?;
         let _running = self.directory.merges().begin();
 
         // Later commits may delete the delete file of a source, so its reader must not need that.
         let open = |source: &Source| {
-            let without_deletes = index.segment(index.new_segment_meta(source.meta.id(), source.meta.max_doc()));
+            let without_deletes =
+                index.segment(index.new_segment_meta(source.meta.id(), source.meta.max_doc()));
             SegmentReader::open_with_custom_alive_set(&without_deletes, source.alive.clone())
         };
-        let readers = sources.iter().map(open).collect::<tantivy::Result<Vec<_>>>()?;
+        let readers = sources
+            .iter()
+            .map(open)
+            .collect::<tantivy::Result<Vec<_>>>()?;
         let io = Arc::clone(&merge.io);
-        let vectors = has_vectors.then(|| VectorsPlugin::new(move || !io.is_abandoned(), &self.graph_threshold));
+        let vectors = has_vectors
+            .then(|| VectorsPlugin::new(move || !io.is_abandoned(), &self.graph_threshold));
         let max_doc = segment_merger::merge(&readers, target, vectors.as_ref())?;
-        // Some readers give neutral values for a damaged block, and leave it to the store to void the result.
-        self.directory.damage().unless_found(Ok(())).map_err(MergeFailure::Disk)?;
+        // Some readers give neutral values for a damaged block, and leave it to the store to void
+        // the result.
+        self.directory
+            .damage()
+            .unless_found(Ok(()))
+            .map_err(MergeFailure::Disk)?;
 
         let merged = index.new_segment_meta(target.id(), max_doc);
         merged.untrack_temp_docstore();
@@ -213,28 +298,46 @@ impl Segments {
 
         // It takes the place of its oldest source.
         let is_source = |segment: &SegmentMeta| merge.sources.contains(&segment.id());
-        let next = state.committed.iter().filter_map(|segment| if is_source(segment) { merged.take() } else { Some(segment.clone()) });
+        let next = state.committed.iter().filter_map(|segment| {
+            if is_source(segment) {
+                merged.take()
+            } else {
+                Some(segment.clone())
+            }
+        });
         let next = next.collect();
-        self.publish(&mut state, next, None).map_err(MergeFailure::Disk)
+        self.publish(&mut state, next, None)
+            .map_err(MergeFailure::Disk)
     }
 }
 
-/// Returns the documents of a merged segment that commits have deleted from its sources since the merge began.
+/// Returns the documents of a merged segment that commits have deleted from its sources since the
+/// merge began.
 fn deleted_meanwhile(state: &State, sources: &[Source]) -> tantivy::Result<Vec<DocId>> {
     let mut deleted = Vec::new();
     let mut first_doc = 0;
     for Source { meta, alive } in sources {
         let new_docs = first_doc..first_doc + meta.num_docs();
         first_doc = new_docs.end;
-        let Some(present) = state.committed.iter().find(|segment| segment.id() == meta.id()) else {
+        let Some(present) = state
+            .committed
+            .iter()
+            .find(|segment| segment.id() == meta.id())
+        else {
             deleted.extend(new_docs);
             continue;
         };
         if present.num_docs() < meta.num_docs()
             && let Some(alive_now) = read_alive(&state.index.segment(present.clone()))?
         {
-            let old_docs = (0..meta.max_doc()).filter(|doc| alive.as_ref().is_none_or(|alive| alive.is_alive(*doc)));
-            deleted.extend(old_docs.zip(new_docs).filter(|(old, _)| alive_now.is_deleted(*old)).map(|(_, new)| new));
+            let old_docs = (0..meta.max_doc())
+                .filter(|doc| alive.as_ref().is_none_or(|alive| alive.is_alive(*doc)));
+            deleted.extend(
+                old_docs
+                    .zip(new_docs)
+                    .filter(|(old, _)| alive_now.is_deleted(*old))
+                    .map(|(_, new)| new),
+            );
         }
     }
     Ok(deleted)
@@ -243,22 +346,48 @@ fn deleted_meanwhile(state: &State, sources: &[Source]) -> tantivy::Result<Vec<D
 impl State {
     /// Returns the segments that are in no merge.
     fn idle_segments(&self) -> Vec<SegmentMeta> {
-        let busy: HashSet<&SegmentId> = self.merges.iter().flat_map(|merge| &merge.sources).collect();
-        self.committed.iter().filter(|segment| !busy.contains(&segment.id())).cloned().collect()
+        let busy: HashSet<&SegmentId> = self
+            .merges
+            .iter()
+            .flat_map(|merge| &merge.sources)
+            .collect();
+        self.committed
+            .iter()
+            .filter(|segment| !busy.contains(&segment.id()))
+            .cloned()
+            .collect()
     }
 
-    /// Returns the bytes a second to which writes are limited, if merges have fallen behind. Waiting helps only while one is under way, so
-    /// a merge that fails or has no room slows nothing. Neither does a force merge, which may take hours.
+    /// Returns the bytes a second to which writes are limited, if merges have fallen behind.
+    /// Waiting helps only while one is under way, so a merge that fails or has no room slows
+    /// nothing. Neither does a force merge, which may take hours.
     fn write_rate_max(&mut self) -> Option<u64> {
-        let (forced, background): (Vec<_>, Vec<_>) = self.merges.iter().partition(|merge| merge.class == MergeClass::Forced);
+        let (forced, background): (Vec<_>, Vec<_>) = self
+            .merges
+            .iter()
+            .partition(|merge| merge.class == MergeClass::Forced);
         if background.is_empty() {
             self.added_at_once = 1;
             return None;
         }
-        let is_forced = |segment: &SegmentMeta| forced.iter().any(|merge| merge.sources.contains(&segment.id()));
-        let mergeable = self.committed.iter().filter(|segment| !is_forced(segment) && !self.policy.is_full_size(segment)).count();
+        let is_forced = |segment: &SegmentMeta| {
+            forced
+                .iter()
+                .any(|merge| merge.sources.contains(&segment.id()))
+        };
+        let mergeable = self
+            .committed
+            .iter()
+            .filter(|segment| !is_forced(segment) && !self.policy.is_full_size(segment))
+            .count();
         // Each commit of a parallel load adds a segment for each thread.
-        let surplus = mergeable.checked_sub(SEGMENTS_UNSLOWED + 2 * (self.added_at_once - 1) + 1)?;
-        Some(SLOWED_RATE_MAX.checked_shr(surplus as u32 / 2).unwrap_or(0).max(SLOWED_RATE_MIN))
+        let surplus =
+            mergeable.checked_sub(SEGMENTS_UNSLOWED + 2 * (self.added_at_once - 1) + 1)?;
+        Some(
+            SLOWED_RATE_MAX
+                .checked_shr(surplus as u32 / 2)
+                .unwrap_or(0)
+                .max(SLOWED_RATE_MIN),
+        )
     }
 }

@@ -1,11 +1,15 @@
 //! The index of a shard. It consumes the translog, and is the only state that searches see.
 //!
-//! - *What it is*: segments in tantivy's format behind a small, blocking interface. Tandem writes, commits and merges them itself.
-//! - *Types to know*: [`Engine`], [`Lane`], [`Removal`], [`Segments`], [`CommitPayload`], [`VersionMap`] and [`Writers`].
-//! - **Invariants**: operations are applied in translog order, and only up to the global checkpoint. A commit records its last operation.
-//!   The schema only grows. No call is made from a network thread.
-//! - *How it fails*: any tantivy error fails the shard, except a full disk or a record that cannot be indexed. These roll the index
-//!   back to its last commit. The translog holds everything that the index could lose.
+//! - *What it is*: segments in tantivy's format behind a small, blocking interface. Tandem writes,
+//!   commits and merges them itself.
+//! - *Types to know*: [`Engine`], [`Lane`], [`Removal`], [`Segments`], [`CommitPayload`],
+//!   [`VersionMap`] and [`Writers`].
+//! - **Invariants**: operations are applied in translog order, and only up to the global
+//!   checkpoint. A commit records its last operation. The schema only grows. No call is made from a
+//!   network thread.
+//! - *How it fails*: any tantivy error fails the shard, except a full disk or a record that cannot
+//!   be indexed. These roll the index back to its last commit. The translog holds everything that
+//!   the index could lose.
 //! - *How it is tested*: unit tests with explicitly built schemas.
 
 mod apply;
@@ -70,14 +74,16 @@ pub(crate) struct Engine {
     analysis: Arc<AnalyzerRegistry>,
     writers: Writers,
     segments: Arc<Segments>,
-    /// The documents applied since the last commit. `removal` holds the pending deletes for the committed segments.
+    /// The documents applied since the last commit. `removal` holds the pending deletes for the
+    /// committed segments.
     lanes: Vec<Lane>,
     removal: Removal,
     /// The records that [`Engine::screen`] has found, until they are applied.
     unindexable: HashSet<SeqNo>,
     /// The release in whose name documents are set aside.
     pub(crate) release: &'static str,
-    /// The last operation that the translog had when the store was opened. No backlog counts the sources up to it.
+    /// The last operation that the translog had when the store was opened. No backlog counts the
+    /// sources up to it.
     pub(crate) replay_end: SeqNo,
     graph_threshold: Arc<AtomicUsize>,
     /// Without a codec, that of the last commit stays.
@@ -115,7 +121,12 @@ impl Engine {
         payload: &CommitPayload,
     ) -> Result<Engine> {
         let directory = NrtDirectory::open(root)?;
-        Index::create(directory.clone(), schema.tantivy().clone(), Codec::Lz4.index_settings()).map_err(failed)?;
+        Index::create(
+            directory.clone(),
+            schema.tantivy().clone(),
+            Codec::Lz4.index_settings(),
+        )
+        .map_err(failed)?;
         directory.set_in_meta([("payload", payload.to_text()?.into())])?;
         directory.flush()?;
         let directory = directory.next_epoch()?;
@@ -131,7 +142,9 @@ impl Engine {
         analysis: &Arc<AnalyzerRegistry>,
     ) -> Result<(Engine, CommitPayload)> {
         let directory = NrtDirectory::open(root)?;
-        let meta = directory.meta().ok_or_else(|| Error::Corrupt { reason: format!("[{}/meta.json] is missing", root.display()) })?;
+        let meta = directory.meta().ok_or_else(|| Error::Corrupt {
+            reason: format!("[{}/meta.json] is missing", root.display()),
+        })?;
         directory.load_checksums()?;
         let payload = CommitPayload::of_meta(&meta)?;
         let directory = directory.next_epoch()?;
@@ -179,24 +192,43 @@ impl Engine {
     }
 
     /// Adds the fields of `mapping` that the current commit's schema lacks, and returns the schema.
-    fn extend(directory: &NrtDirectory, mapping: &Arc<Mapping>, analysis: &AnalyzerRegistry) -> Result<Arc<ShardSchema>> {
+    fn extend(
+        directory: &NrtDirectory,
+        mapping: &Arc<Mapping>,
+        analysis: &AnalyzerRegistry,
+    ) -> Result<Arc<ShardSchema>> {
         let present = directory.schema()?;
         let mut schema = ShardSchema::derive_with(mapping.clone(), Some(&present), analysis);
         if schema.tantivy().num_fields() > present.num_fields() {
-            directory.set_in_meta([("schema", serde_json::to_value(schema.tantivy()).map_err(failed)?)])?;
+            directory.set_in_meta([(
+                "schema",
+                serde_json::to_value(schema.tantivy()).map_err(failed)?,
+            )])?;
             // The schema of the commit is the one that shards share.
-            schema = ShardSchema::derive_with(mapping.clone(), Some(&directory.schema()?), analysis);
+            schema =
+                ShardSchema::derive_with(mapping.clone(), Some(&directory.schema()?), analysis);
         }
         Ok(Arc::new(schema))
     }
 
-    /// Updates the schema to `mapping`. Reopens the index if there are new fields. Running merges go on: their sources lack those fields.
-    pub(crate) fn ensure_schema(&mut self, mapping: &Arc<Mapping>, payload: impl FnOnce(SeqNo) -> CommitPayload) -> Result<()> {
-        if mapping.version == self.schema.mapping().version && Arc::ptr_eq(mapping, self.schema.mapping()) {
+    /// Updates the schema to `mapping`. Reopens the index if there are new fields. Running merges
+    /// go on: their sources lack those fields.
+    pub(crate) fn ensure_schema(
+        &mut self,
+        mapping: &Arc<Mapping>,
+        payload: impl FnOnce(SeqNo) -> CommitPayload,
+    ) -> Result<()> {
+        if mapping.version == self.schema.mapping().version
+            && Arc::ptr_eq(mapping, self.schema.mapping())
+        {
             return Ok(());
         }
         self.unrefreshed = true;
-        let schema = Arc::new(ShardSchema::derive_with(mapping.clone(), Some(self.schema.tantivy()), &self.analysis));
+        let schema = Arc::new(ShardSchema::derive_with(
+            mapping.clone(),
+            Some(self.schema.tantivy()),
+            &self.analysis,
+        ));
         if schema.tantivy().num_fields() == self.schema.tantivy().num_fields() {
             if mapping.compact_vectors() {
                 // The open segment keeps only the vectors of the mapping that it began with.
@@ -213,9 +245,15 @@ impl Engine {
     }
 
     fn reopen_index(&mut self) -> Result<()> {
-        // No merge may delete a file between the reading of the commit and the opening of its segments.
+        // No merge may delete a file between the reading of the commit and the opening of its
+        // segments.
         let mut state = self.segments.state.lock();
-        (self.index, self.reader) = open_index(&self.directory, &self.schema, &self.analysis, &self.graph_threshold)?;
+        (self.index, self.reader) = open_index(
+            &self.directory,
+            &self.schema,
+            &self.analysis,
+            &self.graph_threshold,
+        )?;
         if let Some(codec) = self.codec {
             *self.index.settings_mut() = codec.index_settings();
         }
@@ -224,13 +262,20 @@ impl Engine {
         Ok(())
     }
 
-    /// Abandons all merges, deletes the files that are in no commit, and goes on from the current one.
+    /// Abandons all merges, deletes the files that are in no commit, and goes on from the current
+    /// one.
     fn begin_epoch(&mut self) -> Result<()> {
         self.segments.close();
         self.directory = self.directory.next_epoch()?;
         self.reopen_index()?;
         let bytes_max = self.segments.state.lock().policy.limits.bytes_max;
-        self.segments = Segments::open(&self.shard, &self.directory, &self.index, &self.graph_threshold, &self.writers)?;
+        self.segments = Segments::open(
+            &self.shard,
+            &self.directory,
+            &self.index,
+            &self.graph_threshold,
+            &self.writers,
+        )?;
         self.segments.state.lock().policy.limits.bytes_max = bytes_max;
         Ok(())
     }
@@ -257,7 +302,8 @@ impl Engine {
         self.segments.state.lock().policy.limits.values_max = values_max;
     }
 
-    /// Flushes the index with `payload`, which ties it to another translog. Running merges are abandoned: one can take minutes.
+    /// Flushes the index with `payload`, which ties it to another translog. Running merges are
+    /// abandoned: one can take minutes.
     pub(crate) fn adopt(&mut self, payload: CommitPayload) -> Result<ShardSearcher> {
         self.applied = payload.checkpoint;
         self.operation_id_max = payload.operation_id_max;
@@ -269,10 +315,14 @@ impl Engine {
         Ok(searcher)
     }
 
-    /// Starts a change that must run to completion. Fails if an earlier change did not: the in-memory state then matches no point in the
-    /// translog, and a commit would persist it.
+    /// Starts a change that must run to completion. Fails if an earlier change did not: the
+    /// in-memory state then matches no point in the translog, and a commit would persist it.
     fn begin(&mut self) -> Result<()> {
-        if std::mem::replace(&mut self.halfway, true) { Err(Error::internal("the index has failed before")) } else { Ok(()) }
+        if std::mem::replace(&mut self.halfway, true) {
+            Err(Error::internal("the index has failed before"))
+        } else {
+            Ok(())
+        }
     }
 
     /// Completes the change started by [`Engine::begin`] and marks the index dirty.
@@ -315,20 +365,34 @@ impl Engine {
 
     /// Adds the highest applied operation id to `payload`.
     fn complete(&self, payload: CommitPayload) -> CommitPayload {
-        CommitPayload { operation_id_max: self.operation_id_max, ..payload }
+        CommitPayload {
+            operation_id_max: self.operation_id_max,
+            ..payload
+        }
     }
 
     fn commit(&mut self, payload: impl FnOnce(SeqNo) -> CommitPayload) -> Result<()> {
         self.commit_with(&self.helpers(self.lanes.len().saturating_sub(1)), payload)
     }
 
-    fn commit_with(&mut self, helpers: &Helpers, payload: impl FnOnce(SeqNo) -> CommitPayload) -> Result<()> {
+    fn commit_with(
+        &mut self,
+        helpers: &Helpers,
+        payload: impl FnOnce(SeqNo) -> CommitPayload,
+    ) -> Result<()> {
         self.begin()?;
         if self.uncommitted {
             let payload = self.complete(payload(self.applied));
-            let written = helpers.map(std::mem::take(&mut self.lanes), Lane::finish).into_iter().collect::<Result<Vec<_>>>()?;
+            let written = helpers
+                .map(std::mem::take(&mut self.lanes), Lane::finish)
+                .into_iter()
+                .collect::<Result<Vec<_>>>()?;
             let removal = std::mem::take(&mut self.removal);
-            self.segments.commit(written.into_iter().flatten().collect(), &payload, |segments| self.find_removed(removal, segments))?;
+            self.segments.commit(
+                written.into_iter().flatten().collect(),
+                &payload,
+                |segments| self.find_removed(removal, segments),
+            )?;
             self.uncommitted = false;
         }
         self.halfway = false;
@@ -336,7 +400,10 @@ impl Engine {
     }
 
     /// Commits, not durably, and opens a searcher on everything applied.
-    pub(crate) fn refresh(&mut self, payload: impl FnOnce(SeqNo) -> CommitPayload) -> Result<ShardSearcher> {
+    pub(crate) fn refresh(
+        &mut self,
+        payload: impl FnOnce(SeqNo) -> CommitPayload,
+    ) -> Result<ShardSearcher> {
         self.commit(payload)?;
         self.reopen_searcher()
     }
@@ -359,7 +426,8 @@ impl Engine {
         ShardSearcher::new(shard, self.reader.searcher(), schema, self.applied, kept)
     }
 
-    /// Makes the refreshed state durable with `payload`, even if only the payload has changed. Returns whether anything was written.
+    /// Makes the refreshed state durable with `payload`, even if only the payload has changed.
+    /// Returns whether anything was written.
     pub(crate) fn flush(&mut self, payload: CommitPayload) -> Result<bool> {
         let payload = self.complete(payload);
         let meta = self.directory.meta().unwrap_or_default();
@@ -368,7 +436,8 @@ impl Engine {
             return Ok(false);
         }
         if !same && !self.uncommitted {
-            self.directory.set_in_meta([("payload", payload.to_text()?.into())])?;
+            self.directory
+                .set_in_meta([("payload", payload.to_text()?.into())])?;
         } else if !same {
             self.commit(|_| payload)?;
         }
@@ -384,8 +453,13 @@ impl Engine {
 
     /// The names of the segments that the durable commit holds.
     pub(crate) fn durable_segments(&self) -> Result<HashSet<String>> {
-        let Some(durable) = self.directory.durable() else { return Ok(HashSet::new()) };
-        Ok(segments_of(durable.meta())?.iter().map(SegmentEntry::stem).collect())
+        let Some(durable) = self.directory.durable() else {
+            return Ok(HashSet::new());
+        };
+        Ok(segments_of(durable.meta())?
+            .iter()
+            .map(SegmentEntry::stem)
+            .collect())
     }
 
     /// Whether indexing has hit a full disk since the last call.
@@ -419,13 +493,15 @@ impl Engine {
         self.directory.lease()
     }
 
-    /// Starts the merges that are due although nothing was committed. Returns whether any is under way or put off.
+    /// Starts the merges that are due although nothing was committed. Returns whether any is under
+    /// way or put off.
     pub(crate) fn resume_merges(&self) -> Result<bool> {
         self.segments.start_merges()?;
         Ok(self.segments.has_merges_left())
     }
 
-    /// Merges the small segments of a shard that is only searched, if that is worth its cost and no other merge is under way.
+    /// Merges the small segments of a shard that is only searched, if that is worth its cost and no
+    /// other merge is under way.
     pub(crate) fn start_quiet_merge(&self) -> Result<()> {
         self.segments.start_quiet_merge()
     }
@@ -443,7 +519,8 @@ impl Engine {
 
     /// Takes the settings for the segments and merges that begin from now on.
     pub(crate) fn configure(&mut self, settings: &ShardSettings, codec: Codec) {
-        self.graph_threshold.store(settings.graph_threshold, Ordering::Relaxed);
+        self.graph_threshold
+            .store(settings.graph_threshold, Ordering::Relaxed);
         let mut state = self.segments.state.lock();
         state.policy.limits.bytes_max = settings.merged_segment_bytes_max;
         if self.codec.replace(codec) != Some(codec) {
@@ -477,12 +554,21 @@ fn open_index(
     graph_threshold: &Arc<AtomicUsize>,
 ) -> Result<(Index, IndexReader)> {
     directory.set_schema(schema.tantivy());
-    // Only an index with vectors names the plugin, so that earlier releases can still open the others.
+    // Only an index with vectors names the plugin, so that earlier releases can still open the
+    // others.
     if vectors::has_vectors(schema) {
-        directory.set_in_meta([("persisted_custom_extensions", vectors::EXTENSIONS.to_vec().into())])?;
+        directory.set_in_meta([(
+            "persisted_custom_extensions",
+            vectors::EXTENSIONS.to_vec().into(),
+        )])?;
     }
     let mut index = known_schema::open(directory, schema.tantivy()).map_err(failed)?;
-    if !index.load_metas().map_err(failed)?.persisted_custom_extensions.is_empty() {
+    if !index
+        .load_metas()
+        .map_err(failed)?
+        .persisted_custom_extensions
+        .is_empty()
+    {
         index.register_plugin(Arc::new(vectors_plugin(directory, graph_threshold)));
     }
     analysis.register(index.tokenizers());

@@ -10,8 +10,9 @@ use tandem_index::segment_writer::SegmentWriter;
 use tandem_index::vectors::VectorsWriter;
 use tantivy::{DocId, Segment, SegmentMeta};
 
-/// A segment is finished when it uses this much memory. Memory is allocated on demand, and the unrefreshed backlog has a lower limit of its
-/// own. This limit is high so that segments are not finished early: merging small segments costs more than writing them.
+/// A segment is finished when it uses this much memory. Memory is allocated on demand, and the
+/// unrefreshed backlog has a lower limit of its own. This limit is high so that segments are not
+/// finished early: merging small segments costs more than writing them.
 const SEGMENT_BYTES_MAX: usize = 512 << 20;
 
 pub(super) struct OpenSegment {
@@ -30,11 +31,19 @@ pub(super) struct WrittenSegment {
 impl OpenSegment {
     /// Begins a segment.
     pub(super) fn begin(segment: Segment) -> tantivy::Result<Self> {
-        Ok(OpenSegment { writer: SegmentWriter::begin(segment)?, vectors: None, claim: Claim::default(), ids: Ids::default() })
+        Ok(OpenSegment {
+            writer: SegmentWriter::begin(segment)?,
+            vectors: None,
+            claim: Claim::default(),
+            ids: Ids::default(),
+        })
     }
 
     pub(super) fn with_vectors(self, vectors: VectorsWriter) -> Self {
-        Self { vectors: Some(vectors), ..self }
+        Self {
+            vectors: Some(vectors),
+            ..self
+        }
     }
 
     pub(super) fn with_claim(self, claim: Claim) -> Self {
@@ -64,7 +73,8 @@ impl OpenSegment {
         self.writer.bytes() + self.vectors.as_ref().map_or(0, VectorsWriter::bytes)
     }
 
-    /// Reports the memory usage to the node's budget, and returns whether the segment has reached that or its own limit.
+    /// Reports the memory usage to the node's budget, and returns whether the segment has reached
+    /// that or its own limit.
     pub(super) fn check_full(&mut self) -> bool {
         let bytes = self.bytes();
         !self.claim.resize(bytes) || bytes >= SEGMENT_BYTES_MAX
@@ -79,7 +89,10 @@ impl OpenSegment {
         }
         let meta = segment.meta().clone();
         meta.untrack_temp_docstore();
-        Ok(WrittenSegment { meta, ids: self.ids })
+        Ok(WrittenSegment {
+            meta,
+            ids: self.ids,
+        })
     }
 }
 
@@ -91,7 +104,10 @@ impl WrittenSegment {
 
     /// Returns the deleted documents, some perhaps twice.
     pub(super) fn deleted(&self) -> impl Iterator<Item = DocId> {
-        self.ids.removed.iter().flat_map(|(first, last)| *first..=*last)
+        self.ids
+            .removed
+            .iter()
+            .flat_map(|(first, last)| *first..=*last)
     }
 }
 
@@ -101,7 +117,8 @@ struct Ids {
     /// The ids, concatenated.
     texts: String,
     entries: Vec<Entry>,
-    /// How many entries are in `newest`. The others enter it at the next removal, so documents that replace none are never hashed.
+    /// How many entries are in `newest`. The others enter it at the next removal, so documents that
+    /// replace none are never hashed.
     hashed: usize,
     /// The newest entry for each hash.
     newest: HashMap<u64, usize, foldhash::fast::RandomState>,
@@ -122,16 +139,29 @@ struct Entry {
 impl Ids {
     /// Maps `id` to the doc ids `first..end`.
     fn insert(&mut self, id: &str, first: DocId, end: DocId) {
-        let Some(last) = end.checked_sub(1).filter(|last| *last >= first) else { return };
+        let Some(last) = end.checked_sub(1).filter(|last| *last >= first) else {
+            return;
+        };
         let text_start = self.texts.len();
         self.texts.push_str(id);
-        self.entries.push(Entry { text_start, text_end: self.texts.len(), first, last, before: None });
+        self.entries.push(Entry {
+            text_start,
+            text_end: self.texts.len(),
+            first,
+            last,
+            before: None,
+        });
     }
 
-    /// Deletes the newest doc id range of `id`. The entry is kept, because deleting a range twice is harmless.
+    /// Deletes the newest doc id range of `id`. The entry is kept, because deleting a range twice
+    /// is harmless.
     fn remove(&mut self, id: &str) {
         for (number, entry) in (self.hashed..).zip(&mut self.entries[self.hashed..]) {
-            entry.before = self.newest.insert(self.hasher.hash_one(&self.texts[entry.text_start..entry.text_end]), number);
+            entry.before = self.newest.insert(
+                self.hasher
+                    .hash_one(&self.texts[entry.text_start..entry.text_end]),
+                number,
+            );
         }
         self.hashed = self.entries.len();
         let mut at = self.newest.get(&self.hasher.hash_one(id)).copied();
@@ -155,8 +185,13 @@ mod tests {
     fn an_id_is_deleted_with_its_nested_documents_before_and_after_the_segment_is_written() {
         let mut builder = Schema::builder();
         let word = builder.add_text_field("word", STRING);
-        let documents = |count| (0..count).map(|_| IndexDocument::new(vec![(word, IndexValue::Text("a".into()))], None)).collect();
-        let mut open = OpenSegment::begin(Index::create_in_ram(builder.build()).new_segment()).unwrap();
+        let documents = |count| {
+            (0..count)
+                .map(|_| IndexDocument::new(vec![(word, IndexValue::Text("a".into()))], None))
+                .collect()
+        };
+        let mut open =
+            OpenSegment::begin(Index::create_in_ram(builder.build()).new_segment()).unwrap();
         open.remove("1");
         open.add("1", documents(2)).unwrap();
         open.add("2", documents(1)).unwrap();

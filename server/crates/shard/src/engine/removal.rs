@@ -24,8 +24,13 @@ pub(super) struct Removal {
 }
 
 impl Engine {
-    /// Returns the documents that `removal` deletes from each of `segments`. They may be deleted already.
-    pub(super) fn find_removed(&self, mut removal: Removal, segments: &[SegmentMeta]) -> Result<Vec<Vec<DocId>>> {
+    /// Returns the documents that `removal` deletes from each of `segments`. They may be deleted
+    /// already.
+    pub(super) fn find_removed(
+        &self,
+        mut removal: Removal,
+        segments: &[SegmentMeta],
+    ) -> Result<Vec<Vec<DocId>>> {
         if removal.ids.is_empty() && removal.roots.is_empty() && removal.operations.is_empty() {
             return Ok(vec![Vec::new(); segments.len()]);
         }
@@ -39,35 +44,72 @@ impl Engine {
         let index = &self.index;
         let schema = &*self.schema;
         let views = &*self.views;
-        let in_segment = |segment: &SegmentMeta| match searcher.segment_readers().iter().find(|reader| reader.segment_id() == segment.id())
+        let in_segment = |segment: &SegmentMeta| match searcher
+            .segment_readers()
+            .iter()
+            .find(|reader| reader.segment_id() == segment.id())
         {
             Some(reader) => removal.documents(reader, schema, views),
-            None => removal.documents(&SegmentReader::open(&index.segment(segment.clone()))?, schema, views),
+            None => removal.documents(
+                &SegmentReader::open(&index.segment(segment.clone()))?,
+                schema,
+                views,
+            ),
         };
-        let helpers = self.writers.helpers((removal.ids.len() * segments.len() / LOOKUPS_PER_HELPER).min(segments.len() / 2));
-        helpers.map(segments, in_segment).into_iter().map(|documents| documents.map_err(failed)).collect()
+        let helpers = self.writers.helpers(
+            (removal.ids.len() * segments.len() / LOOKUPS_PER_HELPER).min(segments.len() / 2),
+        );
+        helpers
+            .map(segments, in_segment)
+            .into_iter()
+            .map(|documents| documents.map_err(failed))
+            .collect()
     }
 }
 
 impl Removal {
-    fn documents(&self, segment: &SegmentReader, schema: &ShardSchema, views: &SegmentViews) -> tantivy::Result<Vec<DocId>> {
+    fn documents(
+        &self,
+        segment: &SegmentReader,
+        schema: &ShardSchema,
+        views: &SegmentViews,
+    ) -> tantivy::Result<Vec<DocId>> {
         let view = views.of_one(segment);
         let seq_nos = || {
-            let column = view.numbers_named(segment, schema.tantivy().get_field_name(schema.seq_no()));
+            let column =
+                view.numbers_named(segment, schema.tantivy().get_field_name(schema.seq_no()));
             let column = column.map_err(|error| TantivyError::InternalError(error.to_string()))?;
-            column.ok_or_else(|| TantivyError::InternalError("a segment has no sequence numbers".to_owned()))
+            column.ok_or_else(|| {
+                TantivyError::InternalError("a segment has no sequence numbers".to_owned())
+            })
         };
         let mut documents = Vec::new();
-        let Removal { ids, roots, operations } = self;
-        // Nested documents are in the segment of their root, so the filter of ids rules them out too.
+        let Removal {
+            ids,
+            roots,
+            operations,
+        } = self;
+        // Nested documents are in the segment of their root, so the filter of ids rules them out
+        // too.
         let filter = view.id_filter();
-        let ids: Vec<&str> = ids.iter().map(AsRef::as_ref).filter(|id| filter.as_ref().is_none_or(|filter| filter.may_have(id))).collect();
+        let ids: Vec<&str> = ids
+            .iter()
+            .map(AsRef::as_ref)
+            .filter(|id| filter.as_ref().is_none_or(|filter| filter.may_have(id)))
+            .collect();
         if let Some(nested) = schema.nested() {
             with_terms(segment, &view, nested.root, &ids, &mut documents)?;
-            with_terms(segment, &view, nested.root, &Vec::from_iter(roots.iter().map(AsRef::as_ref)), &mut documents)?;
+            with_terms(
+                segment,
+                &view,
+                nested.root,
+                &Vec::from_iter(roots.iter().map(AsRef::as_ref)),
+                &mut documents,
+            )?;
         }
         if !documents.is_empty() {
-            // Before format 11 this field also took the values of a leaf named `_root`. A nested document has no sequence number.
+            // Before format 11 this field also took the values of a leaf named `_root`. A nested
+            // document has no sequence number.
             let seq_nos = seq_nos()?;
             documents.retain(|doc| seq_nos.count(*doc) == 0);
             seq_nos.check_store()?;
@@ -92,7 +134,13 @@ fn with_terms(
     }
     let index = view.inverted_index(segment, field)?;
     for text in texts {
-        let Some(mut postings) = index.read_postings(&Term::from_field_text(field, text), IndexRecordOption::Basic)? else { continue };
+        let Some(mut postings) = index.read_postings(
+            &Term::from_field_text(field, text),
+            IndexRecordOption::Basic,
+        )?
+        else {
+            continue;
+        };
         while postings.doc() != TERMINATED {
             documents.push(postings.doc());
             postings.advance();
@@ -101,15 +149,27 @@ fn with_terms(
     Ok(())
 }
 
-/// Adds the documents that `operations` wrote. It does not read a block whose bounds exclude all of them.
-fn with_operations(seq_nos: &NumberColumn, max_doc: DocId, operations: &SeqNoSet, documents: &mut Vec<DocId>) -> tantivy::Result<()> {
+/// Adds the documents that `operations` wrote. It does not read a block whose bounds exclude all of
+/// them.
+fn with_operations(
+    seq_nos: &NumberColumn,
+    max_doc: DocId,
+    operations: &SeqNoSet,
+    documents: &mut Vec<DocId>,
+) -> tantivy::Result<()> {
     let may_have_any = |(least, most): (u64, u64)| {
-        operations.iter_from(SeqNo(u64_to_i64(least).max(0))).next().is_some_and(|next| next.0 <= u64_to_i64(most))
+        operations
+            .iter_from(SeqNo(u64_to_i64(least).max(0)))
+            .next()
+            .is_some_and(|next| next.0 <= u64_to_i64(most))
     };
     let mut values = [0; BLOCK];
-    for block in (0..(max_doc as usize).div_ceil(BLOCK)).filter(|block| seq_nos.document_bounds(*block).0.is_some_and(may_have_any)) {
+    for block in (0..(max_doc as usize).div_ceil(BLOCK))
+        .filter(|block| seq_nos.document_bounds(*block).0.is_some_and(may_have_any))
+    {
         let numbered = seq_nos.read_documents(block, &mut values);
-        let removed = set_bits(&numbered).filter(|at| operations.contains(SeqNo(u64_to_i64(values[*at]))));
+        let removed =
+            set_bits(&numbered).filter(|at| operations.contains(SeqNo(u64_to_i64(values[*at]))));
         documents.extend(removed.map(|at| (block * BLOCK + at) as DocId));
     }
     Ok(seq_nos.check_store()?)

@@ -1,8 +1,9 @@
 //! Bounds the open segments of a node that are far larger than their sources, as with n-grams.
 //!
-//! The backlog counts sources, and so bounds a segment only in proportion to them. What a segment takes beyond that is its *surplus*. The
-//! surplus of all segments has a budget, which is kept by finishing them. Ordinary documents have no surplus. Those that are replayed
-//! from the translog are in no backlog, so all that they take is surplus.
+//! The backlog counts sources, and so bounds a segment only in proportion to them. What a segment
+//! takes beyond that is its *surplus*. The surplus of all segments has a budget, which is kept by
+//! finishing them. Ordinary documents have no surplus. Those that are replayed from the translog
+//! are in no backlog, so all that they take is surplus.
 
 use crate::operation::OPERATION_OVERHEAD_BYTES;
 use std::sync::Arc;
@@ -11,7 +12,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 /// Ordinary documents take at most this many times their size in a segment.
 const EXPANSION_MAX: usize = 4;
 
-/// Covers the buffers of any segment, and keeps segments from getting tiny while those of other shards hold the budget.
+/// Covers the buffers of any segment, and keeps segments from getting tiny while those of other
+/// shards hold the budget.
 const FREE_BYTES: usize = 1 << 20;
 
 /// One segment may take this part of the budget, so that an idle shard leaves room for the others.
@@ -26,12 +28,19 @@ pub(super) struct SegmentMemory {
 
 impl SegmentMemory {
     pub(super) fn new(bytes_max: usize) -> Self {
-        Self { bytes_max, used: Arc::default() }
+        Self {
+            bytes_max,
+            used: Arc::default(),
+        }
     }
 
     /// Returns the claim of an empty segment.
     pub(super) fn claim(&self) -> Claim {
-        Claim { memory: self.clone(), allowance: FREE_BYTES, surplus: 0 }
+        Claim {
+            memory: self.clone(),
+            allowance: FREE_BYTES,
+            surplus: 0,
+        }
     }
 }
 

@@ -1,8 +1,9 @@
 //! The segments of the current commit, and the merges among them.
 //!
-//! The engine commits new segments and deletes, and the merge threads replace segments. Both go through one lock, under which the list here
-//! and `meta.json` change together. What is not committed yet stays with the engine, so a merge can end at any time: the documents that
-//! were deleted while it ran are deleted in its result by their doc ids, without a lookup.
+//! The engine commits new segments and deletes, and the merge threads replace segments. Both go
+//! through one lock, under which the list here and `meta.json` change together. What is not
+//! committed yet stays with the engine, so a merge can end at any time: the documents that were
+//! deleted while it ran are deleted in its result by their doc ids, without a lookup.
 
 use super::merge::MergePolicy;
 use super::merging::Merge;
@@ -36,7 +37,8 @@ pub(super) struct State {
     pub(super) has_vectors: bool,
     /// Oldest first, as far as that is known.
     pub(super) committed: Vec<SegmentMeta>,
-    /// It rises with each commit, and is part of the names of the delete files that the commit writes.
+    /// It rises with each commit, and is part of the names of the delete files that the commit
+    /// writes.
     pub(super) opstamp: Opstamp,
     /// The merges that are waiting or running, and are not abandoned.
     pub(super) merges: Vec<Arc<Merge>>,
@@ -60,7 +62,11 @@ impl Segments {
         let state = State {
             index: index.clone(),
             has_vectors: !meta.persisted_custom_extensions.is_empty(),
-            opstamp: meta.segments.iter().filter_map(SegmentMeta::delete_opstamp).fold(meta.opstamp, Opstamp::max),
+            opstamp: meta
+                .segments
+                .iter()
+                .filter_map(SegmentMeta::delete_opstamp)
+                .fold(meta.opstamp, Opstamp::max),
             committed: meta.segments,
             merges: Vec::new(),
             policy: MergePolicy::new(shard, directory.root(), index),
@@ -71,11 +77,16 @@ impl Segments {
         let shard = shard.clone();
         let directory = directory.clone();
         let graph_threshold = Arc::clone(graph_threshold);
-        Ok(Arc::new(Self { shard, directory, graph_threshold, state: Mutex::new(state) }))
+        Ok(Arc::new(Self {
+            shard,
+            directory,
+            graph_threshold,
+            state: Mutex::new(state),
+        }))
     }
 
-    /// Commits the `added` segments, and the deletes that `find_deleted` returns for each of the segments before them. Starts the merges
-    /// that are then due.
+    /// Commits the `added` segments, and the deletes that `find_deleted` returns for each of the
+    /// segments before them. Starts the merges that are then due.
     pub(super) fn commit(
         self: &Arc<Self>,
         added: Vec<WrittenSegment>,
@@ -91,7 +102,11 @@ impl Segments {
 
         let added_ids: Vec<SegmentId> = added.iter().map(|segment| segment.meta.id()).collect();
         for segment in &added {
-            next.extend(state.with_deletes(&segment.meta, segment.deleted()).map_err(failed)?);
+            next.extend(
+                state
+                    .with_deletes(&segment.meta, segment.deleted())
+                    .map_err(failed)?,
+            );
         }
         state.added_at_once = state.added_at_once.max(added.len());
 
@@ -103,29 +118,54 @@ impl Segments {
     }
 
     /// Makes `next` the current commit. Without a payload, that of the commit before stays.
-    pub(super) fn publish(&self, state: &mut State, next: Vec<SegmentMeta>, payload: Option<String>) -> Result<()> {
+    pub(super) fn publish(
+        &self,
+        state: &mut State,
+        next: Vec<SegmentMeta>,
+        payload: Option<String>,
+    ) -> Result<()> {
         // Searches and lookups take the largest segments first.
         let mut by_size: Vec<&SegmentMeta> = next.iter().collect();
         by_size.sort_by_key(|segment| Reverse(segment.max_doc()));
         let fields = [
-            ("index_settings", serde_json::to_value(state.index.settings()).map_err(failed)?),
+            (
+                "index_settings",
+                serde_json::to_value(state.index.settings()).map_err(failed)?,
+            ),
             ("segments", serde_json::to_value(by_size).map_err(failed)?),
             ("opstamp", state.opstamp.into()),
         ];
-        self.directory.commit(fields.into_iter().chain(payload.map(|payload| ("payload", payload.into()))))?;
+        self.directory.commit(
+            fields
+                .into_iter()
+                .chain(payload.map(|payload| ("payload", payload.into()))),
+        )?;
         state.committed = next;
         Ok(())
     }
 
-    /// Deletes the files that nothing needs any more, including the uncommitted ones of the `discarded` segments.
+    /// Deletes the files that nothing needs any more, including the uncommitted ones of the
+    /// `discarded` segments.
     pub(super) fn collect_garbage(&self, state: &State, discarded: &[SegmentId]) {
-        let pinned = state.merges.iter().flat_map(|merge| &merge.sources).map(SegmentId::uuid_string).collect();
+        let pinned = state
+            .merges
+            .iter()
+            .flat_map(|merge| &merge.sources)
+            .map(SegmentId::uuid_string)
+            .collect();
         let discarded: Vec<String> = discarded.iter().map(SegmentId::uuid_string).collect();
         if let Err(error) = self.directory.collect_garbage(&discarded, pinned) {
             log::warn!(shard = %self.shard, %error, "cannot delete the files of old segments");
         }
-        // tantivy lists the files that it has created, and writes that list anew for each further one. This only empties the list.
-        drop(state.index.clone().directory_mut().garbage_collect(HashSet::new));
+        // tantivy lists the files that it has created, and writes that list anew for each further
+        // one. This only empties the list.
+        drop(
+            state
+                .index
+                .clone()
+                .directory_mut()
+                .garbage_collect(HashSet::new),
+        );
     }
 
     /// Abandons all merges. No segment changes afterwards.
@@ -138,7 +178,8 @@ impl Segments {
 }
 
 impl State {
-    /// Returns `segment` without the `deleted` documents, or `None` if it has no others. Writes a new delete file if that changes.
+    /// Returns `segment` without the `deleted` documents, or `None` if it has no others. Writes a
+    /// new delete file if that changes.
     pub(super) fn with_deletes(
         &self,
         segment: &SegmentMeta,
@@ -175,5 +216,7 @@ pub(super) fn read_alive(segment: &Segment) -> tantivy::Result<Option<AliveBitSe
     if !segment.meta().has_deletes() {
         return Ok(None);
     }
-    Ok(Some(AliveBitSet::open(segment.open_read(SegmentComponent::Delete)?.read_bytes()?)))
+    Ok(Some(AliveBitSet::open(
+        segment.open_read(SegmentComponent::Delete)?.read_bytes()?,
+    )))
 }

@@ -1,6 +1,7 @@
 //! Finds the records that cannot be indexed, by writing them into segments in memory.
 //!
-//! A trial does no I/O and starts from an empty segment, so only the content of its records can make it fail.
+//! A trial does no I/O and starts from an empty segment, so only the content of its records can
+//! make it fail.
 
 use super::apply::Record;
 use super::open_segment::OpenSegment;
@@ -31,13 +32,24 @@ impl Engine {
     }
 
     /// Bisects for the records that fail alone, and pass without their fields.
-    fn find_unindexable<'r, 'a>(&self, records: &'r [Record<'a>]) -> impl Iterator<Item = (&'r Record<'a>, Error)> {
+    fn find_unindexable<'r, 'a>(
+        &self,
+        records: &'r [Record<'a>],
+    ) -> impl Iterator<Item = (&'r Record<'a>, Error)> {
         let mut pending = vec![records];
         std::iter::from_fn(move || {
             while let Some(part) = pending.pop() {
-                let Err(error) = self.try_segment(part, &|record| self.indexer().with_fields(record, None)) else { continue };
+                let Err(error) =
+                    self.try_segment(part, &|record| self.indexer().with_fields(record, None))
+                else {
+                    continue;
+                };
                 match part {
-                    [record] if self.try_segment(part, &|record| self.indexer().without_fields(record)).is_ok() => {
+                    [record]
+                        if self
+                            .try_segment(part, &|record| self.indexer().without_fields(record))
+                            .is_ok() =>
+                    {
                         return Some((record, error));
                     }
                     [] | [_] => {}
@@ -48,7 +60,11 @@ impl Engine {
         })
     }
 
-    fn try_segment(&self, records: &[Record<'_>], documents: &dyn Fn(&Record<'_>) -> Vec<IndexDocument>) -> Result<()> {
+    fn try_segment(
+        &self,
+        records: &[Record<'_>],
+        documents: &dyn Fn(&Record<'_>) -> Vec<IndexDocument>,
+    ) -> Result<()> {
         let write = || -> tantivy::Result<()> {
             let settings = IndexSettings {
                 docstore_compression: Compressor::None,
@@ -56,14 +72,27 @@ impl Engine {
                 ..IndexSettings::default()
             };
             let tokenizers = self.index.tokenizers();
-            let builder = Index::builder().schema(self.schema.tantivy().clone()).settings(settings);
-            let index = builder.tokenizers(tokenizers.clone()).fast_field_tokenizers(tokenizers.clone()).create_in_ram()?;
-            let without_graphs = VectorsPlugin::new(|| true, &Arc::new(AtomicUsize::new(usize::MAX)));
-            let mut open = OpenSegment::begin(index.new_segment())?.with_vectors(VectorsWriter::new(&self.schema, without_graphs));
-            records.iter().try_for_each(|record| open.add(record.meta.id, documents(record)))?;
+            let builder = Index::builder()
+                .schema(self.schema.tantivy().clone())
+                .settings(settings);
+            let index = builder
+                .tokenizers(tokenizers.clone())
+                .fast_field_tokenizers(tokenizers.clone())
+                .create_in_ram()?;
+            let without_graphs =
+                VectorsPlugin::new(|| true, &Arc::new(AtomicUsize::new(usize::MAX)));
+            let mut open = OpenSegment::begin(index.new_segment())?
+                .with_vectors(VectorsWriter::new(&self.schema, without_graphs));
+            records
+                .iter()
+                .try_for_each(|record| open.add(record.meta.id, documents(record)))?;
             open.write()?;
             Ok(())
         };
-        if records.is_empty() { Ok(()) } else { blocking::here(|| write().map_err(failed)) }
+        if records.is_empty() {
+            Ok(())
+        } else {
+            blocking::here(|| write().map_err(failed))
+        }
     }
 }

@@ -1,7 +1,8 @@
 //! The live version map: the last operation on each document whose change is not yet refreshed.
 //!
-//! An entry is kept for one extra refresh, so that an index lookup made just before a refresh is still valid after it. Deletes are kept as
-//! *tombstones* for a while, so that a document that is soon indexed again continues its version numbers.
+//! An entry is kept for one extra refresh, so that an index lookup made just before a refresh is
+//! still valid after it. Deletes are kept as *tombstones* for a while, so that a document that is
+//! soon indexed again continues its version numbers.
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
@@ -36,7 +37,10 @@ pub(crate) struct VersionMap {
 impl VersionMap {
     /// Returns the last operation on `id`, if it is recent or has a tombstone.
     pub(crate) fn get(&self, id: &str) -> Option<Version> {
-        self.recent.get(id).or_else(|| self.tombstones.get(id)).copied()
+        self.recent
+            .get(id)
+            .or_else(|| self.tombstones.get(id))
+            .copied()
     }
 
     /// Records an operation. Operations must arrive in translog order.
@@ -55,7 +59,9 @@ impl VersionMap {
         while let Some((seq_no, _)) = self.order.front()
             && *seq_no <= refreshed
         {
-            let Some((seq_no, id)) = self.order.pop_front() else { break };
+            let Some((seq_no, id)) = self.order.pop_front() else {
+                break;
+            };
             if let Entry::Occupied(entry) = self.recent.entry(id)
                 && entry.get().seq_no == seq_no
             {
@@ -72,9 +78,14 @@ impl VersionMap {
         }
     }
 
-    /// Rolls back after the translog was truncated above `last`. `documents` maps each affected id to its last operation still in the
-    /// translog, if any.
-    pub(crate) fn undo(&mut self, last: SeqNo, documents: &HashMap<String, Option<Version>>, now: Instant) {
+    /// Rolls back after the translog was truncated above `last`. `documents` maps each affected id
+    /// to its last operation still in the translog, if any.
+    pub(crate) fn undo(
+        &mut self,
+        last: SeqNo,
+        documents: &HashMap<String, Option<Version>>,
+        now: Instant,
+    ) {
         while self.order.back().is_some_and(|(seq_no, _)| *seq_no > last) {
             self.order.pop_back();
         }
@@ -87,7 +98,8 @@ impl VersionMap {
                     self.recent.insert(id, *before);
                 }
                 Some(before) if before.deleted => {
-                    self.tombstone_order.push_back((now, before.seq_no, id.clone()));
+                    self.tombstone_order
+                        .push_back((now, before.seq_no, id.clone()));
                     self.tombstones.insert(id, *before);
                 }
                 _ => {}
@@ -98,10 +110,17 @@ impl VersionMap {
     /// Removes the tombstones older than `age`, and the oldest ones beyond `TOMBSTONES_MAX`.
     pub(crate) fn expire(&mut self, now: Instant, age: Duration) {
         while let Some((since, _, _)) = self.tombstone_order.front()
-            && (now.saturating_duration_since(*since) > age || self.tombstone_order.len() > TOMBSTONES_MAX)
+            && (now.saturating_duration_since(*since) > age
+                || self.tombstone_order.len() > TOMBSTONES_MAX)
         {
-            let Some((_, seq_no, id)) = self.tombstone_order.pop_front() else { break };
-            if self.tombstones.get(&id).is_some_and(|version| version.seq_no == seq_no) {
+            let Some((_, seq_no, id)) = self.tombstone_order.pop_front() else {
+                break;
+            };
+            if self
+                .tombstones
+                .get(&id)
+                .is_some_and(|version| version.seq_no == seq_no)
+            {
                 self.tombstones.remove(&id);
             }
         }
@@ -111,25 +130,32 @@ impl VersionMap {
         }
     }
 
-    /// Adds a tombstone received from another copy. The map must have no newer operation on the document.
+    /// Adds a tombstone received from another copy. The map must have no newer operation on the
+    /// document.
     pub(crate) fn remember(&mut self, id: &str, version: Version, now: Instant) {
         let id: Arc<str> = id.into();
-        self.tombstone_order.push_back((now, version.seq_no, id.clone()));
+        self.tombstone_order
+            .push_back((now, version.seq_no, id.clone()));
         self.tombstones.insert(id, version);
     }
 
     /// Returns the known deletes up to `checkpoint`, unordered.
     pub(crate) fn deletions(&self, checkpoint: SeqNo) -> impl Iterator<Item = (&str, Version)> {
         let all = self.recent.iter().chain(&self.tombstones);
-        all.filter(move |(_, version)| version.deleted && version.seq_no <= checkpoint).map(|(id, version)| (&**id, *version))
+        all.filter(move |(_, version)| version.deleted && version.seq_no <= checkpoint)
+            .map(|(id, version)| (&**id, *version))
     }
 
-    /// Returns when the newest tombstone expires. Adds 1 ms, because a tombstone must be strictly older than `age`.
+    /// Returns when the newest tombstone expires. Adds 1 ms, because a tombstone must be strictly
+    /// older than `age`.
     pub(crate) fn expires_at(&self, age: Duration) -> Option<Instant> {
-        self.tombstone_order.back().map(|(since, _, _)| *since + age + Duration::from_millis(1))
+        self.tombstone_order
+            .back()
+            .map(|(since, _, _)| *since + age + Duration::from_millis(1))
     }
 
-    /// Whether a lookup in a searcher at `checkpoint` is still valid for an id that is not in the map.
+    /// Whether a lookup in a searcher at `checkpoint` is still valid for an id that is not in the
+    /// map.
     pub(crate) fn lookup_holds(&self, checkpoint: SeqNo) -> bool {
         self.pruned.is_none_or(|pruned| checkpoint >= pruned)
     }
@@ -141,7 +167,12 @@ mod tests {
     use tandem_common::env::clock;
 
     fn version(seq_no: i64, deleted: bool) -> Version {
-        Version { seq_no: SeqNo(seq_no), op_term: PrimaryTerm(1), version: seq_no + 1, deleted }
+        Version {
+            seq_no: SeqNo(seq_no),
+            op_term: PrimaryTerm(1),
+            version: seq_no + 1,
+            deleted,
+        }
     }
 
     #[test]
@@ -192,13 +223,21 @@ mod tests {
             ("pending", Some(version(2, false))),
             ("new", None),
         ];
-        map.undo(SeqNo(2), &undone.map(|(id, before)| (id.to_owned(), before)).into(), now);
+        map.undo(
+            SeqNo(2),
+            &undone.map(|(id, before)| (id.to_owned(), before)).into(),
+            now,
+        );
         assert_eq!(map.get("refreshed"), None, "the index knows it");
         assert_eq!(map.get("deleted"), Some(version(1, true)));
         assert_eq!(map.get("pending"), Some(version(2, false)));
         assert_eq!(map.get("new"), None);
         map.prune(SeqNo(2), now);
-        assert_eq!(map.get("pending"), None, "and what came back is forgotten in its turn");
+        assert_eq!(
+            map.get("pending"),
+            None,
+            "and what came back is forgotten in its turn"
+        );
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Bounds the threads and the memory with which the indices of a node are written.
 //!
-//! Work on an index needs a *turn*. While processors are free, it may add *helpers*, which each fill a segment of their own. Merges have
-//! [their own threads](super::merge_threads).
+//! Work on an index needs a *turn*. While processors are free, it may add *helpers*, which each
+//! fill a segment of their own. Merges have [their own threads](super::merge_threads).
 
 use super::merge_threads::MergeThreads;
 use super::segment_memory::{Claim, SegmentMemory};
@@ -11,7 +11,8 @@ use tandem_common::env::simulation;
 use tandem_common::{Error, Result, blocking, log};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// A node has one turn, or one helper, for this much of its index buffer. Writing a segment takes about as much.
+/// A node has one turn, or one helper, for this much of its index buffer. Writing a segment takes
+/// about as much.
 const BUFFER_BYTES_PER_THREAD: usize = 16 << 20;
 
 /// The turns of the smallest node. A turn may also wait for the disk.
@@ -69,16 +70,27 @@ impl Writers {
 
     pub(crate) async fn turn(&self) -> Result<Turn> {
         let permit = Arc::clone(&self.0.turns).acquire_owned().await;
-        Ok(Turn { _permit: permit.map_err(|_| Error::internal("the node has no index writers any more"))? })
+        Ok(Turn {
+            _permit: permit
+                .map_err(|_| Error::internal("the node has no index writers any more"))?,
+        })
     }
 
     /// Reserves up to `wanted` helpers, without waiting.
     pub(crate) fn helpers(&self, wanted: usize) -> Helpers {
         let shared = &self.0;
         let working = (shared.turns_max - shared.turns.available_permits()).max(1);
-        let granted = |helpers: usize| wanted.min(shared.threads_max.saturating_sub(working + helpers));
-        let before = shared.helpers.update(Ordering::AcqRel, Ordering::Acquire, |helpers| helpers + granted(helpers));
-        Helpers { writers: self.clone(), count: granted(before) }
+        let granted =
+            |helpers: usize| wanted.min(shared.threads_max.saturating_sub(working + helpers));
+        let before = shared
+            .helpers
+            .update(Ordering::AcqRel, Ordering::Acquire, |helpers| {
+                helpers + granted(helpers)
+            });
+        Helpers {
+            writers: self.clone(),
+            count: granted(before),
+        }
     }
 
     /// Returns the claim of a new open segment.
@@ -92,7 +104,9 @@ impl Writers {
 
     fn pool(&self) -> Option<&rayon::ThreadPool> {
         let start = || {
-            let builder = rayon::ThreadPoolBuilder::new().num_threads(self.0.threads_max - 1).stack_size(STACK_BYTES);
+            let builder = rayon::ThreadPoolBuilder::new()
+                .num_threads(self.0.threads_max - 1)
+                .stack_size(STACK_BYTES);
             let pool = builder.thread_name(|_| "index-helper".to_owned()).build();
             pool.inspect_err(|error| log::warn!(%error, "no threads can be started for indexing, so each shard uses one")).ok()
         };
@@ -106,12 +120,22 @@ impl Helpers {
         self.count + 1
     }
 
-    /// Runs `work` for each item, and returns the results in order. A simulation runs them one after the other. A panic is passed on.
-    pub(super) fn map<I: Send, T: Send>(&self, items: impl IntoIterator<Item = I>, work: impl Fn(I) -> T + Sync) -> Vec<T> {
-        let pool = (self.count > 0 && !simulation::is_active()).then(|| self.writers.pool()).flatten();
-        let Some(pool) = pool else { return items.into_iter().map(work).collect() };
+    /// Runs `work` for each item, and returns the results in order. A simulation runs them one
+    /// after the other. A panic is passed on.
+    pub(super) fn map<I: Send, T: Send>(
+        &self,
+        items: impl IntoIterator<Item = I>,
+        work: impl Fn(I) -> T + Sync,
+    ) -> Vec<T> {
+        let pool = (self.count > 0 && !simulation::is_active())
+            .then(|| self.writers.pool())
+            .flatten();
+        let Some(pool) = pool else {
+            return items.into_iter().map(work).collect();
+        };
 
-        let mut slots: Vec<(Option<I>, Option<T>)> = items.into_iter().map(|item| (Some(item), None)).collect();
+        let mut slots: Vec<(Option<I>, Option<T>)> =
+            items.into_iter().map(|item| (Some(item), None)).collect();
         let waiting = parking_lot::Mutex::new(slots.iter_mut());
         let take_next = || waiting.lock().next();
         let work_off = || {
@@ -129,7 +153,10 @@ impl Helpers {
 
 impl Drop for Helpers {
     fn drop(&mut self) {
-        self.writers.0.helpers.fetch_sub(self.count, Ordering::AcqRel);
+        self.writers
+            .0
+            .helpers
+            .fetch_sub(self.count, Ordering::AcqRel);
     }
 }
 
@@ -155,13 +182,20 @@ mod tests {
 
     #[test]
     fn a_small_buffer_bounds_the_helpers_of_many_processors() {
-        assert_eq!([10, 200].map(|megabytes| Writers::with_processors(megabytes << 20, 64).helpers(99).threads()), [1, 12]);
+        assert_eq!(
+            [10, 200].map(|megabytes| Writers::with_processors(megabytes << 20, 64)
+                .helpers(99)
+                .threads()),
+            [1, 12]
+        );
     }
 
     #[test]
     fn helpers_work_at_the_same_time() {
         let all_here = std::sync::Barrier::new(4);
-        let doubled = Writers::with_processors(1 << 30, 4).helpers(3).map(0..8, |number| (all_here.wait(), 2 * number).1);
+        let doubled = Writers::with_processors(1 << 30, 4)
+            .helpers(3)
+            .map(0..8, |number| (all_here.wait(), 2 * number).1);
         assert_eq!(doubled, [0, 2, 4, 6, 8, 10, 12, 14]);
     }
 }

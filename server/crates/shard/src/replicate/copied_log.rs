@@ -1,8 +1,10 @@
-//! A translog copied from another store during file-based peer recovery. It holds all history under retention leases, stored but not
-//! applied, so that this copy can serve the followers if it is promoted.
+//! A translog copied from another store during file-based peer recovery. It holds all history under
+//! retention leases, stored but not applied, so that this copy can serve the followers if it is
+//! promoted.
 //!
-//! It is written as a separate translog in a staging folder. A marker file records that it is complete, and only then can a store adopt it.
-//! Its files are hard-linked into the store's translog folder, ending with the checkpoint file that makes them a valid translog. A crash
+//! It is written as a separate translog in a staging folder. A marker file records that it is
+//! complete, and only then can a store adopt it. Its files are hard-linked into the store's
+//! translog folder, ending with the checkpoint file that makes them a valid translog. A crash
 //! leaves either no store or a complete one. The next attempt or open removes any leftovers.
 
 use crate::operation::LoggedOperation;
@@ -27,7 +29,8 @@ fn finished_file(path: &Path) -> PathBuf {
     staging(path).join("finished.json")
 }
 
-/// A translog that is being copied. Every call blocks. If it is dropped before `finish`, it is never used.
+/// A translog that is being copied. Every call blocks. If it is dropped before `finish`, it is
+/// never used.
 pub struct CopiedLog {
     path: PathBuf,
     log: Translog,
@@ -45,51 +48,82 @@ pub(crate) struct Finished {
 }
 
 impl CopiedLog {
-    /// Starts a translog at sequence number `from`, in the folder of a copy that has no store yet. `lineage` is the source's, and may
-    /// extend past `from`. `leases` take effect when the store is created.
+    /// Starts a translog at sequence number `from`, in the folder of a copy that has no store yet.
+    /// `lineage` is the source's, and may extend past `from`. `leases` take effect when the store
+    /// is created.
     ///
     /// # Errors
     /// [`Error::IllegalState`] when there is a store in the folder, or for a `from` below 0.
-    pub fn create(path: &Path, lineage: &Lineage, from: SeqNo, leases: Vec<RetentionLease>) -> Result<CopiedLog> {
+    pub fn create(
+        path: &Path,
+        lineage: &Lineage,
+        from: SeqNo,
+        leases: Vec<RetentionLease>,
+    ) -> Result<CopiedLog> {
         if Translog::exists(&log_folder(path)) {
-            return Err(Error::IllegalState { reason: format!("there is a store in [{}]", path.display()) });
+            return Err(Error::IllegalState {
+                reason: format!("there is a store in [{}]", path.display()),
+            });
         }
         Self::beside(path, lineage, from, leases)
     }
 
-    /// As [`CopiedLog::create`], but beside an existing store, for the generation that a delta resync builds.
+    /// As [`CopiedLog::create`], but beside an existing store, for the generation that a delta
+    /// resync builds.
     ///
     /// # Errors
     /// [`Error::IllegalState`] for a `from` below 0.
-    pub fn beside(path: &Path, lineage: &Lineage, from: SeqNo, leases: Vec<RetentionLease>) -> Result<CopiedLog> {
+    pub fn beside(
+        path: &Path,
+        lineage: &Lineage,
+        from: SeqNo,
+        leases: Vec<RetentionLease>,
+    ) -> Result<CopiedLog> {
         if from < SeqNo(0) {
-            return Err(Error::IllegalState { reason: format!("a log cannot begin at [{from}]") });
+            return Err(Error::IllegalState {
+                reason: format!("a log cannot begin at [{from}]"),
+            });
         }
         discard(path)?;
         let mut lineage = lineage.clone();
         // Later op terms are recorded as the operations are appended.
         lineage.truncate(SeqNo(from.0 - 1));
         let log = Translog::create(&staging(path), from, lineage, PrimaryTerm(0))?;
-        Ok(CopiedLog { path: path.to_owned(), log, first: from, leases })
+        Ok(CopiedLog {
+            path: path.to_owned(),
+            log,
+            first: from,
+            leases,
+        })
     }
 
     /// Appends operations that follow the last one.
     ///
     /// # Errors
-    /// [`Error::IllegalState`] for a gap and [`Error::HistoryMismatch`] for a decreasing op term; nothing is appended then. After
-    /// [`Error::DiskFull`], the next call writes the operations. Any other error is fatal.
+    /// [`Error::IllegalState`] for a gap and [`Error::HistoryMismatch`] for a decreasing op term;
+    /// nothing is appended then. After [`Error::DiskFull`], the next call writes the operations.
+    /// Any other error is fatal.
     pub fn append(&mut self, operations: Vec<LoggedOperation>) -> Result<()> {
         let mut last = self.log.max_seq_no();
         let mut op_term = self.log.lineage().last_op_term();
         for operation in &operations {
             check_size(operation.bytes())?;
             if operation.seq_no != last.next() {
-                let reason = format!("operation [{}] would leave a gap after [{last}]", operation.seq_no);
+                let reason = format!(
+                    "operation [{}] would leave a gap after [{last}]",
+                    operation.seq_no
+                );
                 return Err(Error::IllegalState { reason });
             }
             if op_term.is_some_and(|before| operation.op_term < before) {
-                let detail = format!("op term [{}] is lower than the one before", operation.op_term);
-                return Err(Error::HistoryMismatch { seq_no: operation.seq_no.0, detail });
+                let detail = format!(
+                    "op term [{}] is lower than the one before",
+                    operation.op_term
+                );
+                return Err(Error::HistoryMismatch {
+                    seq_no: operation.seq_no.0,
+                    detail,
+                });
             }
             last = operation.seq_no;
             op_term = Some(operation.op_term);
@@ -101,7 +135,9 @@ impl CopiedLog {
     fn commit(&self, sync: bool) -> Result<()> {
         let committed = self.log.commit(sync, FILE_BYTES)?;
         if committed.full {
-            return Err(Error::DiskFull { reason: format!("there is no space for the log in [{}]", self.path.display()) });
+            return Err(Error::DiskFull {
+                reason: format!("there is no space for the log in [{}]", self.path.display()),
+            });
         }
         Ok(())
     }
@@ -111,14 +147,20 @@ impl CopiedLog {
         self.log.max_seq_no()
     }
 
-    /// Syncs the translog and marks it complete, for use by [`crate::IndexShard::create_from_files`].
+    /// Syncs the translog and marks it complete, for use by
+    /// [`crate::IndexShard::create_from_files`].
     ///
     /// # Errors
     /// An I/O error or a full disk. The translog is not complete then.
     pub fn finish(self) -> Result<()> {
         self.commit(true)?;
         self.log.finish()?;
-        let finished = Finished { first: self.first, last: self.log.max_seq_no(), lineage: self.log.lineage(), leases: self.leases };
+        let finished = Finished {
+            first: self.first,
+            last: self.log.max_seq_no(),
+            lineage: self.log.lineage(),
+            leases: self.leases,
+        };
         checked_file::write(&finished_file(&self.path), &finished)
     }
 }
@@ -128,10 +170,13 @@ pub(crate) fn finished(path: &Path) -> Result<Option<Finished>> {
     checked_file::read(&finished_file(path))
 }
 
-/// Durably moves the copied translog under `path` into `store`, whose index ends at `checkpoint`. Blocking.
+/// Durably moves the copied translog under `path` into `store`, whose index ends at `checkpoint`.
+/// Blocking.
 pub(crate) fn adopt(path: &Path, store: &Path, checkpoint: SeqNo, lineage: &Lineage) -> Result<()> {
     let copied = finished(path)?;
-    let copied = copied.ok_or_else(|| Error::IllegalState { reason: format!("no whole log was copied to [{}]", path.display()) })?;
+    let copied = copied.ok_or_else(|| Error::IllegalState {
+        reason: format!("no whole log was copied to [{}]", path.display()),
+    })?;
     copied.adopt(path, store, checkpoint, lineage)?;
     // The staging hard links would otherwise hold disk space for as long as this copy is open.
     discard(path)
@@ -150,18 +195,31 @@ pub(crate) fn discard(path: &Path) -> Result<()> {
 }
 
 impl Finished {
-    /// Durably installs the copied translog under `path` in `store`, whose index was copied from another store and ends at `checkpoint`.
-    /// Blocking.
-    pub(crate) fn adopt(&self, path: &Path, store: &Path, checkpoint: SeqNo, lineage: &Lineage) -> Result<()> {
+    /// Durably installs the copied translog under `path` in `store`, whose index was copied from
+    /// another store and ends at `checkpoint`. Blocking.
+    pub(crate) fn adopt(
+        &self,
+        path: &Path,
+        store: &Path,
+        checkpoint: SeqNo,
+        lineage: &Lineage,
+    ) -> Result<()> {
         let Finished { first, last, .. } = self;
         if *first > checkpoint.next() || *last < checkpoint {
-            let reason = format!("the copied log from [{first}] to [{last}] does not go with an index up to [{checkpoint}]");
+            let reason = format!(
+                "the copied log from [{first}] to [{last}] does not go with an index up to [{checkpoint}]"
+            );
             return Err(Error::IllegalState { reason });
         }
         let shared = self.lineage.last_shared(*last, lineage, checkpoint);
         if shared != Some(checkpoint) {
-            let detail = format!("the copied log and the index up to [{checkpoint}] share operations up to [{shared:?}]");
-            return Err(Error::HistoryMismatch { seq_no: checkpoint.0, detail });
+            let detail = format!(
+                "the copied log and the index up to [{checkpoint}] share operations up to [{shared:?}]"
+            );
+            return Err(Error::HistoryMismatch {
+                seq_no: checkpoint.0,
+                detail,
+            });
         }
         checked_file::write(&leases_file(store), &self.leases)?;
         Translog::move_files(&staging(path), &log_folder(store))

@@ -1,7 +1,9 @@
-//! Rollback of uncommitted operations: a copy truncates its translog where it diverges from a new primary's.
+//! Rollback of uncommitted operations: a copy truncates its translog where it diverges from a new
+//! primary's.
 //!
-//! Operations above the global checkpoint are never indexed or exposed. A rollback therefore affects only the translog and the state
-//! derived from it: versions, checkpoints and pending responses.
+//! Operations above the global checkpoint are never indexed or exposed. A rollback therefore
+//! affects only the translog and the state derived from it: versions, checkpoints and pending
+//! responses.
 
 use crate::engine::Version;
 use crate::{IndexShard, Inner, Role, SELF};
@@ -14,12 +16,14 @@ use tandem_common::{Result, SeqNo, blocking, log};
 pub(super) const READ_STEP_BYTES: usize = 4 << 20;
 
 impl IndexShard {
-    /// Durably discards all operations above `last`, the last one that this copy shares with the primary. Pending writes of discarded
-    /// operations fail. Whatever the outcome, this copy accepts no writes until it is activated again. Idempotent.
+    /// Durably discards all operations above `last`, the last one that this copy shares with the
+    /// primary. Pending writes of discarded operations fail. Whatever the outcome, this copy
+    /// accepts no writes until it is activated again. Idempotent.
     ///
     /// # Errors
-    /// [`tandem_common::Error::HistoryMismatch`] if `last` is below the global checkpoint. Committed operations are never rolled back, so
-    /// such a copy must be rebuilt. Any other error fails the shard.
+    /// [`tandem_common::Error::HistoryMismatch`] if `last` is below the global checkpoint.
+    /// Committed operations are never rolled back, so such a copy must be rebuilt. Any other error
+    /// fails the shard.
     #[tandem_common::boxed]
     pub async fn truncate_above(&self, last: SeqNo) -> Result<()> {
         let inner = &self.inner;
@@ -31,7 +35,8 @@ impl IndexShard {
 }
 
 impl Inner {
-    /// See [`IndexShard::truncate_above`]. The end of the translog and the global checkpoint must not move concurrently.
+    /// See [`IndexShard::truncate_above`]. The end of the translog and the global checkpoint must
+    /// not move concurrently.
     pub(crate) async fn cut_log(self: &Arc<Self>, last: SeqNo) -> Result<()> {
         let end = self.log.max_seq_no();
         if last >= end {
@@ -40,9 +45,13 @@ impl Inner {
         let owned = self.clone();
         let cut = blocking::run(move || owned.truncate(last)).await;
         match &cut {
-            Err(error) if !matches!(error, tandem_common::Error::HistoryMismatch { .. }) => self.fail(error.clone()),
+            Err(error) if !matches!(error, tandem_common::Error::HistoryMismatch { .. }) => {
+                self.fail(error.clone())
+            }
             Err(_) => {}
-            Ok(()) => log::info!(shard = %self.shard, last = last.0, end = end.0, "translog truncated"),
+            Ok(()) => {
+                log::info!(shard = %self.shard, last = last.0, end = end.0, "translog truncated")
+            }
         }
         cut
     }
@@ -61,7 +70,11 @@ impl Inner {
         self.log.truncate_above(last)?;
 
         // Each affected document returns to its last remaining version in the translog.
-        let from = self.log.recent_from().min(self.searcher.load().checkpoint.next()).max(self.log.lowest());
+        let from = self
+            .log
+            .recent_from()
+            .min(self.searcher.load().checkpoint.next())
+            .max(self.log.lowest());
         if !documents.is_empty() {
             self.visit_log(from, last, |id, version| {
                 if let Some(before) = documents.get_mut(id) {
@@ -84,11 +97,18 @@ impl Inner {
     }
 
     /// Calls `visit` with the document id and version of each operation in `from..=to`. Blocking.
-    fn visit_log(&self, from: SeqNo, to: SeqNo, mut visit: impl FnMut(&str, Version)) -> Result<()> {
+    fn visit_log(
+        &self,
+        from: SeqNo,
+        to: SeqNo,
+        mut visit: impl FnMut(&str, Version),
+    ) -> Result<()> {
         let mut next = from;
         while next <= to {
             let operations = self.log.read(next, to, READ_STEP_BYTES)?;
-            let Some(end) = operations.last().map(|operation| operation.seq_no) else { break };
+            let Some(end) = operations.last().map(|operation| operation.seq_no) else {
+                break;
+            };
             for operation in &operations {
                 visit(&operation.id, Version::of(operation));
             }

@@ -1,7 +1,8 @@
 //! The lineage of a translog: the history it belongs to, and the op term of each operation.
 //!
-//! By comparing (history id, op term, sequence number), two copies can find their last shared operation, even across clusters. The list of
-//! terms is short: one entry for each primary that sequenced an operation.
+//! By comparing (history id, op term, sequence number), two copies can find their last shared
+//! operation, even across clusters. The list of terms is short: one entry for each primary that
+//! sequenced an operation.
 
 use serde::{Deserialize, Serialize};
 use tandem_common::{HistoryId, PrimaryTerm, SeqNo};
@@ -38,15 +39,24 @@ pub struct Lineage {
 impl Lineage {
     /// Creates the lineage of an empty history.
     pub fn new(history: HistoryId) -> Self {
-        Self { history, terms: Vec::new(), forks: Vec::new() }
+        Self {
+            history,
+            terms: Vec::new(),
+            forks: Vec::new(),
+        }
     }
 
-    /// Returns the op term of `seq_no`. The caller must check that `seq_no` is not past the end of the translog.
+    /// Returns the op term of `seq_no`. The caller must check that `seq_no` is not past the end of
+    /// the translog.
     pub fn op_term_at(&self, seq_no: SeqNo) -> Option<PrimaryTerm> {
         if seq_no < SeqNo(0) {
             return None;
         }
-        self.terms.iter().rev().find(|start| start.first_seq_no <= seq_no).map(|start| start.op_term)
+        self.terms
+            .iter()
+            .rev()
+            .find(|start| start.first_seq_no <= seq_no)
+            .map(|start| start.op_term)
     }
 
     /// Returns the history in which `seq_no` was, or will be, sequenced.
@@ -61,35 +71,49 @@ impl Lineage {
         history
     }
 
-    /// Returns the last operation of the common prefix of two translogs, which end at `end` and `other_end`. An operation is shared if it
-    /// has the same history and op term in both, so a fork shares nothing with its parent above the fork point. Returns `None` if the
-    /// translogs have no history in common.
+    /// Returns the last operation of the common prefix of two translogs, which end at `end` and
+    /// `other_end`. An operation is shared if it has the same history and op term in both, so a
+    /// fork shares nothing with its parent above the fork point. Returns `None` if the translogs
+    /// have no history in common.
     pub fn last_shared(&self, end: SeqNo, other: &Lineage, other_end: SeqNo) -> Option<SeqNo> {
         if self.history_at(SeqNo::NONE) != other.history_at(SeqNo::NONE) {
             return None;
         }
         // History and op term change only at these sequence numbers.
-        let terms = [self, other].into_iter().flat_map(|lineage| lineage.terms.iter().map(|start| start.first_seq_no));
-        let forks = [self, other].into_iter().flat_map(|lineage| lineage.forks.iter().map(|fork| fork.fork.next()));
-        let mut boundaries: Vec<SeqNo> = terms.chain(forks).filter(|seq_no| *seq_no >= SeqNo(0)).collect();
+        let terms = [self, other]
+            .into_iter()
+            .flat_map(|lineage| lineage.terms.iter().map(|start| start.first_seq_no));
+        let forks = [self, other]
+            .into_iter()
+            .flat_map(|lineage| lineage.forks.iter().map(|fork| fork.fork.next()));
+        let mut boundaries: Vec<SeqNo> = terms
+            .chain(forks)
+            .filter(|seq_no| *seq_no >= SeqNo(0))
+            .collect();
         boundaries.sort_unstable();
         let last = end.min(other_end);
         let differs = |seq_no: &&SeqNo| {
-            self.history_at(**seq_no) != other.history_at(**seq_no) || self.op_term_at(**seq_no) != other.op_term_at(**seq_no)
+            self.history_at(**seq_no) != other.history_at(**seq_no)
+                || self.op_term_at(**seq_no) != other.op_term_at(**seq_no)
         };
-        let parting = boundaries.iter().filter(|seq_no| **seq_no <= last).find(differs);
+        let parting = boundaries
+            .iter()
+            .filter(|seq_no| **seq_no <= last)
+            .find(differs);
         Some(parting.map_or(last, |seq_no| SeqNo(seq_no.0 - 1)))
     }
 
-    /// Returns the last sequence number at which both lineages are in the same history, however long their translogs are. Returns `None`
-    /// if they never part, or have no history in common.
+    /// Returns the last sequence number at which both lineages are in the same history, however
+    /// long their translogs are. Returns `None` if they never part, or have no history in common.
     pub fn fork_point(&self, other: &Lineage) -> Option<SeqNo> {
         let differs = |seq_no: SeqNo| self.history_at(seq_no) != other.history_at(seq_no);
         if differs(SeqNo::NONE) {
             return None;
         }
         let forks = self.forks.iter().chain(&other.forks).map(|fork| fork.fork);
-        forks.filter(|fork| differs(SeqNo(fork.0.saturating_add(1)))).min()
+        forks
+            .filter(|fork| differs(SeqNo(fork.0.saturating_add(1))))
+            .min()
     }
 
     /// Returns the highest op term in the translog.
@@ -100,7 +124,10 @@ impl Lineage {
     /// Records that the operation at `seq_no` has `op_term`. Adds an entry only for a new term.
     pub fn note(&mut self, seq_no: SeqNo, op_term: PrimaryTerm) {
         if self.last_op_term() != Some(op_term) {
-            self.terms.push(TermStart { op_term, first_seq_no: seq_no });
+            self.terms.push(TermStart {
+                op_term,
+                first_seq_no: seq_no,
+            });
         }
     }
 
@@ -109,7 +136,8 @@ impl Lineage {
         self.terms.retain(|start| start.first_seq_no <= last);
     }
 
-    /// Adopts the history and forks of `other`. This translog must be a prefix of the other, so the op terms already agree.
+    /// Adopts the history and forks of `other`. This translog must be a prefix of the other, so the
+    /// op terms already agree.
     pub fn follow(&mut self, other: &Lineage) {
         self.history = other.history.clone();
         self.forks.clone_from(&other.forks);
@@ -137,8 +165,13 @@ mod tests {
     #[test]
     fn each_operation_has_the_term_that_sequenced_it() {
         let lineage = lineage();
-        let terms: Vec<_> = (-1..6).map(|n| lineage.op_term_at(SeqNo(n)).map(|op_term| op_term.0)).collect();
-        assert_eq!(terms, [None, Some(1), Some(1), Some(4), Some(4), Some(9), Some(9)]);
+        let terms: Vec<_> = (-1..6)
+            .map(|n| lineage.op_term_at(SeqNo(n)).map(|op_term| op_term.0))
+            .collect();
+        assert_eq!(
+            terms,
+            [None, Some(1), Some(1), Some(4), Some(4), Some(9), Some(9)]
+        );
         assert_eq!(lineage.terms.len(), 3);
     }
 
@@ -158,7 +191,9 @@ mod tests {
         let forked = |mut lineage: Lineage, name: &str, at: i64, terms: &[(i64, u64)]| {
             lineage.truncate(SeqNo(at));
             lineage.fork(history(name), SeqNo(at));
-            terms.iter().for_each(|(seq_no, op_term)| lineage.note(SeqNo(*seq_no), PrimaryTerm(*op_term)));
+            terms
+                .iter()
+                .for_each(|(seq_no, op_term)| lineage.note(SeqNo(*seq_no), PrimaryTerm(*op_term)));
             lineage
         };
         let leader = {
@@ -192,11 +227,24 @@ mod tests {
         for (one, one_end, other, other_end, expected) in table {
             let shared = one.last_shared(SeqNo(one_end), other, SeqNo(other_end));
             assert_eq!(shared, expected.map(SeqNo), "{one:?} {other:?}");
-            assert_eq!(other.last_shared(SeqNo(other_end), one, SeqNo(one_end)), shared, "it is the same from both sides");
+            assert_eq!(
+                other.last_shared(SeqNo(other_end), one, SeqNo(one_end)),
+                shared,
+                "it is the same from both sides"
+            );
         }
-        let forks = [(&leader, &twice, Some(4)), (&promoted, &twice, Some(7)), (&twice, &earlier, Some(2)), (&lost, &leader, None)];
+        let forks = [
+            (&leader, &twice, Some(4)),
+            (&promoted, &twice, Some(7)),
+            (&twice, &earlier, Some(2)),
+            (&lost, &leader, None),
+        ];
         for (one, other, expected) in forks.into_iter().chain([(&promoted, &stranger, None)]) {
-            assert_eq!([one.fork_point(other), other.fork_point(one)], [expected.map(SeqNo); 2], "{one:?} {other:?}");
+            assert_eq!(
+                [one.fork_point(other), other.fork_point(one)],
+                [expected.map(SeqNo); 2],
+                "{one:?} {other:?}"
+            );
         }
     }
 
@@ -205,6 +253,12 @@ mod tests {
         let mut lineage = lineage();
         lineage.fork(HistoryId("b".into()), SeqNo(4));
         assert_eq!(lineage.history, HistoryId("b".into()));
-        assert_eq!(lineage.forks, [Fork { parent: HistoryId("a".into()), fork: SeqNo(4) }]);
+        assert_eq!(
+            lineage.forks,
+            [Fork {
+                parent: HistoryId("a".into()),
+                fork: SeqNo(4)
+            }]
+        );
     }
 }

@@ -1,7 +1,8 @@
 //! Retention leases: who still needs the history of a shard, and from which sequence number.
 //!
-//! A lease names the lowest operation that its holder still needs. While the lease exists, the translog retains everything from there on.
-//! Expiry uses the monotonic time since a lease was added, renewed or loaded; the wall-clock timestamp is only for display.
+//! A lease names the lowest operation that its holder still needs. While the lease exists, the
+//! translog retains everything from there on. Expiry uses the monotonic time since a lease was
+//! added, renewed or loaded; the wall-clock timestamp is only for display.
 
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
@@ -42,14 +43,31 @@ pub struct RetentionLeases {
 }
 
 impl RetentionLeases {
-    /// Restores the stored leases. Their age counts from `now`, so that a restart never expires one early. A lease below `lowest`, the
-    /// first retained operation, had already been revoked.
+    /// Restores the stored leases. Their age counts from `now`, so that a restart never expires one
+    /// early. A lease below `lowest`, the first retained operation, had already been revoked.
     pub fn restore(leases: Vec<RetentionLease>, lowest: SeqNo, now: Instant) -> Self {
-        let (held, ended): (Vec<_>, Vec<_>) = leases.into_iter().partition(|lease| lease.retaining_seq_no >= lowest);
+        let (held, ended): (Vec<_>, Vec<_>) = leases
+            .into_iter()
+            .partition(|lease| lease.retaining_seq_no >= lowest);
         let reason = format!("the history below [{lowest}] was dropped");
         Self {
-            held: held.into_iter().map(|lease| (lease.id.clone(), Held { lease, renewed_at: now })).collect(),
-            ended: ended.into_iter().map(|lease| (lease.id, reason.clone())).take(ENDED_MAX).collect(),
+            held: held
+                .into_iter()
+                .map(|lease| {
+                    (
+                        lease.id.clone(),
+                        Held {
+                            lease,
+                            renewed_at: now,
+                        },
+                    )
+                })
+                .collect(),
+            ended: ended
+                .into_iter()
+                .map(|lease| (lease.id, reason.clone()))
+                .take(ENDED_MAX)
+                .collect(),
             version: 0,
         }
     }
@@ -62,22 +80,37 @@ impl RetentionLeases {
     /// Rolls back a failed change: returns `before` with a new version.
     #[must_use]
     pub fn rolled_back(&self, before: RetentionLeases) -> RetentionLeases {
-        RetentionLeases { version: self.version + 1, ..before }
+        RetentionLeases {
+            version: self.version + 1,
+            ..before
+        }
     }
 
     /// Replaces all leases with those of the primary. An unchanged lease keeps its age.
     pub fn replace(&mut self, leases: Vec<RetentionLease>, now: Instant) {
         let mut before = std::mem::take(&mut self.held);
         for lease in leases {
-            let renewed_at = before.remove(&lease.id).filter(|held| held.lease == lease).map_or(now, |held| held.renewed_at);
-            self.held.insert(lease.id.clone(), Held { lease, renewed_at });
+            let renewed_at = before
+                .remove(&lease.id)
+                .filter(|held| held.lease == lease)
+                .map_or(now, |held| held.renewed_at);
+            self.held
+                .insert(lease.id.clone(), Held { lease, renewed_at });
         }
         self.version += 1;
     }
 
     fn not_found(&self, id: &str) -> Error {
-        let ended = self.ended.iter().rev().find(|(ended, _)| ended == id).map(|(_, reason)| reason.clone());
-        Error::RetentionLeaseNotFound { id: id.to_owned(), ended }
+        let ended = self
+            .ended
+            .iter()
+            .rev()
+            .find(|(ended, _)| ended == id)
+            .map(|(_, reason)| reason.clone());
+        Error::RetentionLeaseNotFound {
+            id: id.to_owned(),
+            ended,
+        }
     }
 
     /// Adds a lease.
@@ -90,14 +123,21 @@ impl RetentionLeases {
         }
         self.ended.retain(|(ended, _)| *ended != lease.id);
         self.version += 1;
-        self.held.insert(lease.id.clone(), Held { lease, renewed_at: now });
+        self.held.insert(
+            lease.id.clone(),
+            Held {
+                lease,
+                renewed_at: now,
+            },
+        );
         Ok(())
     }
 
     /// Renews a lease at the same or a higher sequence number.
     ///
     /// # Errors
-    /// [`Error::RetentionLeaseNotFound`], or [`Error::RetentionLeaseInvalid`] when it would move backwards.
+    /// [`Error::RetentionLeaseNotFound`], or [`Error::RetentionLeaseInvalid`] when it would move
+    /// backwards.
     pub fn renew(&mut self, lease: RetentionLease, now: Instant) -> Result<()> {
         let Some(held) = self.held.get_mut(&lease.id) else {
             return Err(self.not_found(&lease.id));
@@ -109,7 +149,10 @@ impl RetentionLeases {
                 asked: lease.retaining_seq_no.0,
             });
         }
-        *held = Held { lease, renewed_at: now };
+        *held = Held {
+            lease,
+            renewed_at: now,
+        };
         self.version += 1;
         Ok(())
     }
@@ -142,13 +185,25 @@ impl RetentionLeases {
         gone
     }
 
-    /// Revokes the leases that retain the lowest operation, and returns them. Their holders get the reason with their next request.
+    /// Revokes the leases that retain the lowest operation, and returns them. Their holders get the
+    /// reason with their next request.
     pub fn revoke_lowest(&mut self, reason: &str) -> Vec<RetentionLease> {
-        let Some(lowest) = self.lowest() else { return Vec::new() };
-        let ends: Vec<String> =
-            self.held.values().filter(|held| held.lease.retaining_seq_no == lowest).map(|held| held.lease.id.clone()).collect();
-        let ended: Vec<RetentionLease> = ends.iter().filter_map(|id| self.held.remove(id)).map(|held| held.lease).collect();
-        self.ended.extend(ends.into_iter().map(|id| (id, reason.to_owned())));
+        let Some(lowest) = self.lowest() else {
+            return Vec::new();
+        };
+        let ends: Vec<String> = self
+            .held
+            .values()
+            .filter(|held| held.lease.retaining_seq_no == lowest)
+            .map(|held| held.lease.id.clone())
+            .collect();
+        let ended: Vec<RetentionLease> = ends
+            .iter()
+            .filter_map(|id| self.held.remove(id))
+            .map(|held| held.lease)
+            .collect();
+        self.ended
+            .extend(ends.into_iter().map(|id| (id, reason.to_owned())));
         self.version += u64::from(!ended.is_empty());
         while self.ended.len() > ENDED_MAX {
             self.ended.pop_front();
@@ -158,7 +213,10 @@ impl RetentionLeases {
 
     /// The lowest operation that any lease retains.
     pub fn lowest(&self) -> Option<SeqNo> {
-        self.held.values().map(|held| held.lease.retaining_seq_no).min()
+        self.held
+            .values()
+            .map(|held| held.lease.retaining_seq_no)
+            .min()
     }
 
     /// Every lease, in the order of their ids.
@@ -173,7 +231,12 @@ mod tests {
     use tandem_common::env::clock;
 
     fn lease(id: &str, retaining: i64) -> RetentionLease {
-        RetentionLease { id: id.into(), retaining_seq_no: SeqNo(retaining), timestamp: 0, source: "ccr".into() }
+        RetentionLease {
+            id: id.into(),
+            retaining_seq_no: SeqNo(retaining),
+            timestamp: 0,
+            source: "ccr".into(),
+        }
     }
 
     #[test]
@@ -181,11 +244,27 @@ mod tests {
         let now = clock::now();
         let mut leases = RetentionLeases::default();
         leases.add(lease("a", 5), now).unwrap();
-        assert_eq!(leases.add(lease("a", 6), now).unwrap_err(), Error::RetentionLeaseAlreadyExists { id: "a".into() });
+        assert_eq!(
+            leases.add(lease("a", 6), now).unwrap_err(),
+            Error::RetentionLeaseAlreadyExists { id: "a".into() }
+        );
         leases.renew(lease("a", 5), now).unwrap();
         leases.renew(lease("a", 8), now).unwrap();
-        assert_eq!(leases.renew(lease("a", 7), now).unwrap_err(), Error::RetentionLeaseInvalid { id: "a".into(), current: 8, asked: 7 });
-        assert_eq!(leases.renew(lease("b", 7), now).unwrap_err(), Error::RetentionLeaseNotFound { id: "b".into(), ended: None });
+        assert_eq!(
+            leases.renew(lease("a", 7), now).unwrap_err(),
+            Error::RetentionLeaseInvalid {
+                id: "a".into(),
+                current: 8,
+                asked: 7
+            }
+        );
+        assert_eq!(
+            leases.renew(lease("b", 7), now).unwrap_err(),
+            Error::RetentionLeaseNotFound {
+                id: "b".into(),
+                ended: None
+            }
+        );
         assert_eq!(leases.lowest(), Some(SeqNo(8)));
         leases.remove("a").unwrap();
         assert_eq!(leases.lowest(), None);
@@ -194,13 +273,23 @@ mod tests {
     #[test]
     fn the_lowest_leases_are_revoked_together_with_a_reason() {
         let now = clock::now();
-        let mut leases = RetentionLeases::restore(vec![lease("a", 5), lease("b", 5), lease("c", 9), lease("old", 4)], SeqNo(5), now);
+        let mut leases = RetentionLeases::restore(
+            vec![lease("a", 5), lease("b", 5), lease("c", 9), lease("old", 4)],
+            SeqNo(5),
+            now,
+        );
         let why = |leases: &mut RetentionLeases, id: &str| match leases.renew(lease(id, 20), now) {
             Err(Error::RetentionLeaseNotFound { ended, .. }) => ended,
             other => panic!("{other:?}"),
         };
-        assert_eq!(why(&mut leases, "old").as_deref(), Some("the history below [5] was dropped"));
-        assert_eq!(leases.revoke_lowest("too much"), [lease("a", 5), lease("b", 5)]);
+        assert_eq!(
+            why(&mut leases, "old").as_deref(),
+            Some("the history below [5] was dropped")
+        );
+        assert_eq!(
+            leases.revoke_lowest("too much"),
+            [lease("a", 5), lease("b", 5)]
+        );
         assert_eq!(leases.list(), [lease("c", 9)]);
         assert_eq!(why(&mut leases, "b").as_deref(), Some("too much"));
         assert_eq!(why(&mut leases, "x"), None);

@@ -1,8 +1,11 @@
-//! Checksums for the blocks of a large segment file, so that a read verifies only the blocks that it touches.
+//! Checksums for the blocks of a large segment file, so that a read verifies only the blocks that
+//! it touches.
 //!
-//! They are kept beside the file, in `crc.<name>`. That is a cache and no part of a commit: it is never copied, and a release that does not
-//! know it deletes it. It is synced and linked with its file, and a copy computes it while the bytes arrive. Where it is missing or does not
-//! fit, as after the file was found damaged, the whole file is verified against its footer, and the cache is written anew.
+//! They are kept beside the file, in `crc.<name>`. That is a cache and no part of a commit: it is
+//! never copied, and a release that does not know it deletes it. It is synced and linked with its
+//! file, and a copy computes it while the bytes arrive. Where it is missing or does not fit, as
+//! after the file was found damaged, the whole file is verified against its footer, and the cache
+//! is written anew.
 
 use super::checksum;
 use super::damage::Damage;
@@ -17,18 +20,26 @@ use tandem_common::{Result, checked_file, log};
 pub(crate) use tandem_index::verified::BLOCK_BYTES;
 use tandem_index::verified::BlockVerifier;
 
-/// A file of up to this many blocks has no block checksums, and is verified whole when its store opens.
+/// A file of up to this many blocks has no block checksums, and is verified whole when its store
+/// opens.
 const SMALL_FILE_BLOCKS: usize = 2;
 
 const PREFIX: &str = "crc.";
 
-/// Returns the name of the segment file whose checksums the file `name` holds, if it is such a file.
+/// Returns the name of the segment file whose checksums the file `name` holds, if it is such a
+/// file.
 pub(super) fn segment_file_of(name: &str) -> Option<&str> {
     name.strip_prefix(PREFIX)
 }
 
 fn cache_path(segment_file: &Path) -> PathBuf {
-    segment_file.with_file_name(format!("{PREFIX}{}", segment_file.file_name().unwrap_or_default().to_string_lossy()))
+    segment_file.with_file_name(format!(
+        "{PREFIX}{}",
+        segment_file
+            .file_name()
+            .unwrap_or_default()
+            .to_string_lossy()
+    ))
 }
 
 /// Deletes the stored checksums of a segment file.
@@ -41,12 +52,15 @@ pub(super) fn discard(segment_file: &Path) {
 /// Gives a hard link of a segment file the stored checksums of its source, if there are any.
 pub(super) fn link(source: &Path, link: &Path) {
     match fs::hard_link(&cache_path(source), &cache_path(link)) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => log::debug!(%error, "block checksums were not linked"),
+        Err(error) if error.kind() != io::ErrorKind::NotFound => {
+            log::debug!(%error, "block checksums were not linked")
+        }
         _ => {}
     }
 }
 
-/// Makes the stored checksums of a segment file durable, if there are any, so that a power cut does not cost a read of the whole file.
+/// Makes the stored checksums of a segment file durable, if there are any, so that a power cut does
+/// not cost a read of the whole file.
 pub(super) fn sync(segment_file: &Path) -> io::Result<()> {
     match File::open_read(&cache_path(segment_file)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
@@ -65,11 +79,13 @@ pub(super) struct BlockHasher {
 impl BlockHasher {
     pub(super) fn update(&mut self, mut bytes: &[u8]) {
         while !bytes.is_empty() {
-            let (now, later) = bytes.split_at(bytes.len().min(BLOCK_BYTES - self.length % BLOCK_BYTES));
+            let (now, later) =
+                bytes.split_at(bytes.len().min(BLOCK_BYTES - self.length % BLOCK_BYTES));
             self.open.update(now);
             self.length += now.len();
             if self.length.is_multiple_of(BLOCK_BYTES) {
-                self.checksums.push(std::mem::take(&mut self.open).finalize());
+                self.checksums
+                    .push(std::mem::take(&mut self.open).finalize());
             }
             bytes = later;
         }
@@ -84,7 +100,10 @@ impl BlockHasher {
     pub(super) fn crc32(&self) -> u32 {
         let mut whole = crc32fast::Hasher::new();
         for checksum in &self.checksums {
-            whole.combine(&crc32fast::Hasher::new_with_initial_len(*checksum, BLOCK_BYTES as u64));
+            whole.combine(&crc32fast::Hasher::new_with_initial_len(
+                *checksum,
+                BLOCK_BYTES as u64,
+            ));
         }
         whole.combine(&self.open);
         whole.finalize()
@@ -98,15 +117,25 @@ impl BlockHasher {
         if self.checksums.len() <= SMALL_FILE_BLOCKS {
             return None;
         }
-        let bytes: Vec<u8> = self.checksums.iter().flat_map(|checksum| checksum.to_le_bytes()).collect();
+        let bytes: Vec<u8> = self
+            .checksums
+            .iter()
+            .flat_map(|checksum| checksum.to_le_bytes())
+            .collect();
         // A branch may share older checksums by a hard link, so they are not overwritten in place.
         if fs::exists(&cache_path(path)) {
             discard(path);
         }
-        if let Err(error) = File::create(&cache_path(path)).and_then(|mut file| file.write_all(&checked_file::seal(&bytes))) {
+        if let Err(error) = File::create(&cache_path(path))
+            .and_then(|mut file| file.write_all(&checked_file::seal(&bytes)))
+        {
             log::debug!(%error, "block checksums were not stored");
         }
-        Some(BlockChecksums::new(path, self.length, self.checksums.into()))
+        Some(BlockChecksums::new(
+            path,
+            self.length,
+            self.checksums.into(),
+        ))
     }
 }
 
@@ -120,10 +149,16 @@ pub(super) struct BlockChecksums {
 
 impl BlockChecksums {
     fn new(path: &Path, length: usize, checksums: Arc<[u32]>) -> Self {
-        Self { path: path.to_owned(), length, verified: checksums.iter().map(|_| AtomicBool::new(false)).collect(), checksums }
+        Self {
+            path: path.to_owned(),
+            length,
+            verified: checksums.iter().map(|_| AtomicBool::new(false)).collect(),
+            checksums,
+        }
     }
 
-    /// Returns the checksums of a file of a commit, or `None` for a small one. Reads the whole file only if none are stored.
+    /// Returns the checksums of a file of a commit, or `None` for a small one. Reads the whole file
+    /// only if none are stored.
     ///
     /// # Errors
     /// The file is damaged or cannot be read.
@@ -140,13 +175,25 @@ impl BlockChecksums {
 
     fn load(file: &File) -> Option<Self> {
         let length = usize::try_from(file.len().ok()?).ok()?;
-        let blocks = Some(length.div_ceil(BLOCK_BYTES)).filter(|blocks| *blocks > SMALL_FILE_BLOCKS)?;
+        let blocks =
+            Some(length.div_ceil(BLOCK_BYTES)).filter(|blocks| *blocks > SMALL_FILE_BLOCKS)?;
         let cache = cache_path(file.path());
         let bytes = checked_file::unseal(&cache, &fs::read(&cache).ok()?).ok()?;
-        let checksums: Arc<[u32]> = bytes.as_chunks().0.iter().copied().map(u32::from_le_bytes).collect();
-        let stored = (checksums.len() == blocks).then(|| Self::new(file.path(), length, checksums))?;
-        // The footer has the checksum of the whole file, so these are not the checksums of an earlier file of the same name.
-        stored.blocks_of(&checksum::footer_range(length)).try_for_each(|block| stored.read_block(file, block, &mut Vec::new())).ok()?;
+        let checksums: Arc<[u32]> = bytes
+            .as_chunks()
+            .0
+            .iter()
+            .copied()
+            .map(u32::from_le_bytes)
+            .collect();
+        let stored =
+            (checksums.len() == blocks).then(|| Self::new(file.path(), length, checksums))?;
+        // The footer has the checksum of the whole file, so these are not the checksums of an
+        // earlier file of the same name.
+        stored
+            .blocks_of(&checksum::footer_range(length))
+            .try_for_each(|block| stored.read_block(file, block, &mut Vec::new()))
+            .ok()?;
         Some(stored)
     }
 
@@ -155,15 +202,23 @@ impl BlockChecksums {
         Self::new(&self.path, self.length, Arc::clone(&self.checksums))
     }
 
-    /// Reads the blocks that hold `range` with `read`, and verifies them even if that was done before. Returns the bytes of `range`.
+    /// Reads the blocks that hold `range` with `read`, and verifies them even if that was done
+    /// before. Returns the bytes of `range`.
     ///
-    /// It marks no block as verified. Searches take that mark to mean that they have read the block, so that reading it again is cheap.
-    pub(super) fn read_anew(&self, range: Range<usize>, read: impl FnOnce(&mut [u8], u64) -> io::Result<()>) -> Result<Bytes> {
+    /// It marks no block as verified. Searches take that mark to mean that they have read the
+    /// block, so that reading it again is cheap.
+    pub(super) fn read_anew(
+        &self,
+        range: Range<usize>,
+        read: impl FnOnce(&mut [u8], u64) -> io::Result<()>,
+    ) -> Result<Bytes> {
         let blocks = self.blocks_of(&range);
         let start = blocks.start * BLOCK_BYTES;
         let mut bytes = vec![0; self.length.min(blocks.end * BLOCK_BYTES) - start];
         read(&mut bytes, start as u64)?;
-        blocks.zip(bytes.chunks(BLOCK_BYTES)).try_for_each(|(block, bytes)| self.compare(block, bytes))?;
+        blocks
+            .zip(bytes.chunks(BLOCK_BYTES))
+            .try_for_each(|(block, bytes)| self.compare(block, bytes))?;
         Ok(Bytes::from(bytes).slice(range.start - start..range.end - start))
     }
 
@@ -177,14 +232,16 @@ impl BlockChecksums {
     }
 
     fn has_verified(&self, bytes: &Range<usize>) -> bool {
-        self.blocks_of(bytes).all(|block| self.verified[block].load(Ordering::Relaxed))
+        self.blocks_of(bytes)
+            .all(|block| self.verified[block].load(Ordering::Relaxed))
     }
 
     fn bytes_of(&self, block: usize) -> Range<usize> {
         block * BLOCK_BYTES..self.length.min((block + 1) * BLOCK_BYTES)
     }
 
-    /// Verifies a block through a system call. In a memory map, a bad sector would raise SIGBUS instead of an error.
+    /// Verifies a block through a system call. In a memory map, a bad sector would raise SIGBUS
+    /// instead of an error.
     fn read_block(&self, file: &File, block: usize, buffer: &mut Vec<u8>) -> Result<()> {
         let bytes = self.bytes_of(block);
         buffer.resize(bytes.len(), 0);
@@ -202,23 +259,33 @@ impl BlockChecksums {
         if crc32fast::hash(bytes) != self.checksums[block] {
             return Err(checked_file::damaged(
                 &self.path,
-                &format!("the checksum of the block at offset [{}] does not match", block * BLOCK_BYTES),
+                &format!(
+                    "the checksum of the block at offset [{}] does not match",
+                    block * BLOCK_BYTES
+                ),
             ));
         }
         Ok(())
     }
 
-    /// Verifies the blocks of `range` that were not read before. `mapped` is the content of the file.
+    /// Verifies the blocks of `range` that were not read before. `mapped` is the content of the
+    /// file.
     fn verify(&self, mapped: &[u8], range: &Range<usize>) -> Result<()> {
-        let mut unverified = self.blocks_of(range).filter(|block| !self.verified[*block].load(Ordering::Relaxed)).peekable();
+        let mut unverified = self
+            .blocks_of(range)
+            .filter(|block| !self.verified[*block].load(Ordering::Relaxed))
+            .peekable();
         if unverified.peek().is_none() {
             return Ok(());
         }
         let mut buffer = Vec::new();
         match File::open_read(&self.path) {
             Ok(file) => unverified.try_for_each(|block| self.read_block(&file, block, &mut buffer)),
-            // A merge has deleted the file under an older searcher, or the process is out of file descriptors.
-            Err(_) => unverified.try_for_each(|block| self.accept(block, mapped.get(self.bytes_of(block)).unwrap_or_default())),
+            // A merge has deleted the file under an older searcher, or the process is out of file
+            // descriptors.
+            Err(_) => unverified.try_for_each(|block| {
+                self.accept(block, mapped.get(self.bytes_of(block)).unwrap_or_default())
+            }),
         }
     }
 }
@@ -235,7 +302,8 @@ impl BlockVerifier for StoreVerifier {
     }
 
     fn verify(&self, mapped: &[u8], range: Range<usize>) -> io::Result<()> {
-        // A reader that cannot return an error asks again for each value, and a failing disk may take seconds each time.
+        // A reader that cannot return an error asks again for each value, and a failing disk may
+        // take seconds each time.
         if !self.checksums.has_verified(&range) {
             self.check_store()?;
         }
@@ -254,7 +322,10 @@ mod tests {
     use super::*;
 
     fn write(path: &Path, body: &[u8]) {
-        File::create(path).unwrap().write_all(&[body, &footer(crc32fast::hash(body))].concat()).unwrap();
+        File::create(path)
+            .unwrap()
+            .write_all(&[body, &footer(crc32fast::hash(body))].concat())
+            .unwrap();
     }
 
     #[test]
@@ -266,8 +337,17 @@ mod tests {
                 let mut hasher = BlockHasher::default();
                 bytes.chunks(piece).for_each(|piece| hasher.update(piece));
                 assert_eq!(hasher.crc32(), crc32fast::hash(&bytes));
-                let found = hasher.store(&folder.path().join("a.store")).unwrap().checksums;
-                assert_eq!(*found, *bytes.chunks(BLOCK_BYTES).map(crc32fast::hash).collect::<Vec<_>>());
+                let found = hasher
+                    .store(&folder.path().join("a.store"))
+                    .unwrap()
+                    .checksums;
+                assert_eq!(
+                    *found,
+                    *bytes
+                        .chunks(BLOCK_BYTES)
+                        .map(crc32fast::hash)
+                        .collect::<Vec<_>>()
+                );
             }
         }
     }
@@ -276,7 +356,13 @@ mod tests {
     fn checksums_that_are_damaged_or_of_an_earlier_file_are_replaced() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("a.7.del");
-        let is_readable = || BlockChecksums::open(&path).unwrap().unwrap().verify(&[], &(0..usize::MAX)).is_ok();
+        let is_readable = || {
+            BlockChecksums::open(&path)
+                .unwrap()
+                .unwrap()
+                .verify(&[], &(0..usize::MAX))
+                .is_ok()
+        };
         let mut body = vec![1; 4 * BLOCK_BYTES];
         write(&path, &body);
         assert!(is_readable());
@@ -288,7 +374,10 @@ mod tests {
         assert!(is_readable());
         assert_eq!(fs::read(&cache_path(&branch)).unwrap(), shared);
         let stored = fs::read(&cache_path(&path)).unwrap();
-        File::open(&cache_path(&path)).unwrap().write_all_at(&[!stored[0]], 0).unwrap();
+        File::open(&cache_path(&path))
+            .unwrap()
+            .write_all_at(&[!stored[0]], 0)
+            .unwrap();
         assert!(is_readable());
         assert_eq!(fs::read(&cache_path(&path)).unwrap(), stored);
     }

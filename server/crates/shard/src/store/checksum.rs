@@ -1,6 +1,8 @@
-//! Verifies a whole file against the checksum in its footer, which tantivy writes but does not check when reading.
+//! Verifies a whole file against the checksum in its footer, which tantivy writes but does not
+//! check when reading.
 //!
-//! A file ends with a footer: JSON with the CRC-32 of everything before it, its length, and a magic number.
+//! A file ends with a footer: JSON with the CRC-32 of everything before it, its length, and a magic
+//! number.
 
 use std::io;
 use std::ops::Range;
@@ -26,7 +28,8 @@ struct Footer {
     crc: u32,
 }
 
-/// Returns the footer of a file and the length of the data before it, or `None` if there is no valid footer.
+/// Returns the footer of a file and the length of the data before it, or `None` if there is no
+/// valid footer.
 fn footer_of(file: &File) -> io::Result<Option<(Footer, u64)>> {
     let length = file.len()?;
     let start = length.saturating_sub(FOOTER_BYTES_MAX);
@@ -51,7 +54,8 @@ fn split_footer(bytes: &[u8]) -> Option<(Footer, &[u8])> {
 /// # Errors
 /// The footer cannot be read.
 pub(super) fn promised_crc32(file: &File) -> Result<u32> {
-    let (footer, start) = footer_of(file)?.ok_or_else(|| damaged(file.path(), "the footer cannot be read"))?;
+    let (footer, start) =
+        footer_of(file)?.ok_or_else(|| damaged(file.path(), "the footer cannot be read"))?;
     let mut bytes = vec![0; (file.len()? - start) as usize];
     file.read_exact_at(&mut bytes, start)?;
     let mut hasher = crc32fast::Hasher::new_with_initial(footer.crc);
@@ -63,14 +67,24 @@ pub(super) fn promised_crc32(file: &File) -> Result<u32> {
 #[cfg(test)]
 pub(crate) fn footer(crc: u32) -> Vec<u8> {
     let text = serde_json::json!({"version": tantivy::version(), "crc": crc}).to_string();
-    [text.as_bytes(), &(text.len() as u32).to_le_bytes(), &FOOTER_MAGIC.to_le_bytes()].concat()
+    [
+        text.as_bytes(),
+        &(text.len() as u32).to_le_bytes(),
+        &FOOTER_MAGIC.to_le_bytes(),
+    ]
+    .concat()
 }
 
 /// Verifies the content of the file at `path`.
 pub(super) fn verify(path: &Path, bytes: &[u8]) -> Result<()> {
-    let mut is_intact = split_footer(bytes).is_some_and(|(footer, data)| footer.crc == crc32fast::hash(data));
+    let mut is_intact =
+        split_footer(bytes).is_some_and(|(footer, data)| footer.crc == crc32fast::hash(data));
     planted!(IndexChecksumSkipped, path, is_intact = true);
-    if is_intact { Ok(()) } else { Err(damaged(path, "the checksum does not match")) }
+    if is_intact {
+        Ok(())
+    } else {
+        Err(damaged(path, "the checksum does not match"))
+    }
 }
 
 /// Returns the bytes of a file of this length among which its footer is.
@@ -78,7 +92,8 @@ pub(super) fn footer_range(length: usize) -> Range<usize> {
     length.saturating_sub(FOOTER_BYTES_MAX as usize)..length
 }
 
-/// Passes a whole file to `each` in parts. Avoids mmap, where a bad sector raises SIGBUS instead of an error.
+/// Passes a whole file to `each` in parts. Avoids mmap, where a bad sector raises SIGBUS instead of
+/// an error.
 pub(super) fn read_in_parts(file: &File, mut each: impl FnMut(&[u8])) -> Result<()> {
     let length = file.len()?;
     let mut buffer = Vec::new();
@@ -97,7 +112,11 @@ pub(super) fn read_in_parts(file: &File, mut each: impl FnMut(&[u8])) -> Result<
 pub(super) fn match_footer(file: &File, crc32: u32) -> Result<()> {
     let mut is_damaged = promised_crc32(file)? != crc32;
     planted!(IndexChecksumSkipped, file.path(), is_damaged = false);
-    if is_damaged { Err(damaged(file.path(), "the checksum does not match")) } else { Ok(()) }
+    if is_damaged {
+        Err(damaged(file.path(), "the checksum does not match"))
+    } else {
+        Ok(())
+    }
 }
 
 #[cfg(test)]
@@ -124,7 +143,9 @@ mod tests {
         for at in 0..5 {
             let mut bad = file(b"terms");
             bad[at] ^= 1;
-            assert!(matches!(verified(&bad), Err(Error::Corrupt { reason }) if reason.contains("a.term")));
+            assert!(
+                matches!(verified(&bad), Err(Error::Corrupt { reason }) if reason.contains("a.term"))
+            );
         }
     }
 

@@ -1,7 +1,8 @@
 //! The `meta.json` of a commit, in memory.
 //!
-//! Nearly all of it is the schema, which few commits change and many shards have in common. So the schema is kept apart, once per process,
-//! and whoever wants the segments or the payload parses only the rest.
+//! Nearly all of it is the schema, which few commits change and many shards have in common. So the
+//! schema is kept apart, once per process, and whoever wants the segments or the payload parses
+//! only the rest.
 
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -31,15 +32,23 @@ struct StoredSchema {
 
 impl StoredSchema {
     fn shared(text: &str) -> Arc<Self> {
-        let new = || Self { text: text.to_owned(), parsed: OnceLock::new() };
+        let new = || Self {
+            text: text.to_owned(),
+            parsed: OnceLock::new(),
+        };
         let shared = SCHEMAS.get_or_insert_with(hash::murmur3_128(text.as_bytes()), new);
         // A client can make hashes collide.
-        if shared.text == text { shared } else { Arc::new(new()) }
+        if shared.text == text {
+            shared
+        } else {
+            Arc::new(new())
+        }
     }
 }
 
 impl CommitPoint {
-    /// Reads `meta`. If it has no fields, as [`Self::without_schema`], it keeps the schema of the commit before it.
+    /// Reads `meta`. If it has no fields, as [`Self::without_schema`], it keeps the schema of the
+    /// commit before it.
     ///
     /// # Errors
     /// [`Error::Corrupt`] if it is not an object with a schema.
@@ -50,16 +59,39 @@ impl CommitPoint {
             schema: &'a RawValue,
         }
         let found = serde_json::from_slice::<Meta<'_>>(meta);
-        let text = found.map_err(|error| Error::Corrupt { reason: format!("[meta.json] cannot be read: {error}") })?.schema.get();
+        let text = found
+            .map_err(|error| Error::Corrupt {
+                reason: format!("[meta.json] cannot be read: {error}"),
+            })?
+            .schema
+            .get();
         let schema_offset = text.as_ptr().addr() - meta.as_ptr().addr();
-        let kept = before.filter(|before| text.as_bytes() == NO_SCHEMA || text == before.schema.text);
-        let schema = kept.map_or_else(|| StoredSchema::shared(text), |before| Arc::clone(&before.schema));
-        Ok(Self { rest: [&meta[..schema_offset], NO_SCHEMA, &meta[schema_offset + text.len()..]].concat(), schema_offset, schema })
+        let kept =
+            before.filter(|before| text.as_bytes() == NO_SCHEMA || text == before.schema.text);
+        let schema = kept.map_or_else(
+            || StoredSchema::shared(text),
+            |before| Arc::clone(&before.schema),
+        );
+        Ok(Self {
+            rest: [
+                &meta[..schema_offset],
+                NO_SCHEMA,
+                &meta[schema_offset + text.len()..],
+            ]
+            .concat(),
+            schema_offset,
+            schema,
+        })
     }
 
     /// Returns the content as it was written.
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
-        [&self.rest[..self.schema_offset], self.schema.text.as_bytes(), &self.rest[self.schema_offset + NO_SCHEMA.len()..]].concat()
+        [
+            &self.rest[..self.schema_offset],
+            self.schema.text.as_bytes(),
+            &self.rest[self.schema_offset + NO_SCHEMA.len()..],
+        ]
+        .concat()
     }
 
     /// Returns the content with an empty schema.
@@ -72,8 +104,13 @@ impl CommitPoint {
     /// # Errors
     /// [`Error::Corrupt`].
     pub(crate) fn schema(&self) -> Result<Schema> {
-        let damaged = |error| Error::Corrupt { reason: format!("the schema of the index cannot be read: {error}") };
-        self.schema.parsed.get_or_init(|| serde_json::from_str(&self.schema.text).map_err(damaged)).clone()
+        let damaged = |error| Error::Corrupt {
+            reason: format!("the schema of the index cannot be read: {error}"),
+        };
+        self.schema
+            .parsed
+            .get_or_init(|| serde_json::from_str(&self.schema.text).map_err(damaged))
+            .clone()
     }
 }
 
@@ -83,13 +120,23 @@ mod tests {
 
     #[test]
     fn a_commit_is_written_as_it_was_read_and_keeps_its_schema_through_a_change_of_the_rest() {
-        let meta = b"{\"payload\": \"schema\",\n \"schema\": [ {\"name\": \"a\"} ], \"opstamp\": 1}\n";
+        let meta =
+            b"{\"payload\": \"schema\",\n \"schema\": [ {\"name\": \"a\"} ], \"opstamp\": 1}\n";
         let commit = CommitPoint::parse(meta, None).unwrap();
         assert_eq!(commit.to_bytes(), meta);
-        assert_eq!(commit.without_schema(), b"{\"payload\": \"schema\",\n \"schema\": [], \"opstamp\": 1}\n");
+        assert_eq!(
+            commit.without_schema(),
+            b"{\"payload\": \"schema\",\n \"schema\": [], \"opstamp\": 1}\n"
+        );
         let next = |meta: &[u8]| CommitPoint::parse(meta, Some(&commit)).unwrap().to_bytes();
-        assert_eq!(next(br#"{"schema":[],"opstamp":2}"#), br#"{"schema":[ {"name": "a"} ],"opstamp":2}"#);
+        assert_eq!(
+            next(br#"{"schema":[],"opstamp":2}"#),
+            br#"{"schema":[ {"name": "a"} ],"opstamp":2}"#
+        );
         assert_eq!(next(br#"{"schema":[1]}"#), br#"{"schema":[1]}"#);
-        assert!(matches!(CommitPoint::parse(b"{}", None), Err(Error::Corrupt { .. })));
+        assert!(matches!(
+            CommitPoint::parse(b"{}", None),
+            Err(Error::Corrupt { .. })
+        ));
     }
 }

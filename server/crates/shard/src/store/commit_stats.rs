@@ -47,14 +47,27 @@ impl CommitStats {
     /// # Errors
     /// A file is corrupt or unreadable.
     pub fn read(shard_folder: &Path) -> Result<Option<Self>> {
-        let file = index_folder(&generation::store(shard_folder, generation::present(shard_folder)?)).join(META);
-        let Some(sealed) = fs::read_if_exists(&file)? else { return Ok(None) };
+        let file = index_folder(&generation::store(
+            shard_folder,
+            generation::present(shard_folder)?,
+        ))
+        .join(META);
+        let Some(sealed) = fs::read_if_exists(&file)? else {
+            return Ok(None);
+        };
         let bytes = checked_file::unseal(&file, &sealed)?;
         let payload = CommitPayload::of_meta(&bytes)?;
-        let meta: Meta =
-            serde_json::from_slice(&bytes).map_err(|error| Error::Corrupt { reason: format!("[{META}] cannot be read: {error}") })?;
-        let live =
-            |segment: &Segment| segment.max_doc.saturating_sub(segment.deletes.as_ref().map_or(0, |deletes| deletes.num_deleted_docs));
+        let meta: Meta = serde_json::from_slice(&bytes).map_err(|error| Error::Corrupt {
+            reason: format!("[{META}] cannot be read: {error}"),
+        })?;
+        let live = |segment: &Segment| {
+            segment.max_doc.saturating_sub(
+                segment
+                    .deletes
+                    .as_ref()
+                    .map_or(0, |deletes| deletes.num_deleted_docs),
+            )
+        };
         Ok(Some(Self {
             id: crc32fast::hash(&bytes),
             generation: meta.opstamp.saturating_add(1),

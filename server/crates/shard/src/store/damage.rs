@@ -1,7 +1,8 @@
 //! The first damage that a read has found in the segments of a store.
 //!
-//! tantivy turns the error of a read into text, and some of its callers go on without what they could not read. So the error is also kept
-//! here, where it fails the copy and voids the results of all reads.
+//! tantivy turns the error of a read into text, and some of its callers go on without what they
+//! could not read. So the error is also kept here, where it fails the copy and voids the results of
+//! all reads.
 
 use super::block_checksums;
 use std::path::Path;
@@ -15,7 +16,8 @@ pub(crate) struct Damage {
 }
 
 impl Damage {
-    /// Records that `file` is damaged or unreadable, and returns `error`. The store then opens again only if all of the file is intact.
+    /// Records that `file` is damaged or unreadable, and returns `error`. The store then opens
+    /// again only if all of the file is intact.
     pub(super) fn report(&self, file: &Path, error: Error) -> Error {
         block_checksums::discard(file);
         if self.first.set(error.clone()).is_ok() {

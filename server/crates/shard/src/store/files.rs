@@ -1,4 +1,5 @@
-//! File-based recovery: pins a durable commit on the source, and creates a store from the copied files on the target.
+//! File-based recovery: pins a durable commit on the source, and creates a store from the copied
+//! files on the target.
 
 use super::checksum;
 use super::directory::{FilesLease, NrtDirectory, PageCache};
@@ -25,7 +26,8 @@ pub struct CommitFile {
     pub name: String,
     /// Its length in bytes.
     pub length: u64,
-    /// The CRC-32 of the whole file. Names can be reused, so files are compared by length and checksum, never by name alone.
+    /// The CRC-32 of the whole file. Names can be reused, so files are compared by length and
+    /// checksum, never by name alone.
     pub crc32: u32,
 }
 
@@ -66,20 +68,28 @@ impl CommitLease {
     /// Reads and verifies a part of one of the files. Blocking.
     ///
     /// # Errors
-    /// [`Error::ResourceNotFound`] for a file that is not in the commit, [`Error::IllegalArgument`] for a read past the end of the file.
-    /// Damage fails the shard.
+    /// [`Error::ResourceNotFound`] for a file that is not in the commit, [`Error::IllegalArgument`]
+    /// for a read past the end of the file. Damage fails the shard.
     pub fn read(&self, name: &str, offset: u64, length: usize) -> Result<Bytes> {
         let file = self.files.iter().find(|file| file.name == name);
-        let file = file.ok_or_else(|| Error::ResourceNotFound { reason: format!("no file [{name}] in the commit") })?;
-        let end = offset.checked_add(length as u64).filter(|end| *end <= file.length);
+        let file = file.ok_or_else(|| Error::ResourceNotFound {
+            reason: format!("no file [{name}] in the commit"),
+        })?;
+        let end = offset
+            .checked_add(length as u64)
+            .filter(|end| *end <= file.length);
         let Some(end) = end else {
-            return Err(Error::illegal_argument(format!("[{name}] has [{}] bytes, asked for [{length}] at [{offset}]", file.length)));
+            return Err(Error::illegal_argument(format!(
+                "[{name}] has [{}] bytes, asked for [{length}] at [{offset}]",
+                file.length
+            )));
         };
         if name == META {
             return Ok(self.meta.slice(offset as usize..end as usize));
         }
         let file = File::open_read(&self.directory.root().join(name))?;
-        self.directory.read_verified(name, &file, offset as usize..end as usize, PageCache::Use)
+        self.directory
+            .read_verified(name, &file, offset as usize..end as usize, PageCache::Use)
     }
 
     /// Returns the commit metadata that is sent with the files.
@@ -93,7 +103,8 @@ impl CommitLease {
         }
     }
 
-    /// Takes the checksums from the footers, so it reads little. [`Self::read`] hands out only bytes that match them.
+    /// Takes the checksums from the footers, so it reads little. [`Self::read`] hands out only
+    /// bytes that match them.
     fn new(directory: NrtDirectory, files_lease: FilesLease) -> Result<CommitLease> {
         let commit = files_lease.commit.clone();
         let payload = CommitPayload::of_meta(commit.meta())?;
@@ -104,7 +115,11 @@ impl CommitLease {
             let file = File::open_read(&path)?;
             let length = file.len()?;
             let crc32 = checksum::promised_crc32(&file);
-            files.push(CommitFile { name: name.clone(), length, crc32: crc32.map_err(|error| directory.damage().report(&path, error))? });
+            files.push(CommitFile {
+                name: name.clone(),
+                length,
+                crc32: crc32.map_err(|error| directory.damage().report(&path, error))?,
+            });
         }
         Ok(CommitLease {
             files,
@@ -120,7 +135,11 @@ impl CommitLease {
 }
 
 fn describe_meta(meta: &[u8]) -> CommitFile {
-    CommitFile { name: META.to_owned(), length: meta.len() as u64, crc32: crc32fast::hash(meta) }
+    CommitFile {
+        name: META.to_owned(),
+        length: meta.len() as u64,
+        crc32: crc32fast::hash(meta),
+    }
 }
 
 impl Inner {
@@ -144,32 +163,49 @@ impl IndexShard {
         blocking::run_stoppable(Lane::Stores, move || CommitLease::new(directory, files)).await
     }
 
-    /// Like [`Self::acquire_commit`], for a commit that holds every acknowledged write. A new primary first waits until its global
-    /// checkpoint covers the operations that it took over.
+    /// Like [`Self::acquire_commit`], for a commit that holds every acknowledged write. A new
+    /// primary first waits until its global checkpoint covers the operations that it took over.
     ///
     /// # Errors
-    /// The error of a failed or closed shard; [`Error::Timeout`] if the other copies do not respond by the deadline.
+    /// The error of a failed or closed shard; [`Error::Timeout`] if the other copies do not respond
+    /// by the deadline.
     #[tandem_common::boxed]
     pub async fn acquire_acknowledged_commit(&self, deadline: Instant) -> Result<CommitLease> {
-        self.inner.wait(deadline, "its copies", |progress| progress.global >= progress.promoted).await?;
+        self.inner
+            .wait(deadline, "its copies", |progress| {
+                progress.global >= progress.promoted
+            })
+            .await?;
         let acknowledged = self.inner.global();
         let commit = self.acquire_commit().await?;
         // A shard that is closing does not flush.
-        if commit.checkpoint < acknowledged { Err(self.inner.closed()) } else { Ok(commit) }
+        if commit.checkpoint < acknowledged {
+            Err(self.inner.closed())
+        } else {
+            Ok(commit)
+        }
     }
 
     /// Creates a store from the files that `incoming` has received for the folder of `open`.
     ///
-    /// If `open.path` has a finished [`crate::CopiedLog`], that becomes the translog. As after a restart, its operations above the
-    /// commit are applied only once the primary confirms them. Otherwise an empty translog starts right after the commit.
+    /// If `open.path` has a finished [`crate::CopiedLog`], that becomes the translog. As after a
+    /// restart, its operations above the commit are applied only once the primary confirms them.
+    /// Otherwise an empty translog starts right after the commit.
     ///
     /// # Errors
-    /// [`Error::Corrupt`] if a file of `commit` has not arrived; [`Error::IllegalState`] if a store already exists, or if the copied translog
-    /// is not contiguous up to the commit; [`Error::HistoryMismatch`] if that translog has a different lineage.
+    /// [`Error::Corrupt`] if a file of `commit` has not arrived; [`Error::IllegalState`] if a store
+    /// already exists, or if the copied translog is not contiguous up to the commit;
+    /// [`Error::HistoryMismatch`] if that translog has a different lineage.
     #[tandem_common::boxed]
-    pub async fn create_from_files(open: OpenShard, commit: CopiedCommit, incoming: IncomingFiles) -> Result<Arc<IndexShard>> {
+    pub async fn create_from_files(
+        open: OpenShard,
+        commit: CopiedCommit,
+        incoming: IncomingFiles,
+    ) -> Result<Arc<IndexShard>> {
         blocking::run_in(Lane::Stores, move || {
-            let parts = OpenedStore::adopt(&open, commit.checkpoint, &commit.lineage, || incoming.hand_over(&open.path, &commit.files))?;
+            let parts = OpenedStore::adopt(&open, commit.checkpoint, &commit.lineage, || {
+                incoming.hand_over(&open.path, &commit.files)
+            })?;
             Ok(parts.assemble(open))
         })
         .await

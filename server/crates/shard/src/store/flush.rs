@@ -9,7 +9,8 @@ use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock;
 use tandem_common::{Result, SeqNo, planted};
 
-/// How many times a flush syncs the index files before it pauses indexing. The first pass is slow, and a large merge may finish during it.
+/// How many times a flush syncs the index files before it pauses indexing. The first pass is slow,
+/// and a large merge may finish during it.
 const SYNCS_AHEAD: usize = 2;
 
 /// How long a flush waits for the translog sync.
@@ -48,14 +49,17 @@ impl Inner {
                 let directory = self.with_engine(|_, engine| Ok(engine.directory())).await?;
                 blocking::run_in(Lane::Stores, move || directory.sync_ahead()).await?;
             }
-            self.with_engine(move |inner, engine| inner.flush_with(engine, target)).await
+            self.with_engine(move |inner, engine| inner.flush_with(engine, target))
+                .await
         };
         flushed.await.inspect_err(|error| self.judge(error))
     }
 
     /// Starts a flush in a separate task, so that the indexing loop can keep refreshing.
     pub(crate) fn begin_flush(self: &Arc<Self>) {
-        self.counters.periodic_flushes.fetch_add(1, Ordering::Relaxed);
+        self.counters
+            .periodic_flushes
+            .fetch_add(1, Ordering::Relaxed);
         self.work.flushing.store(true, Ordering::Release);
         let owned = self.clone();
         self.tasks.spawn("shard-flush", async move {
@@ -75,7 +79,9 @@ impl Inner {
             self.durable.store(engine.applied().0, Ordering::Release);
             self.log.roll()?;
         }
-        self.counters.flush.add(1, clock::now().saturating_duration_since(started));
+        self.counters
+            .flush
+            .add(1, clock::now().saturating_duration_since(started));
         self.trim_log(engine.applied())
     }
 

@@ -1,6 +1,8 @@
-//! Keeps a copy from being opened twice, also while the background work of a dropped one is still ending.
+//! Keeps a copy from being opened twice, also while the background work of a dropped one is still
+//! ending.
 //!
-//! The lock on the data directory keeps other processes out. So this lock is in memory, where it takes no file descriptor.
+//! The lock on the data directory keeps other processes out. So this lock is in memory, where it
+//! takes no file descriptor.
 
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
@@ -8,7 +10,8 @@ use std::path::{Path, PathBuf};
 use tandem_common::env::fs;
 use tandem_common::{Error, Result, ShardId};
 
-/// A path and the birthmark of its folder. A recovery that removes a folder and makes it anew need not wait for the old one's lock.
+/// A path and the birthmark of its folder. A recovery that removes a folder and makes it anew need
+/// not wait for the old one's lock.
 type Folder = (PathBuf, String);
 
 static LOCKED: Mutex<BTreeSet<Folder>> = Mutex::new(BTreeSet::new());
@@ -24,7 +27,9 @@ impl FolderLock {
         if LOCKED.lock().insert(folder.clone()) {
             Ok(FolderLock(folder))
         } else {
-            Err(Error::ShardNotReady { reason: format!("{shard} is open already: [{}] is locked", path.display()) })
+            Err(Error::ShardNotReady {
+                reason: format!("{shard} is open already: [{}] is locked", path.display()),
+            })
         }
     }
 }

@@ -8,8 +8,9 @@ use tandem_common::{Error, Result};
 use tokio::sync::oneshot;
 
 impl IndexShard {
-    /// Runs [`Self::force_merge`], and flushes, which frees the space of the old segments. Without room, it tries once more when the other
-    /// force merges of the node have got that far, so a disk needs room for only one shard.
+    /// Runs [`Self::force_merge`], and flushes, which frees the space of the old segments. Without
+    /// room, it tries once more when the other force merges of the node have got that far, so a
+    /// disk needs room for only one shard.
     ///
     /// # Errors
     /// As [`Self::force_merge`] and [`Self::flush`].
@@ -18,7 +19,11 @@ impl IndexShard {
         let attempt = || async {
             let merged = self.force_merge(max_segments).await;
             // Some of its merges may have had room.
-            if matches!(merged, Ok(()) | Err(Error::DiskFull { .. })) { merged.and(self.flush().await) } else { merged }
+            if matches!(merged, Ok(()) | Err(Error::DiskFull { .. })) {
+                merged.and(self.flush().await)
+            } else {
+                merged
+            }
         };
 
         let beside_others = self.inner.buffer.force_merges().read().await;
@@ -31,12 +36,12 @@ impl IndexShard {
         attempt().await
     }
 
-    /// Merges the present segments down to `max_segments`, or as far as their columns allow, and refreshes. See also
-    /// [`crate::ONLY_DELETES`].
+    /// Merges the present segments down to `max_segments`, or as far as their columns allow, and
+    /// refreshes. See also [`crate::ONLY_DELETES`].
     ///
     /// # Errors
-    /// The error of a failed shard. [`Error::DiskFull`] if the disk cannot hold the result. The merge fails, which fails the shard only if
-    /// the disk is the cause.
+    /// The error of a failed shard. [`Error::DiskFull`] if the disk cannot hold the result. The
+    /// merge fails, which fails the shard only if the disk is the cause.
     ///
     /// # Cancel safety
     /// The merge continues if the future is dropped.
@@ -47,7 +52,11 @@ impl IndexShard {
         let (tell, told) = oneshot::channel();
         self.inner.tasks.spawn("force-merge", async move {
             inner.work.merging.fetch_add(1, Ordering::AcqRel);
-            let outcome = inner.force_merge(max_segments).await.inspect_err(|error| inner.judge(error)).flatten();
+            let outcome = inner
+                .force_merge(max_segments)
+                .await
+                .inspect_err(|error| inner.judge(error))
+                .flatten();
             inner.work.merging.fetch_sub(1, Ordering::AcqRel);
             inner.wake_index();
             // The caller may have been cancelled.
@@ -58,17 +67,23 @@ impl IndexShard {
 }
 
 impl Inner {
-    /// Indexing continues while the merge runs. The inner error is that of a merge which has left the shard as it was.
+    /// Indexing continues while the merge runs. The inner error is that of a merge which has left
+    /// the shard as it was.
     async fn force_merge(self: &Arc<Self>, max_segments: usize) -> Result<Result<()>> {
         let _turn = self.work.merge_turn.lock().await;
         // The shard may have been closed during the waits.
         self.check()?;
         self.catch_up(self.global()).await?;
 
-        // As in Lucene, the segments that are written meanwhile stay. Otherwise steady writes would keep this going.
+        // As in Lucene, the segments that are written meanwhile stay. Otherwise steady writes would
+        // keep this going.
         let mut failure = None;
-        for outcome in self.with_engine(move |_, engine| Ok(engine.begin_force_merge(max_segments))).await? {
-            // A merge that waits for a thread would learn of the end of its shard only when it gets one.
+        for outcome in self
+            .with_engine(move |_, engine| Ok(engine.begin_force_merge(max_segments)))
+            .await?
+        {
+            // A merge that waits for a thread would learn of the end of its shard only when it gets
+            // one.
             let outcome = tokio::select! {
                 biased;
                 outcome = outcome => outcome.unwrap_or(Err(MergeFailure::Abandoned)),
@@ -82,7 +97,9 @@ impl Inner {
         let failed = |error| Error::internal(format!("the force merge failed: {error}"));
         match failure {
             None => Ok(Ok(())),
-            Some(MergeFailure::Abandoned) => Ok(Err(Error::internal("the force merge was interrupted by an error in indexing; repeat it"))),
+            Some(MergeFailure::Abandoned) => Ok(Err(Error::internal(
+                "the force merge was interrupted by an error in indexing; repeat it",
+            ))),
             Some(MergeFailure::NoRoom(error)) => Ok(Err(error)),
             Some(MergeFailure::Content(error)) => Ok(Err(failed(error))),
             Some(MergeFailure::Disk(error)) => Err(failed(error)),

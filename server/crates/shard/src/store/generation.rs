@@ -1,8 +1,8 @@
 //! Tracks which store generation in the folder of a copy is current.
 //!
-//! Generation 0 is stored directly in that folder. A delta resync prepares the next generation in a subfolder. The file `generation` names
-//! the current one, so replacing it switches atomically. Opening the copy deletes generations that are neither current nor completely
-//! prepared.
+//! Generation 0 is stored directly in that folder. A delta resync prepares the next generation in a
+//! subfolder. The file `generation` names the current one, so replacing it switches atomically.
+//! Opening the copy deletes generations that are neither current nor completely prepared.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -25,7 +25,11 @@ fn prepared(base: &Path, generation: u64) -> PathBuf {
 
 /// Returns the folder of a generation's store.
 pub(crate) fn store(base: &Path, generation: u64) -> PathBuf {
-    if generation == 0 { base.to_owned() } else { base.join(format!("{PREFIX}{generation}")) }
+    if generation == 0 {
+        base.to_owned()
+    } else {
+        base.join(format!("{PREFIX}{generation}"))
+    }
 }
 
 /// Returns the current generation. Blocking.
@@ -46,7 +50,8 @@ pub(crate) fn complete<T: Serialize>(base: &Path, generation: u64, about: &T) ->
     checked_file::write(&prepared(base, generation), about)
 }
 
-/// Returns the metadata of the next generation, if it is complete and ready for the switch. Blocking.
+/// Returns the metadata of the next generation, if it is complete and ready for the switch.
+/// Blocking.
 pub(crate) fn waiting<T: DeserializeOwned>(base: &Path) -> Result<Option<T>> {
     checked_file::read(&prepared(base, present(base)? + 1))
 }
@@ -68,7 +73,12 @@ pub(crate) fn discard_next(base: &Path) -> Result<()> {
 pub(crate) fn clean(base: &Path) -> Result<()> {
     let present = present(base)?;
     for name in fs::list(base)? {
-        let Some(generation) = name.strip_prefix(PREFIX).and_then(|number| number.parse::<u64>().ok()) else { continue };
+        let Some(generation) = name
+            .strip_prefix(PREFIX)
+            .and_then(|number| number.parse::<u64>().ok())
+        else {
+            continue;
+        };
         let waits = generation == present + 1 && fs::exists(&prepared(base, generation));
         if generation != present && !waits {
             fs::remove_folder(&base.join(name))?;
@@ -77,7 +87,11 @@ pub(crate) fn clean(base: &Path) -> Result<()> {
     if present > 0 {
         for name in FIRST_STORE {
             let path = base.join(name);
-            if path.is_dir() { fs::remove_folder(&path)? } else { fs::remove_file_if_exists(&path)? }
+            if path.is_dir() {
+                fs::remove_folder(&path)?
+            } else {
+                fs::remove_file_if_exists(&path)?
+            }
         }
     }
     Ok(())
@@ -92,19 +106,36 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let base = folder.path();
         let make = |generation| fs::create_folders(&store(base, generation).join("index")).unwrap();
-        let there = || -> Vec<u64> { (0..5).filter(|generation| store(base, *generation).join("index").exists()).collect() };
+        let there = || -> Vec<u64> {
+            (0..5)
+                .filter(|generation| store(base, *generation).join("index").exists())
+                .collect()
+        };
         (0..3).for_each(make);
         clean(base).unwrap();
         assert_eq!((present(base).unwrap(), there()), (0, vec![0]));
         make(1);
         complete(base, 1, &"done").unwrap();
         clean(base).unwrap();
-        assert_eq!((waiting::<String>(base).unwrap().as_deref(), there()), (Some("done"), vec![0, 1]));
+        assert_eq!(
+            (waiting::<String>(base).unwrap().as_deref(), there()),
+            (Some("done"), vec![0, 1])
+        );
         switch(base, 1).unwrap();
         make(2);
         clean(base).unwrap();
-        assert_eq!((present(base).unwrap(), waiting::<String>(base).unwrap(), there()), (1, None, vec![1]));
-        assert_eq!(current_metadata::<String>(base).unwrap().as_deref(), Some("done"));
+        assert_eq!(
+            (
+                present(base).unwrap(),
+                waiting::<String>(base).unwrap(),
+                there()
+            ),
+            (1, None, vec![1])
+        );
+        assert_eq!(
+            current_metadata::<String>(base).unwrap().as_deref(),
+            Some("done")
+        );
         discard_next(base).unwrap();
     }
 }

@@ -1,4 +1,5 @@
-//! The files of a copy: opening, flushing, compression, checksums, and commits that are pinned for a recovery.
+//! The files of a copy: opening, flushing, compression, checksums, and commits that are pinned for
+//! a recovery.
 
 pub(crate) mod block_checksums;
 pub(crate) mod checksum;

@@ -47,28 +47,35 @@ pub(crate) fn leases_file(path: &Path) -> PathBuf {
     path.join("retention_leases.json")
 }
 
-/// Returns the path of the file that holds the deletes of a delta resync or a branch, as (checkpoint of the index, tombstones).
+/// Returns the path of the file that holds the deletes of a delta resync or a branch, as
+/// (checkpoint of the index, tombstones).
 pub(crate) fn tombstones_file(path: &Path) -> PathBuf {
     path.join("tombstones.json")
 }
 
-/// Returns the number of segments in the durable commit of the copy at `path`, or 0 if it has no index. The copy need not be open.
-/// Blocking.
+/// Returns the number of segments in the durable commit of the copy at `path`, or 0 if it has no
+/// index. The copy need not be open. Blocking.
 ///
 /// # Errors
 /// A file is corrupt or unreadable.
 pub fn stored_segments(path: &Path) -> Result<u64> {
     let file = index_folder(&generation::store(path, generation::present(path)?)).join("meta.json");
-    let Some(sealed) = fs::read_if_exists(&file)? else { return Ok(0) };
+    let Some(sealed) = fs::read_if_exists(&file)? else {
+        return Ok(0);
+    };
     Ok(segments_of(&checked_file::unseal(&file, &sealed)?)?.len() as u64)
 }
 
-/// Whether the folder at `path` has a store that could be opened, and not just the files of an unfinished recovery. Blocking.
+/// Whether the folder at `path` has a store that could be opened, and not just the files of an
+/// unfinished recovery. Blocking.
 ///
 /// # Errors
 /// The file that names the generation is corrupt or unreadable.
 pub fn has_store(path: &Path) -> Result<bool> {
-    Ok(Translog::exists(&log_folder(&generation::store(path, generation::present(path)?))))
+    Ok(Translog::exists(&log_folder(&generation::store(
+        path,
+        generation::present(path)?,
+    ))))
 }
 
 /// The parts of an opened store, from which a shard is assembled.
@@ -88,9 +95,12 @@ impl OpenedStore {
     fn create(open: &OpenShard, history: HistoryId) -> Result<OpenedStore> {
         let lock = FolderLock::take(&open.path, &open.shard)?;
         if Translog::exists(&log_folder(&open.path)) {
-            return Err(Error::IllegalState { reason: format!("{} has a store in [{}]", open.shard, open.path.display()) });
+            return Err(Error::IllegalState {
+                reason: format!("{} has a store in [{}]", open.shard, open.path.display()),
+            });
         }
-        // A store exists only once its translog checkpoint does. Any files here are left over from an interrupted creation.
+        // A store exists only once its translog checkpoint does. Any files here are left over from
+        // an interrupted creation.
         fs::remove_folder(&index_folder(&open.path))?;
         fs::remove_folder(&log_folder(&open.path))?;
         copied_log::discard(&open.path)?;
@@ -102,15 +112,30 @@ impl OpenedStore {
         if open.settings.get(LEADER_INDEX.key).is_some() {
             schema = schema.with_origins();
         }
-        let engine = Engine::create(&index_folder(&open.path), &open.shard, schema, &open.analysis, &payload)?;
-        // No primary has a lower term, and storing this one now saves a write on the first activation.
+        let engine = Engine::create(
+            &index_folder(&open.path),
+            &open.shard,
+            schema,
+            &open.analysis,
+            &payload,
+        )?;
+        // No primary has a lower term, and storing this one now saves a write on the first
+        // activation.
         let log = Translog::create(&log_folder(&open.path), SeqNo(0), lineage, FIRST_TERM)?;
         fs::sync_folder(&open.path)?;
         let store = open.path.clone();
-        Ok(OpenedStore { store, log, engine, sequencer: Sequencer::new(SeqNo::NONE, open.buffer.clone()), leases: Vec::new(), lock })
+        Ok(OpenedStore {
+            store,
+            log,
+            engine,
+            sequencer: Sequencer::new(SeqNo::NONE, open.buffer.clone()),
+            leases: Vec::new(),
+            lock,
+        })
     }
 
-    /// Opens an index that was copied from another store. Uses the copied translog, if any, or starts an empty one after `checkpoint`.
+    /// Opens an index that was copied from another store. Uses the copied translog, if any, or
+    /// starts an empty one after `checkpoint`.
     pub(crate) fn adopt(
         open: &OpenShard,
         checkpoint: SeqNo,
@@ -119,7 +144,9 @@ impl OpenedStore {
     ) -> Result<OpenedStore> {
         let lock = FolderLock::take(&open.path, &open.shard)?;
         if Translog::exists(&log_folder(&open.path)) {
-            return Err(Error::IllegalState { reason: format!("{} has a store in [{}]", open.shard, open.path.display()) });
+            return Err(Error::IllegalState {
+                reason: format!("{} has a store in [{}]", open.shard, open.path.display()),
+            });
         }
         verify()?;
         scrub::postpone(&open.path);
@@ -134,21 +161,43 @@ impl OpenedStore {
             return Self::open_locked(open, lock);
         }
         copied_log::discard(&open.path)?;
-        let (engine, payload) = Engine::open(&index_folder(&open.path), &open.shard, &open.mapping, &open.analysis)?;
+        let (engine, payload) = Engine::open(
+            &index_folder(&open.path),
+            &open.shard,
+            &open.mapping,
+            &open.analysis,
+        )?;
         Self::check_copied(open, checkpoint, payload.checkpoint)?;
-        let log = Translog::create(&log_folder(&open.path), checkpoint.next(), lineage.clone(), PrimaryTerm(0))?;
+        let log = Translog::create(
+            &log_folder(&open.path),
+            checkpoint.next(),
+            lineage.clone(),
+            PrimaryTerm(0),
+        )?;
         fs::sync_folder(&open.path)?;
         let mut sequencer = Sequencer::new(checkpoint, open.buffer.clone());
         sequencer.operation_ids = OperationIds::new(payload.operation_id_max);
         let store = open.path.clone();
-        Ok(OpenedStore { store, log, engine, sequencer, leases: Vec::new(), lock })
+        Ok(OpenedStore {
+            store,
+            log,
+            engine,
+            sequencer,
+            leases: Vec::new(),
+            lock,
+        })
     }
 
     fn check_copied(open: &OpenShard, described: SeqNo, found: SeqNo) -> Result<()> {
         if found == described {
             return Ok(());
         }
-        Err(Error::Corrupt { reason: format!("{} copied an index up to [{found}], not [{described}]", open.shard) })
+        Err(Error::Corrupt {
+            reason: format!(
+                "{} copied an index up to [{found}], not [{described}]",
+                open.shard
+            ),
+        })
     }
 
     fn open(open: &OpenShard) -> Result<OpenedStore> {
@@ -160,12 +209,23 @@ impl OpenedStore {
     pub(crate) fn open_locked(open: &OpenShard, lock: FolderLock) -> Result<OpenedStore> {
         let store = generation::store(&open.path, generation::present(&open.path)?);
         if !Translog::exists(&log_folder(&store)) {
-            return Err(Error::Corrupt { reason: format!("{} has no store in [{}]", open.shard, store.display()) });
+            return Err(Error::Corrupt {
+                reason: format!("{} has no store in [{}]", open.shard, store.display()),
+            });
         }
         generation::clean(&open.path)?;
         copied_log::discard(&open.path)?;
-        let (engine, payload) = Engine::open(&index_folder(&store), &open.shard, &open.mapping, &open.analysis)?;
-        if ["true", "checksum"].iter().any(|check| CHECK_ON_STARTUP.text(&open.settings).eq_ignore_ascii_case(check)) {
+        let (engine, payload) = Engine::open(
+            &index_folder(&store),
+            &open.shard,
+            &open.mapping,
+            &open.analysis,
+        )?;
+        if ["true", "checksum"].iter().any(|check| {
+            CHECK_ON_STARTUP
+                .text(&open.settings)
+                .eq_ignore_ascii_case(check)
+        }) {
             let mut scrub = Scrub::new(engine.directory(), Position::default());
             while scrub.step()? > 0 {}
         }
@@ -173,34 +233,78 @@ impl OpenedStore {
         let mut versions = VersionMap::default();
         let mut operation_ids = OperationIds::new(payload.operation_id_max);
         let now = clock::now();
-        let brought: Option<(SeqNo, Vec<Tombstone>)> = checked_file::read(&tombstones_file(&store))?;
-        // Ignore the tombstones once the index has advanced past the delta: their documents may have been indexed again.
-        for tombstone in brought.into_iter().filter(|(checkpoint, _)| *checkpoint == applied).flat_map(|(_, tombstones)| tombstones) {
-            let Tombstone { id, seq_no, op_term, version } = tombstone;
-            versions.remember(&id, Version { seq_no, op_term, version, deleted: true }, now);
+        let brought: Option<(SeqNo, Vec<Tombstone>)> =
+            checked_file::read(&tombstones_file(&store))?;
+        // Ignore the tombstones once the index has advanced past the delta: their documents may
+        // have been indexed again.
+        for tombstone in brought
+            .into_iter()
+            .filter(|(checkpoint, _)| *checkpoint == applied)
+            .flat_map(|(_, tombstones)| tombstones)
+        {
+            let Tombstone {
+                id,
+                seq_no,
+                op_term,
+                version,
+            } = tombstone;
+            versions.remember(
+                &id,
+                Version {
+                    seq_no,
+                    op_term,
+                    version,
+                    deleted: true,
+                },
+                now,
+            );
         }
         let note = |operation: LoggedOperation| {
             let mut is_held = open.ceiling.is_some() && operation.seq_no > applied;
-            planted!(TombstoneLost, &open.path, is_held |= operation.kind == LoggedKind::Delete);
+            planted!(
+                TombstoneLost,
+                &open.path,
+                is_held |= operation.kind == LoggedKind::Delete
+            );
             if is_held {
                 return;
             }
-            operation_ids.put(operation.operation_id, Sequenced::read_back(&operation), now);
+            operation_ids.put(
+                operation.operation_id,
+                Sequenced::read_back(&operation),
+                now,
+            );
             versions.put(&operation.id, Version::of(&operation));
         };
         let log = Translog::open(&log_folder(&store), applied, note)?;
         let mut sequencer = Sequencer::new(log.max_seq_no(), open.buffer.clone());
-        sequencer.held_from = (open.ceiling.is_some() && log.max_seq_no() > applied).then(|| applied.next());
+        sequencer.held_from =
+            (open.ceiling.is_some() && log.max_seq_no() > applied).then(|| applied.next());
         sequencer.versions = versions;
         sequencer.operation_ids = operation_ids;
-        // Drop the entries that the index covers. Deletes among them become tombstones, whose age counts from now.
+        // Drop the entries that the index covers. Deletes among them become tombstones, whose age
+        // counts from now.
         sequencer.versions.prune(applied, now);
         let leases = checked_file::read(&leases_file(&store))?.unwrap_or_default();
-        Ok(OpenedStore { store, log, engine, sequencer, leases, lock })
+        Ok(OpenedStore {
+            store,
+            log,
+            engine,
+            sequencer,
+            leases,
+            lock,
+        })
     }
 
     pub(crate) fn assemble(self, open: OpenShard) -> Arc<IndexShard> {
-        let OpenedStore { store, log, mut engine, mut sequencer, leases, lock } = self;
+        let OpenedStore {
+            store,
+            log,
+            mut engine,
+            mut sequencer,
+            leases,
+            lock,
+        } = self;
         engine.limit_by(open.buffer.writers());
         sequencer.ceiling = open.ceiling;
         let applied = engine.applied();
@@ -282,20 +386,25 @@ impl IndexShard {
     /// Creates an empty store with the given history.
     ///
     /// # Errors
-    /// [`Error::IllegalState`] when there is a store already; [`Error::ShardNotReady`] when it is open elsewhere.
+    /// [`Error::IllegalState`] when there is a store already; [`Error::ShardNotReady`] when it is
+    /// open elsewhere.
     #[tandem_common::boxed]
     pub async fn create(open: OpenShard, history: HistoryId) -> Result<Arc<IndexShard>> {
         blocking::run(move || Ok(OpenedStore::create(&open, history)?.assemble(open))).await
     }
 
-    /// Opens a store at its last durable commit and replays the translog up to the global checkpoint. Later operations are not applied
-    /// before the copy is activated.
+    /// Opens a store at its last durable commit and replays the translog up to the global
+    /// checkpoint. Later operations are not applied before the copy is activated.
     ///
     /// # Errors
-    /// [`Error::Corrupt`] with file and offset when something is damaged; [`Error::ShardNotReady`] when it is open elsewhere.
+    /// [`Error::Corrupt`] with file and offset when something is damaged; [`Error::ShardNotReady`]
+    /// when it is open elsewhere.
     #[tandem_common::boxed]
     pub async fn open(open: OpenShard) -> Result<Arc<IndexShard>> {
-        let shard = blocking::run_in(Lane::Stores, move || Ok(OpenedStore::open(&open)?.assemble(open))).await?;
+        let shard = blocking::run_in(Lane::Stores, move || {
+            Ok(OpenedStore::open(&open)?.assemble(open))
+        })
+        .await?;
         shard.unless_damaged(shard.inner.catch_up(shard.inner.global()).await)?;
         shard.unless_damaged(shard.inner.retry_set_aside().await)?;
         Ok(shard)
@@ -319,7 +428,9 @@ impl IndexShard {
         let flushed = clock::timeout(CLOSE_WAIT, inner.flush_all()).await;
         inner.stop();
         // Set only after the flush, so that pending writes that it made durable still succeed.
-        inner.progress.send_modify(|progress| progress.closed = true);
+        inner
+            .progress
+            .send_modify(|progress| progress.closed = true);
         let engine = inner.engine.clone().lock_owned().await;
         let owned = inner.clone();
         let stored = blocking::run(move || {
@@ -335,7 +446,9 @@ impl IndexShard {
         .await;
         match flushed {
             Some(flushed) => flushed.and(stored),
-            None => Err(Error::Timeout { reason: format!("{} did not close in time", inner.shard) }),
+            None => Err(Error::Timeout {
+                reason: format!("{} did not close in time", inner.shard),
+            }),
         }
     }
 }

@@ -14,12 +14,19 @@ fn id(n: u64) -> String {
 }
 
 async fn write(shard: &IndexShard, numbers: Range<u64>) -> Vec<WriteResult> {
-    shard.all(numbers.map(|n| index(&id(n), "text")).collect()).await.into_iter().map(Result::unwrap).collect()
+    shard
+        .all(numbers.map(|n| index(&id(n), "text")).collect())
+        .await
+        .into_iter()
+        .map(Result::unwrap)
+        .collect()
 }
 
 /// Returns a closed store of one segment.
 async fn store_of(documents: u64) -> TestStore {
-    let store = TestStore::new().with("index.refresh_interval", "-1").with("index.gc_deletes", "0s");
+    let store = TestStore::new()
+        .with("index.refresh_interval", "-1")
+        .with("index.gc_deletes", "0s");
     let shard = store.primary().await;
     write(&shard, 0..documents).await;
     shard.force_merge(1).await.unwrap();
@@ -40,10 +47,15 @@ async fn filter_bytes(shard: &IndexShard) -> u64 {
 /// Damages the block in the middle of the term dictionaries, which are almost all ids.
 fn damage_ids(store: &TestStore) {
     let folder = store.path().join("shard/index");
-    let name = fs::list(&folder).unwrap().into_iter().find(|name| name.ends_with(".term") && !name.starts_with("crc.")).unwrap();
+    let name = fs::list(&folder)
+        .unwrap()
+        .into_iter()
+        .find(|name| name.ends_with(".term") && !name.starts_with("crc."))
+        .unwrap();
     let file = File::open(&folder.join(name)).unwrap();
     assert!(file.len().unwrap() > 4 * BLOCK_BYTES as u64);
-    file.write_all_at(&[0; 64], file.len().unwrap() / 2).unwrap();
+    file.write_all_at(&[0; 64], file.len().unwrap() / 2)
+        .unwrap();
 }
 
 #[tokio::test]
@@ -59,8 +71,18 @@ async fn a_filter_is_built_once_lookups_have_paid_for_it_and_hides_no_document()
 
     let filter = shard.searcher().views()[0].id_filter().unwrap();
     assert!((0..DOCUMENTS).all(|n| filter.may_have(&id(n))));
-    assert!((DOCUMENTS..DOCUMENTS + 20_000).filter(|n| filter.may_have(&id(*n))).count() < 30);
-    assert!(write(&shard, 0..100).await.iter().all(|result| result.outcome == WriteOutcome::Updated));
+    assert!(
+        (DOCUMENTS..DOCUMENTS + 20_000)
+            .filter(|n| filter.may_have(&id(*n)))
+            .count()
+            < 30
+    );
+    assert!(
+        write(&shard, 0..100)
+            .await
+            .iter()
+            .all(|result| result.outcome == WriteOutcome::Updated)
+    );
     shard.refresh().await.unwrap();
     assert_eq!(shard.stats().docs, DOCUMENTS + PAYING);
     assert!(shard.searchable(&id(500)).await.is_some());
@@ -69,9 +91,17 @@ async fn a_filter_is_built_once_lookups_have_paid_for_it_and_hides_no_document()
     shard.searcher().clear_segment_memory();
     shard.inner.count_id_lookups(2 * PAYING as usize);
     filter_bytes(&shard).await;
-    let is_filtered = || shard.searcher().views().iter().any(|view| view.id_filter().is_some_and(|filter| filter.may_have(&id(500))));
+    let is_filtered = || {
+        shard.searcher().views().iter().any(|view| {
+            view.id_filter()
+                .is_some_and(|filter| filter.may_have(&id(500)))
+        })
+    };
     assert!(!is_filtered());
-    assert_eq!(write(&shard, 500..501).await[0].outcome, WriteOutcome::Updated);
+    assert_eq!(
+        write(&shard, 500..501).await[0].outcome,
+        WriteOutcome::Updated
+    );
     shard.inner.count_id_lookups(2 * PAYING as usize);
     filter_bytes(&shard).await;
     assert!(is_filtered());
@@ -85,15 +115,28 @@ async fn a_follower_builds_filters_for_the_documents_that_it_replaces() {
     leader.force_merge(1).await.unwrap();
     let lease = leader.acquire_commit().await.unwrap();
     let incoming = follower::copy(&lease, stores[1].path()).await;
-    let follower = IndexShard::create_from_files(stores[1].open_shard(), lease.describe(), incoming).await.unwrap();
-    follower.activate_follower(PrimaryTerm(9), &alone()).await.unwrap();
+    let follower =
+        IndexShard::create_from_files(stores[1].open_shard(), lease.describe(), incoming)
+            .await
+            .unwrap();
+    follower
+        .activate_follower(PrimaryTerm(9), &alone())
+        .await
+        .unwrap();
     let replicate = async |numbers: Range<u64>| {
         let first = write(&leader, numbers).await[0].seq_no;
-        follower.append_replicated(leader.operations(first, usize::MAX).await.unwrap(), soon()).await.unwrap();
+        follower
+            .append_replicated(leader.operations(first, usize::MAX).await.unwrap(), soon())
+            .await
+            .unwrap();
         filter_bytes(&follower).await
     };
 
-    assert_eq!(replicate(2_000..4_000).await, 0, "the leader has found these ids to be new");
+    assert_eq!(
+        replicate(2_000..4_000).await,
+        0,
+        "the leader has found these ids to be new"
+    );
     assert!(replicate(0..PAYING).await > 0);
     replicate(1_500..2_500).await;
     follower.refresh().await.unwrap();
@@ -104,8 +147,16 @@ async fn a_follower_builds_filters_for_the_documents_that_it_replaces() {
 async fn generated_ids_cause_no_filter() {
     let store = store_of(2_000).await;
     let shard = store.reopen(2).await;
-    let generated =
-        |n: u64| WriteOperation { operation_id: n, ..operation(&id(n), WriteKind::IndexNew { source: source("text") }, Condition::None) };
+    let generated = |n: u64| WriteOperation {
+        operation_id: n,
+        ..operation(
+            &id(n),
+            WriteKind::IndexNew {
+                source: source("text"),
+            },
+            Condition::None,
+        )
+    };
     shard.all((2_000..4_000).map(generated).collect()).await;
     assert_eq!(filter_bytes(&shard).await, 0);
 }

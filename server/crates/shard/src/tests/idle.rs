@@ -21,8 +21,14 @@ async fn an_idle_translog_is_trimmed_once_no_lease_needs_it() {
     let shard = store.primary().await;
     shard.add_lease("follower", SeqNo(0), "ccr").await.unwrap();
     shard.one(index("a", "text")).await.unwrap();
-    assert!(!holds_within(LONG, || !fs::exists(&store.log_file(1))).await, "the lease keeps it");
-    shard.renew_lease("follower", SeqNo(1), "ccr").await.unwrap();
+    assert!(
+        !holds_within(LONG, || !fs::exists(&store.log_file(1))).await,
+        "the lease keeps it"
+    );
+    shard
+        .renew_lease("follower", SeqNo(1), "ccr")
+        .await
+        .unwrap();
     assert!(holds_within(LONG, || !fs::exists(&store.log_file(1))).await);
     assert_eq!(shard.text("a").await, Some(source("text")));
 }
@@ -44,11 +50,23 @@ async fn a_merge_is_searched_and_flushed_without_another_write() {
     let shard = store.primary().await;
     for segment in 0..8 {
         shard.flush().await.unwrap();
-        shard.all((0..500).map(|number| index(&format!("{segment}-{number}"), "text")).collect()).await;
+        shard
+            .all(
+                (0..500)
+                    .map(|number| index(&format!("{segment}-{number}"), "text"))
+                    .collect(),
+            )
+            .await;
     }
     shard.flush().await.unwrap();
     assert!(holds_within(Duration::from_secs(25), || shard.stats().segments < 8).await);
     shard.flush().await.unwrap();
-    let stores = || fs::list(&store.path().join("shard/index")).unwrap().iter().filter(|name| name.ends_with(".store")).count();
+    let stores = || {
+        fs::list(&store.path().join("shard/index"))
+            .unwrap()
+            .iter()
+            .filter(|name| name.ends_with(".store"))
+            .count()
+    };
     assert!(holds_within(Duration::from_secs(25), || stores() < 8).await);
 }

@@ -47,13 +47,18 @@ pub(crate) struct TestStore {
 
 impl TestStore {
     pub(crate) fn new() -> TestStore {
-        TestStore { folder: tempfile::tempdir().unwrap(), settings: Settings::new() }
+        TestStore {
+            folder: tempfile::tempdir().unwrap(),
+            settings: Settings::new(),
+        }
     }
 
     /// With `async` durability, and no timer that syncs within a test.
     pub(crate) fn seldom_synced() -> TestStore {
         let store = TestStore::new().with("index.translog.durability", "async");
-        store.with("index.translog.sync_interval", "1h").with("index.refresh_interval", "-1")
+        store
+            .with("index.translog.sync_interval", "1h")
+            .with("index.refresh_interval", "-1")
     }
 
     pub(crate) fn with(mut self, key: &str, value: &str) -> TestStore {
@@ -67,7 +72,11 @@ impl TestStore {
 
     pub(crate) fn open_shard(&self) -> OpenShard {
         OpenShard {
-            shard: ShardId { index: "books".into(), index_uuid: IndexUuid("uuid".into()), shard: 0 },
+            shard: ShardId {
+                index: "books".into(),
+                index_uuid: IndexUuid("uuid".into()),
+                shard: 0,
+            },
             path: self.path().join("shard"),
             mapping: Arc::new(Mapping::default()),
             analysis: Arc::new(AnalyzerRegistry::default()),
@@ -79,8 +88,13 @@ impl TestStore {
     }
 
     pub(crate) async fn primary(&self) -> Arc<IndexShard> {
-        let shard = IndexShard::create(self.open_shard(), HistoryId("history".into())).await.unwrap();
-        shard.activate_primary(PrimaryTerm(1), &alone()).await.unwrap();
+        let shard = IndexShard::create(self.open_shard(), HistoryId("history".into()))
+            .await
+            .unwrap();
+        shard
+            .activate_primary(PrimaryTerm(1), &alone())
+            .await
+            .unwrap();
         shard
     }
 
@@ -90,18 +104,31 @@ impl TestStore {
 
     pub(crate) async fn reopen(&self, primary_term: u64) -> Arc<IndexShard> {
         let shard = self.try_reopen().await.unwrap();
-        shard.activate_primary(PrimaryTerm(primary_term), &alone()).await.unwrap();
+        shard
+            .activate_primary(PrimaryTerm(primary_term), &alone())
+            .await
+            .unwrap();
         shard
     }
 
-    /// Opens the store, or creates it, as a primary whose field `n` has this type. Nothing compares that with the stored schema, so
-    /// another type than before makes tantivy fail on the values of `n`.
+    /// Opens the store, or creates it, as a primary whose field `n` has this type. Nothing compares
+    /// that with the stored schema, so another type than before makes tantivy fail on the values of
+    /// `n`.
     pub(crate) async fn with_type_of_n(&self, field_type: &str) -> Arc<IndexShard> {
-        let open = OpenShard { mapping: mapping_with_n(field_type), ..self.open_shard() };
-        let shard =
-            if fs::exists(&open.path) { IndexShard::open(open).await } else { IndexShard::create(open, HistoryId("history".into())).await };
+        let open = OpenShard {
+            mapping: mapping_with_n(field_type),
+            ..self.open_shard()
+        };
+        let shard = if fs::exists(&open.path) {
+            IndexShard::open(open).await
+        } else {
+            IndexShard::create(open, HistoryId("history".into())).await
+        };
         let shard = shard.unwrap();
-        shard.activate_primary(PrimaryTerm(shard.inner.log.highest_term().0 + 1), &alone()).await.unwrap();
+        shard
+            .activate_primary(PrimaryTerm(shard.inner.log.highest_term().0 + 1), &alone())
+            .await
+            .unwrap();
         shard
     }
 
@@ -109,12 +136,18 @@ impl TestStore {
     pub(crate) fn retype(&self, field: &str, tantivy_type: &str) {
         let path = self.path().join("shard/index/meta.json");
         let mut meta: serde_json::Value = checked_file::read(&path).unwrap().unwrap();
-        meta["schema"].as_array_mut().unwrap().iter_mut().find(|entry| entry["name"] == field).unwrap()["type"] = tantivy_type.into();
+        meta["schema"]
+            .as_array_mut()
+            .unwrap()
+            .iter_mut()
+            .find(|entry| entry["name"] == field)
+            .unwrap()["type"] = tantivy_type.into();
         checked_file::write(&path, &meta).unwrap();
     }
 
     pub(crate) fn log_file(&self, generation: u64) -> PathBuf {
-        self.path().join(format!("shard/translog/translog-{generation}.tlog"))
+        self.path()
+            .join(format!("shard/translog/translog-{generation}.tlog"))
     }
 }
 
@@ -123,14 +156,17 @@ async fn open_when_free(open: impl Fn() -> OpenShard) -> Result<Arc<IndexShard>>
     let deadline = soon();
     loop {
         match IndexShard::open(open()).await {
-            Err(Error::ShardNotReady { .. }) if clock::now() < deadline => tokio::task::yield_now().await,
+            Err(Error::ShardNotReady { .. }) if clock::now() < deadline => {
+                tokio::task::yield_now().await
+            }
             other => return other,
         }
     }
 }
 
 pub(crate) fn mapping_with_n(field_type: &str) -> Arc<Mapping> {
-    let body = serde_json::json!({"properties": {"n": {"type": field_type}, "v": {"type": "keyword"}}});
+    let body =
+        serde_json::json!({"properties": {"n": {"type": field_type}, "v": {"type": "keyword"}}});
     Arc::new(Mapping::parse(&body, &tandem_mapping::MappingRules::default()).unwrap())
 }
 
@@ -149,7 +185,13 @@ pub(crate) fn soon() -> Instant {
 }
 
 pub(crate) fn operation(id: &str, kind: WriteKind, condition: Condition) -> WriteOperation {
-    WriteOperation { id: id.into(), routing: None, kind, condition, operation_id: 0 }
+    WriteOperation {
+        id: id.into(),
+        routing: None,
+        kind,
+        condition,
+        operation_id: 0,
+    }
 }
 
 pub(crate) fn source(text: &str) -> Bytes {
@@ -157,7 +199,13 @@ pub(crate) fn source(text: &str) -> Bytes {
 }
 
 pub(crate) fn index(id: &str, text: &str) -> WriteOperation {
-    operation(id, WriteKind::Index { source: source(text) }, Condition::None)
+    operation(
+        id,
+        WriteKind::Index {
+            source: source(text),
+        },
+        Condition::None,
+    )
 }
 
 pub(crate) fn delete(id: &str) -> WriteOperation {
@@ -166,7 +214,10 @@ pub(crate) fn delete(id: &str) -> WriteOperation {
 
 impl IndexShard {
     pub(crate) async fn all(&self, operations: Vec<WriteOperation>) -> Vec<Result<WriteResult>> {
-        let parsed = operations.into_iter().map(|operation| self.parse_any(operation)).collect();
+        let parsed = operations
+            .into_iter()
+            .map(|operation| self.parse_any(operation))
+            .collect();
         self.write(parsed, soon()).await.unwrap()
     }
 
@@ -185,7 +236,10 @@ impl IndexShard {
     }
 
     pub(crate) async fn text(&self, id: &str) -> Option<Bytes> {
-        self.get(id, true, soon()).await.unwrap().map(|found| found.source)
+        self.get(id, true, soon())
+            .await
+            .unwrap()
+            .map(|found| found.source)
     }
 
     pub(crate) async fn searchable(&self, id: &str) -> Option<GetResult> {

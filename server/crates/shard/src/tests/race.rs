@@ -1,4 +1,5 @@
-//! A commit copied while the leader writes, refreshes and merges contains each document exactly once.
+//! A commit copied while the leader writes, refreshes and merges contains each document exactly
+//! once.
 
 use super::*;
 
@@ -11,8 +12,20 @@ async fn ci_a_commit_that_is_taken_under_load_holds_each_document_once() {
         let mut id = 0;
         while !stop.load(Ordering::Relaxed) {
             for _ in 0..20 {
-                leader.all((id..id + 25).map(|id| index(&id.to_string(), "first")).collect()).await;
-                leader.all((id..id + 25).map(|id| index(&id.to_string(), "second")).collect()).await;
+                leader
+                    .all(
+                        (id..id + 25)
+                            .map(|id| index(&id.to_string(), "first"))
+                            .collect(),
+                    )
+                    .await;
+                leader
+                    .all(
+                        (id..id + 25)
+                            .map(|id| index(&id.to_string(), "second"))
+                            .collect(),
+                    )
+                    .await;
                 id += 25;
             }
         }
@@ -22,10 +35,18 @@ async fn ci_a_commit_that_is_taken_under_load_holds_each_document_once() {
             let there = TestStore::new();
             let lease = leader.acquire_commit().await.unwrap();
             let incoming = follower::copy(&lease, there.path()).await;
-            let copied = IndexShard::create_from_files(there.open_shard(), lease.describe(), incoming).await.unwrap();
+            let copied =
+                IndexShard::create_from_files(there.open_shard(), lease.describe(), incoming)
+                    .await
+                    .unwrap();
             let count = lease.checkpoint.0 + 1;
             let expected = (count / 50) * 25 + (count % 50).min(25);
-            assert_eq!(copied.stats().docs as i64, expected, "round {round}, checkpoint {}", lease.checkpoint);
+            assert_eq!(
+                copied.stats().docs as i64,
+                expected,
+                "round {round}, checkpoint {}",
+                lease.checkpoint
+            );
         }
         stop.store(true, Ordering::Relaxed);
     };

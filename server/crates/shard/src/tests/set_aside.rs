@@ -1,4 +1,5 @@
-//! Records that cannot be indexed. Here they have a signed number for a column of unsigned ones, on which tantivy panics.
+//! Records that cannot be indexed. Here they have a signed number for a column of unsigned ones, on
+//! which tantivy panics.
 
 use super::*;
 
@@ -6,14 +7,23 @@ const GOOD: &str = r#"{"v":"good"}"#;
 const BAD: &str = r#"{"v":"bad","n":1}"#;
 
 async fn panicking_on_n(store: &TestStore) -> Arc<IndexShard> {
-    store.with_type_of_n("unsigned_long").await.close().await.unwrap();
+    store
+        .with_type_of_n("unsigned_long")
+        .await
+        .close()
+        .await
+        .unwrap();
     store.with_type_of_n("long").await
 }
 
 /// Returns the numbers of documents that are found as good, found as bad, and set aside.
 async fn counts(shard: &IndexShard) -> (usize, usize, u64) {
     shard.refresh().await.unwrap();
-    (shard.count("v", "good"), shard.count("v", "bad"), shard.stats().set_aside_docs)
+    (
+        shard.count("v", "good"),
+        shard.count("v", "bad"),
+        shard.stats().set_aside_docs,
+    )
 }
 
 #[tokio::test]
@@ -22,12 +32,21 @@ async fn a_record_that_cannot_be_indexed_is_set_aside_and_the_shard_goes_on() {
     let shard = panicking_on_n(&store).await;
     shard.write_dynamic("replaced", GOOD).await;
     shard.refresh().await.unwrap();
-    for (id, source) in [("before", GOOD), ("replaced", BAD), ("between", GOOD), ("new", BAD), ("after", GOOD)] {
+    for (id, source) in [
+        ("before", GOOD),
+        ("replaced", BAD),
+        ("between", GOOD),
+        ("new", BAD),
+        ("after", GOOD),
+    ] {
         shard.write_dynamic(id, source).await;
     }
     assert_eq!(counts(&shard).await, (3, 0, 2));
     let found = shard.searchable("replaced").await.unwrap();
-    assert_eq!((found.version, found.seq_no, found.source), (2, SeqNo(2), BAD.into()));
+    assert_eq!(
+        (found.version, found.seq_no, found.source),
+        (2, SeqNo(2), BAD.into())
+    );
     assert_eq!(shard.operations(SeqNo(0), 1 << 20).await.unwrap().len(), 6);
 
     assert_eq!(shard.write_dynamic("new", GOOD).await.version, 2);
@@ -51,7 +70,10 @@ async fn a_record_in_the_translog_does_not_keep_the_shard_from_opening() {
         }
     }
     drop(never_indexed);
-    assert_eq!(counts(&*crashed.with_type_of_n("long").await).await, (1, 0, 1));
+    assert_eq!(
+        counts(&*crashed.with_type_of_n("long").await).await,
+        (1, 0, 1)
+    );
 }
 
 #[tokio::test]
@@ -82,6 +104,15 @@ async fn a_document_that_fails_again_stays_set_aside() {
     shard.write_dynamic("1", BAD).await;
     shard.close().await.unwrap();
     let shard = store.with_type_of_n("long").await;
-    assert_eq!((counts(&shard).await, shard.text("1").await), ((0, 0, 1), Some(BAD.into())));
-    assert_eq!(shard.searcher().set_aside_by_other_than(engine::RELEASE).unwrap(), []);
+    assert_eq!(
+        (counts(&shard).await, shard.text("1").await),
+        ((0, 0, 1), Some(BAD.into()))
+    );
+    assert_eq!(
+        shard
+            .searcher()
+            .set_aside_by_other_than(engine::RELEASE)
+            .unwrap(),
+        []
+    );
 }

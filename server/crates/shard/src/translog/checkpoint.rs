@@ -1,7 +1,8 @@
 //! The checkpoint file, `translog.ckp`: lists the files of the translog and stores its lineage.
 //!
-//! It is rewritten when a file is created or trimmed, when the lineage forks, when the primary term increases, when the translog is matched
-//! with a primary's, and when the shard closes. It is never rewritten per write.
+//! It is rewritten when a file is created or trimmed, when the lineage forks, when the primary term
+//! increases, when the translog is matched with a primary's, and when the shard closes. It is never
+//! rewritten per write.
 
 use super::record::FILE_HEADER;
 use crate::seqno::Lineage;
@@ -32,7 +33,8 @@ pub(super) struct GenerationRange {
     pub(super) generation: u64,
     /// The first operation it may hold.
     pub(super) first_seq_no: SeqNo,
-    /// The last operation it holds; `first_seq_no - 1` when it holds none. Exact for every file but the last.
+    /// The last operation it holds; `first_seq_no - 1` when it holds none. Exact for every file but
+    /// the last.
     pub(super) last_seq_no: SeqNo,
     /// Bytes known to be durable: the whole file for every file but the last.
     pub(super) length: u64,
@@ -42,7 +44,13 @@ pub(super) struct GenerationRange {
 
 impl GenerationRange {
     pub(super) fn empty(generation: u64, first_seq_no: SeqNo, previous_chain: u32) -> Self {
-        Self { generation, first_seq_no, last_seq_no: SeqNo(first_seq_no.0 - 1), length: FILE_HEADER as u64, previous_chain }
+        Self {
+            generation,
+            first_seq_no,
+            last_seq_no: SeqNo(first_seq_no.0 - 1),
+            length: FILE_HEADER as u64,
+            previous_chain,
+        }
     }
 }
 
@@ -58,7 +66,10 @@ pub(super) fn generation_path(folder: &Path, generation: u64) -> PathBuf {
 
 /// The generation that a file name belongs to.
 pub(super) fn generation_of(name: &str) -> Option<u64> {
-    name.strip_prefix("translog-")?.strip_suffix(".tlog")?.parse().ok()
+    name.strip_prefix("translog-")?
+        .strip_suffix(".tlog")?
+        .parse()
+        .ok()
 }
 
 pub(super) fn read(folder: &Path) -> Result<Option<Checkpoint>> {

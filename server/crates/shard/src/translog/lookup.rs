@@ -18,11 +18,17 @@ enum Source {
 }
 
 impl Translog {
-    /// Reads the operations from `from` to `to`, up to about `bytes_max`, but at least one if there is any. Blocking.
+    /// Reads the operations from `from` to `to`, up to about `bytes_max`, but at least one if there
+    /// is any. Blocking.
     ///
     /// # Errors
     /// [`Error::HistoryNotAvailable`] if `from` is no longer retained; [`Error::Corrupt`].
-    pub(crate) fn read(&self, from: SeqNo, to: SeqNo, bytes_max: usize) -> Result<Vec<Arc<LoggedOperation>>> {
+    pub(crate) fn read(
+        &self,
+        from: SeqNo,
+        to: SeqNo,
+        bytes_max: usize,
+    ) -> Result<Vec<Arc<LoggedOperation>>> {
         let mut found = Vec::new();
         let mut bytes = 0;
         let mut next = from;
@@ -33,7 +39,9 @@ impl Translog {
                 Source::None => break,
                 Source::Memory(operations) => {
                     for operation in operations {
-                        if operation.seq_no > to || (!found.is_empty() && bytes + operation.bytes() > bytes_max) {
+                        if operation.seq_no > to
+                            || (!found.is_empty() && bytes + operation.bytes() > bytes_max)
+                        {
                             return Ok(found);
                         }
                         bytes += operation.bytes();
@@ -42,18 +50,31 @@ impl Translog {
                 }
                 Source::File(range, position) => {
                     let mut is_full = false;
-                    let read = self.read_file(&range, position, (next, to), bytes_max - bytes, &mut |operation: LoggedOperation| {
-                        is_full = !found.is_empty() && bytes + operation.bytes() > bytes_max;
-                        if !is_full {
-                            bytes += operation.bytes();
-                            found.push(Arc::new(operation));
-                        }
-                        !is_full && bytes < bytes_max
-                    });
+                    let read = self.read_file(
+                        &range,
+                        position,
+                        (next, to),
+                        bytes_max - bytes,
+                        &mut |operation: LoggedOperation| {
+                            is_full = !found.is_empty() && bytes + operation.bytes() > bytes_max;
+                            if !is_full {
+                                bytes += operation.bytes();
+                                found.push(Arc::new(operation));
+                            }
+                            !is_full && bytes < bytes_max
+                        },
+                    );
                     if let Err(error) = read {
                         // The file may have been dropped between looking it up and opening it.
                         let lowest = self.lowest();
-                        return Err(if next < lowest { Error::HistoryNotAvailable { from: next.0, lowest: lowest.0 } } else { error });
+                        return Err(if next < lowest {
+                            Error::HistoryNotAvailable {
+                                from: next.0,
+                                lowest: lowest.0,
+                            }
+                        } else {
+                            error
+                        });
                     }
                     if is_full || bytes >= bytes_max {
                         break;
@@ -64,16 +85,26 @@ impl Translog {
             if found.len() == before {
                 break;
             }
-            next = found.last().map_or(next, |operation| operation.seq_no.next());
+            next = found
+                .last()
+                .map_or(next, |operation| operation.seq_no.next());
         }
 
         Ok(found)
     }
 
     /// Like [`Self::read`] up to the end of the log, when `from` is in memory; never blocks.
-    pub(crate) fn read_memory(&self, from: SeqNo, bytes_max: usize) -> Option<Vec<Arc<LoggedOperation>>> {
+    pub(crate) fn read_memory(
+        &self,
+        from: SeqNo,
+        bytes_max: usize,
+    ) -> Option<Vec<Arc<LoggedOperation>>> {
         let queue = self.queue.lock();
-        let first = queue.tail.front().map(|operation| operation.seq_no).filter(|first| from >= *first)?;
+        let first = queue
+            .tail
+            .front()
+            .map(|operation| operation.seq_no)
+            .filter(|first| from >= *first)?;
         let skip = usize::try_from(from.0 - first.0).unwrap_or(usize::MAX);
         let mut found: Vec<Arc<LoggedOperation>> = Vec::new();
         let mut bytes = 0;
@@ -99,21 +130,43 @@ impl Translog {
         {
             let skip = usize::try_from(seq_no.0 - first.0).unwrap_or(usize::MAX);
             // Copy at most `TAIL_STEP` operations at a time, so that the lock is held briefly.
-            return Ok(Source::Memory(queue.tail.iter().skip(skip).take(TAIL_STEP).cloned().collect()));
+            return Ok(Source::Memory(
+                queue
+                    .tail
+                    .iter()
+                    .skip(skip)
+                    .take(TAIL_STEP)
+                    .cloned()
+                    .collect(),
+            ));
         }
 
-        let lowest = queue.generations.front().map_or(SeqNo(0), |oldest| oldest.range.first_seq_no);
-        let generation = queue.generations.iter().rev().find(|generation| generation.range.first_seq_no <= seq_no);
+        let lowest = queue
+            .generations
+            .front()
+            .map_or(SeqNo(0), |oldest| oldest.range.first_seq_no);
+        let generation = queue
+            .generations
+            .iter()
+            .rev()
+            .find(|generation| generation.range.first_seq_no <= seq_no);
         let Some(generation) = generation else {
-            return Err(Error::HistoryNotAvailable { from: seq_no.0, lowest: lowest.0 });
+            return Err(Error::HistoryNotAvailable {
+                from: seq_no.0,
+                lowest: lowest.0,
+            });
         };
-        Ok(Source::File(generation.range, generation.position_before(seq_no)))
+        Ok(Source::File(
+            generation.range,
+            generation.position_before(seq_no),
+        ))
     }
 
-    /// Passes operations of one file to `take` until that returns false. About `bytes_wanted` are expected.
+    /// Passes operations of one file to `take` until that returns false. About `bytes_wanted` are
+    /// expected.
     ///
-    /// Opening does not read older files, so their positions are unknown. They are recorded on the way, or every batch of a follower that
-    /// catches up would read its file from the start.
+    /// Opening does not read older files, so their positions are unknown. They are recorded on the
+    /// way, or every batch of a follower that catches up would read its file from the start.
     fn read_file(
         &self,
         range: &GenerationRange,
@@ -152,11 +205,24 @@ impl Translog {
         Ok(())
     }
 
-    /// Adds the positions that lie beyond the known ones. The writer records those of the newest file, and a truncation changes `range`.
+    /// Adds the positions that lie beyond the known ones. The writer records those of the newest
+    /// file, and a truncation changes `range`.
     fn add_positions(&self, range: &GenerationRange, passed: Vec<(SeqNo, Position)>) {
         let mut queue = self.queue.lock();
-        let Some(generation) = queue.generations.iter_mut().rev().skip(1).find(|generation| generation.range == *range) else { return };
+        let Some(generation) = queue
+            .generations
+            .iter_mut()
+            .rev()
+            .skip(1)
+            .find(|generation| generation.range == *range)
+        else {
+            return;
+        };
         let last = generation.positions.last().map(|(seq_no, _)| *seq_no);
-        generation.positions.extend(passed.into_iter().filter(|(seq_no, _)| Some(*seq_no) > last));
+        generation.positions.extend(
+            passed
+                .into_iter()
+                .filter(|(seq_no, _)| Some(*seq_no) > last),
+        );
     }
 }

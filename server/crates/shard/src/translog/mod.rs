@@ -1,14 +1,17 @@
 //! The translog of a shard: every operation, in order, without gaps. It alone makes writes durable.
 //!
-//! - *What it is*: an append-only in-memory queue, a writer that drains it, and files that can be read back.
-//! - *Types to know*: [`Translog`] (the entry point), `LogWriter` (writes the newest file), `FrameReader` (reads any file), `Checkpoint`
-//!   (lists the files).
-//! - **Invariants**: sequence numbers are contiguous. Operations not yet written to a file are always in the in-memory tail. No write or
-//!   sync follows a failed one, except a write that hit a full disk. A file is deleted only after the checkpoint stops listing it. One
-//!   group commit is one `fdatasync`, and includes a *mark*, a record that carries the global checkpoint.
-//! - *How it fails*: opening truncates a torn tail. Damage before the tail is [`Error::Corrupt`] with file and offset. On a full disk the
-//!   file is unchanged and operations stay queued.
-//! - *How it is tested*: crash-point and corruption tests beside the code, and property tests for records.
+//! - *What it is*: an append-only in-memory queue, a writer that drains it, and files that can be
+//!   read back.
+//! - *Types to know*: [`Translog`] (the entry point), `LogWriter` (writes the newest file),
+//!   `FrameReader` (reads any file), `Checkpoint` (lists the files).
+//! - **Invariants**: sequence numbers are contiguous. Operations not yet written to a file are
+//!   always in the in-memory tail. No write or sync follows a failed one, except a write that hit a
+//!   full disk. A file is deleted only after the checkpoint stops listing it. One group commit is
+//!   one `fdatasync`, and includes a *mark*, a record that carries the global checkpoint.
+//! - *How it fails*: opening truncates a torn tail. Damage before the tail is [`Error::Corrupt`]
+//!   with file and offset. On a full disk the file is unchanged and operations stay queued.
+//! - *How it is tested*: crash-point and corruption tests beside the code, and property tests for
+//!   records.
 
 mod checkpoint;
 mod lookup;
@@ -36,13 +39,16 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, planted};
 use writer::{LogWriter, Written};
 
-/// The size limit of the in-memory tail of unrefreshed operations, which serves realtime gets, indexing, replicas and followers.
+/// The size limit of the in-memory tail of unrefreshed operations, which serves realtime gets,
+/// indexing, replicas and followers.
 const TAIL_BYTES_MAX: usize = 16 << 20;
 
-/// Opening rereads fully flushed files to restore tombstones, but only within this many bytes of the end of the translog.
+/// Opening rereads fully flushed files to restore tombstones, but only within this many bytes of
+/// the end of the translog.
 const REREAD_BYTES_MAX: u64 = 64 << 20;
 
-/// A position at which a read can start is kept at least this often, so that a read never scans further.
+/// A position at which a read can start is kept at least this often, so that a read never scans
+/// further.
 const POSITION_SPACING: u64 = 64 << 10;
 
 /// The translog of one shard copy.
@@ -91,18 +97,24 @@ pub(crate) struct Committed {
     pub(crate) written: SeqNo,
     /// Everything up to here is durable.
     pub(crate) durable: Option<SeqNo>,
-    /// The truncation count at the time of the commit. A later truncation invalidates `written` and `durable`.
+    /// The truncation count at the time of the commit. A later truncation invalidates `written` and
+    /// `durable`.
     pub(crate) cuts: u64,
     /// Whether the disk had no space for the queued operations.
     pub(crate) full: bool,
 }
 
 impl Translog {
-    /// Queues operations in memory. They must directly follow the last one, and the caller must hold the sequencer lock.
+    /// Queues operations in memory. They must directly follow the last one, and the caller must
+    /// hold the sequencer lock.
     pub(crate) fn append(&self, operations: impl IntoIterator<Item = Arc<LoggedOperation>>) {
         let mut queue = self.queue.lock();
         for operation in operations {
-            debug_assert_eq!(operation.seq_no, queue.max_seq_no.next(), "a log has no gaps");
+            debug_assert_eq!(
+                operation.seq_no,
+                queue.max_seq_no.next(),
+                "a log has no gaps"
+            );
             queue.max_seq_no = operation.seq_no;
             queue.lineage.note(operation.seq_no, operation.op_term);
             queue.tail_bytes += operation.bytes();
@@ -116,8 +128,8 @@ impl Translog {
         !self.queue.lock().pending.is_empty()
     }
 
-    /// Writes all queued operations, and syncs the file if `sync` is set. On a full disk the operations stay queued for a retry. Any
-    /// returned error is permanent. Blocking.
+    /// Writes all queued operations, and syncs the file if `sync` is set. On a full disk the
+    /// operations stay queued for a retry. Any returned error is permanent. Blocking.
     pub(crate) fn commit(&self, sync: bool, roll_at: u64) -> Result<Committed> {
         let mut writer = self.writer.lock();
         let (pending, global) = {
@@ -126,11 +138,20 @@ impl Translog {
         };
 
         let mut late = false;
-        planted!(AcknowledgedBeforeSync, &self.folder, late = !pending.is_empty());
-        let (written, full) = match if pending.is_empty() { Ok(None) } else { writer.write(&pending).map(Some) } {
+        planted!(
+            AcknowledgedBeforeSync,
+            &self.folder,
+            late = !pending.is_empty()
+        );
+        let (written, full) = match if pending.is_empty() {
+            Ok(None)
+        } else {
+            writer.write(&pending).map(Some)
+        } {
             Ok(written) => (written, false),
             Err(Error::DiskFull { .. }) => {
-                // The batch returns to the front of the queue, ahead of what was appended meanwhile.
+                // The batch returns to the front of the queue, ahead of what was appended
+                // meanwhile.
                 let mut queue = self.queue.lock();
                 let later = std::mem::replace(&mut queue.pending, pending);
                 planted!(FullDiskForgets, &self.folder, queue.pending.clear());
@@ -162,11 +183,26 @@ impl Translog {
         if writer.length() >= roll_at && !full {
             return match self.roll_with(&mut writer) {
                 // Keep using the current file; the next commit retries the roll.
-                Err(Error::DiskFull { .. }) => Ok(Committed { written: up_to, durable, cuts, full }),
-                rolled => rolled.map(|()| Committed { written: up_to, durable: Some(up_to), cuts, full }),
+                Err(Error::DiskFull { .. }) => Ok(Committed {
+                    written: up_to,
+                    durable,
+                    cuts,
+                    full,
+                }),
+                rolled => rolled.map(|()| Committed {
+                    written: up_to,
+                    durable: Some(up_to),
+                    cuts,
+                    full,
+                }),
             };
         }
-        Ok(Committed { written: up_to, durable, cuts, full })
+        Ok(Committed {
+            written: up_to,
+            durable,
+            cuts,
+            full,
+        })
     }
 
     /// Writes a mark with the global checkpoint if the translog is idle. Does not sync. Blocking.
@@ -187,12 +223,17 @@ impl Translog {
     /// Rolls to a new file if the newest contains operations. Blocking.
     pub(crate) fn roll(&self) -> Result<()> {
         let mut writer = self.writer.lock();
-        if writer.holds_operations() { self.roll_with(&mut writer) } else { Ok(()) }
+        if writer.holds_operations() {
+            self.roll_with(&mut writer)
+        } else {
+            Ok(())
+        }
     }
 
     fn roll_with(&self, writer: &mut LogWriter) -> Result<()> {
         let (ended, next) = writer.begin_next()?;
-        // The checkpoint must list the new file before operations go into it, because opening deletes unlisted files.
+        // The checkpoint must list the new file before operations go into it, because opening
+        // deletes unlisted files.
         let mut lists_first = true;
         planted!(CheckpointAfterRoll, &self.folder, lists_first = false);
         if lists_first {
@@ -205,7 +246,11 @@ impl Translog {
             newest.range = ended;
             newest.closed_at = now;
         }
-        queue.generations.push_back(Generation { range: next.durable_range(), positions: Vec::new(), closed_at: now });
+        queue.generations.push_back(Generation {
+            range: next.durable_range(),
+            positions: Vec::new(),
+            closed_at: now,
+        });
         *writer = next;
         Ok(())
     }
@@ -217,8 +262,8 @@ impl Translog {
         self.write_checkpoint(&mut writer, &[newest])
     }
 
-    /// Like [`Self::store_checkpoint`], but first releases the preallocated space of the newest file. Call it after the last write, or
-    /// when the disk has no other room for the checkpoint.
+    /// Like [`Self::store_checkpoint`], but first releases the preallocated space of the newest
+    /// file. Call it after the last write, or when the disk has no other room for the checkpoint.
     pub(crate) fn finish(&self) -> Result<()> {
         let mut writer = self.writer.lock();
         writer.trim()?;
@@ -226,18 +271,22 @@ impl Translog {
         self.write_checkpoint(&mut writer, &[newest])
     }
 
-    /// Waits for the write in progress and rejects all later ones. This keeps a stale writer, such as one waiting for disk space, from
-    /// touching the folder after it is reopened. Blocking.
+    /// Waits for the write in progress and rejects all later ones. This keeps a stale writer, such
+    /// as one waiting for disk space, from touching the folder after it is reopened. Blocking.
     pub(crate) fn close(&self) {
         self.writer.lock().close();
     }
 
-    /// Writes the checkpoint, with `newest` replacing the entry of the newest file. A full disk leaves the previous checkpoint intact. Any
-    /// other error also makes the writer unusable.
+    /// Writes the checkpoint, with `newest` replacing the entry of the newest file. A full disk
+    /// leaves the previous checkpoint intact. Any other error also makes the writer unusable.
     fn write_checkpoint(&self, writer: &mut LogWriter, newest: &[GenerationRange]) -> Result<()> {
         let checkpoint = {
             let queue = self.queue.lock();
-            let mut generations: Vec<GenerationRange> = queue.generations.iter().map(|generation| generation.range).collect();
+            let mut generations: Vec<GenerationRange> = queue
+                .generations
+                .iter()
+                .map(|generation| generation.range)
+                .collect();
             generations.pop();
             generations.extend_from_slice(newest);
             Checkpoint {
@@ -254,12 +303,15 @@ impl Translog {
         Ok(())
     }
 
-    /// Evicts the operations up to `refreshed` from the in-memory tail, so that the node's index buffer, which no longer counts them,
-    /// bounds the tails of all shards. Not even a few are kept: a source is a slice of its batch, and keeps all of that in memory.
+    /// Evicts the operations up to `refreshed` from the in-memory tail, so that the node's index
+    /// buffer, which no longer counts them, bounds the tails of all shards. Not even a few are
+    /// kept: a source is a slice of its batch, and keeps all of that in memory.
     pub(crate) fn evict_refreshed(&self, refreshed: SeqNo) {
         let mut queue = self.queue.lock();
         let last = refreshed.min(queue.written);
-        let count = queue.tail.partition_point(|operation| operation.seq_no <= last);
+        let count = queue
+            .tail
+            .partition_point(|operation| operation.seq_no <= last);
         let kept = queue.tail.split_off(count);
         queue.tail_bytes = kept.iter().map(|operation| operation.bytes()).sum();
         let evicted = std::mem::replace(&mut queue.tail, kept);
@@ -268,7 +320,8 @@ impl Translog {
         drop(evicted);
     }
 
-    /// Shrinks the in-memory tail to `bytes`. Never evicts operations that are not yet written to the file.
+    /// Shrinks the in-memory tail to `bytes`. Never evicts operations that are not yet written to
+    /// the file.
     pub(crate) fn shrink_tail(&self, bytes: usize) {
         let mut queue = self.queue.lock();
         queue.trim_tail(bytes);
@@ -297,7 +350,10 @@ impl Translog {
     /// Returns the lowest retained operation.
     pub(crate) fn lowest(&self) -> SeqNo {
         let queue = self.queue.lock();
-        queue.generations.front().map_or(queue.max_seq_no.next(), |oldest| oldest.range.first_seq_no)
+        queue
+            .generations
+            .front()
+            .map_or(queue.max_seq_no.next(), |oldest| oldest.range.first_seq_no)
     }
 
     /// Returns the first operation to reread for tombstones, using the same size limit as `open`.
@@ -308,7 +364,9 @@ impl Translog {
             bytes += generation.range.length;
             bytes <= REREAD_BYTES_MAX
         });
-        recent.last().map_or(queue.max_seq_no.next(), |oldest| oldest.range.first_seq_no)
+        recent
+            .last()
+            .map_or(queue.max_seq_no.next(), |oldest| oldest.range.first_seq_no)
     }
 
     /// Returns the lineage of the translog.
@@ -325,7 +383,11 @@ impl Translog {
     /// Returns the op term of an operation, or `None` past the end of the translog.
     pub(crate) fn op_term_at(&self, seq_no: SeqNo) -> Option<PrimaryTerm> {
         let queue = self.queue.lock();
-        if seq_no > queue.max_seq_no { None } else { queue.lineage.op_term_at(seq_no) }
+        if seq_no > queue.max_seq_no {
+            None
+        } else {
+            queue.lineage.op_term_at(seq_no)
+        }
     }
 
     /// Returns the highest primary term that this copy has seen.
@@ -344,21 +406,22 @@ impl Translog {
         queue.highest_term = queue.highest_term.max(primary_term);
     }
 
-    /// Returns the last primary term under which this translog was matched. Within that term it stays a prefix of the primary's, which only
-    /// grows.
+    /// Returns the last primary term under which this translog was matched. Within that term it
+    /// stays a prefix of the primary's, which only grows.
     pub(crate) fn matched_term(&self) -> Option<PrimaryTerm> {
         self.queue.lock().matched_term
     }
 
-    /// Records that this translog is a prefix of the primary's under `primary_term`, and adopts the primary's history and forks. Both are
-    /// persisted with the next checkpoint.
+    /// Records that this translog is a prefix of the primary's under `primary_term`, and adopts the
+    /// primary's history and forks. Both are persisted with the next checkpoint.
     pub(crate) fn note_match(&self, primary_term: PrimaryTerm, primary: &Lineage) {
         let mut queue = self.queue.lock();
         queue.matched_term = Some(primary_term);
         queue.lineage.follow(primary);
     }
 
-    /// Adopts the history and forks of `other`, of which this translog must be a prefix. They are persisted with the next checkpoint.
+    /// Adopts the history and forks of `other`, of which this translog must be a prefix. They are
+    /// persisted with the next checkpoint.
     pub(crate) fn follow(&self, other: &Lineage) {
         self.queue.lock().lineage.follow(other);
     }
@@ -371,23 +434,48 @@ impl Translog {
     /// Returns the number of operations, including queued ones, and the size of the files.
     pub(crate) fn extent(&self) -> (u64, u64) {
         let queue = self.queue.lock();
-        let first = queue.generations.front().map_or(0, |oldest| oldest.range.first_seq_no.0);
+        let first = queue
+            .generations
+            .front()
+            .map_or(0, |oldest| oldest.range.first_seq_no.0);
         let operations = u64::try_from(queue.max_seq_no.0 + 1 - first).unwrap_or(0);
-        (operations, queue.generations.iter().map(|generation| generation.range.length).sum())
+        (
+            operations,
+            queue
+                .generations
+                .iter()
+                .map(|generation| generation.range.length)
+                .sum(),
+        )
     }
 
     /// Returns the size of the files that contain operations above `seq_no`.
     pub(crate) fn bytes_above(&self, seq_no: SeqNo) -> u64 {
         let queue = self.queue.lock();
-        queue.generations.iter().filter(|generation| generation.range.last_seq_no > seq_no).map(|generation| generation.range.length).sum()
+        queue
+            .generations
+            .iter()
+            .filter(|generation| generation.range.last_seq_no > seq_no)
+            .map(|generation| generation.range.length)
+            .sum()
     }
 
-    /// Returns the size of the operations above `seq_no`. It may include up to 64 kB of those before.
+    /// Returns the size of the operations above `seq_no`. It may include up to 64 kB of those
+    /// before.
     pub(crate) fn bytes_after(&self, seq_no: SeqNo) -> u64 {
         let queue = self.queue.lock();
-        let start = |generation: &Generation| generation.position_before(seq_no.next()).map_or(0, |position| position.offset);
-        let later = queue.generations.iter().filter(|generation| generation.range.last_seq_no > seq_no);
-        later.map(|generation| generation.range.length.saturating_sub(start(generation))).sum()
+        let start = |generation: &Generation| {
+            generation
+                .position_before(seq_no.next())
+                .map_or(0, |position| position.offset)
+        };
+        let later = queue
+            .generations
+            .iter()
+            .filter(|generation| generation.range.last_seq_no > seq_no);
+        later
+            .map(|generation| generation.range.length.saturating_sub(start(generation)))
+            .sum()
     }
 
     /// Returns the number of syncs so far.
@@ -400,8 +488,13 @@ impl Translog {
 impl Generation {
     /// Returns the last indexed file position at or before an operation.
     fn position_before(&self, seq_no: SeqNo) -> Option<Position> {
-        let after = self.positions.partition_point(|(first, _)| *first <= seq_no);
-        after.checked_sub(1).and_then(|at| self.positions.get(at)).map(|(_, position)| *position)
+        let after = self
+            .positions
+            .partition_point(|(first, _)| *first <= seq_no);
+        after
+            .checked_sub(1)
+            .and_then(|at| self.positions.get(at))
+            .map(|(_, position)| *position)
     }
 }
 

@@ -48,7 +48,8 @@ impl FrameReader {
         }
         file.read_exact_at(&mut bytes, 0)?;
 
-        let (header, chain) = FileHeader::decode(&bytes).ok_or_else(|| corrupt(&path, 0, "the header is damaged"))?;
+        let (header, chain) =
+            FileHeader::decode(&bytes).ok_or_else(|| corrupt(&path, 0, "the header is damaged"))?;
         if header.generation != range.generation
             || header.first_seq_no != range.first_seq_no
             || header.previous_chain != range.previous_chain
@@ -56,8 +57,18 @@ impl FrameReader {
             return Err(corrupt(&path, 0, "the header is that of another file"));
         }
 
-        let at = Position { offset: FILE_HEADER as u64, chain };
-        Ok(FrameReader { file, generation: range.generation, at, end, buffer: Bytes::new(), chunk_bytes: CHUNK_BYTES })
+        let at = Position {
+            offset: FILE_HEADER as u64,
+            chain,
+        };
+        Ok(FrameReader {
+            file,
+            generation: range.generation,
+            at,
+            end,
+            buffer: Bytes::new(),
+            chunk_bytes: CHUNK_BYTES,
+        })
     }
 
     /// Continues from a position that was read or written before.
@@ -131,7 +142,10 @@ impl FrameReader {
             return Ok(Next::Broken("the record cannot be read"));
         };
         self.buffer.advance(FRAME_HEADER + length);
-        self.at = Position { offset: self.at.offset + (FRAME_HEADER + length) as u64, chain: crc };
+        self.at = Position {
+            offset: self.at.offset + (FRAME_HEADER + length) as u64,
+            chain: crc,
+        };
         Ok(Next::Entry(entry))
     }
 
@@ -140,7 +154,8 @@ impl FrameReader {
         self.buffer.iter().take(FRAME_HEADER).all(|byte| *byte == 0)
     }
 
-    /// Returns the highest durable length recorded by any sync mark between here and the end of the file.
+    /// Returns the highest durable length recorded by any sync mark between here and the end of the
+    /// file.
     pub(super) fn highest_mark_after(&self) -> Result<u64> {
         let mut highest = 0;
         let mut offset = self.at.offset;
@@ -148,7 +163,11 @@ impl FrameReader {
             let left = usize::try_from(self.end - offset).unwrap_or(usize::MAX);
             let mut bytes = vec![0; left.min(CHUNK_BYTES + record::MARK_PAYLOAD)];
             self.file.read_exact_at(&mut bytes, offset)?;
-            highest = record::find_marks(self.generation, &bytes).map(|mark| mark.synced_length).max().unwrap_or(0).max(highest);
+            highest = record::find_marks(self.generation, &bytes)
+                .map(|mark| mark.synced_length)
+                .max()
+                .unwrap_or(0)
+                .max(highest);
             offset += CHUNK_BYTES as u64;
         }
         Ok(highest)
@@ -161,5 +180,10 @@ impl FrameReader {
 }
 
 pub(super) fn corrupt(path: &Path, offset: u64, detail: &str) -> Error {
-    Error::Corrupt { reason: format!("translog [{}] is damaged at offset [{offset}]: {detail}", path.display()) }
+    Error::Corrupt {
+        reason: format!(
+            "translog [{}] is damaged at offset [{offset}]: {detail}",
+            path.display()
+        ),
+    }
 }

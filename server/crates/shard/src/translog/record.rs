@@ -1,12 +1,14 @@
 //! The encoding of translog file headers and frames. Does no I/O.
 //!
-//! A frame is `length (4) · crc (4) · payload`, little-endian. Each checksum covers the previous checksum, the length and the payload, so
-//! that a record cannot be lost, duplicated, moved or replaced without breaking this *chain*. The chain of a file starts from its header,
-//! which holds the last checksum of the previous file.
+//! A frame is `length (4) · crc (4) · payload`, little-endian. Each checksum covers the previous
+//! checksum, the length and the payload, so that a record cannot be lost, duplicated, moved or
+//! replaced without breaking this *chain*. The chain of a file starts from its header, which holds
+//! the last checksum of the previous file.
 //!
-//! Besides operations there are *sync marks*. Each records up to which byte the file was known to be durable when it was written, and the
-//! global checkpoint at that time. A mark can be recognised on its own, so that corruption before it can be distinguished from a tail that
-//! never reached the disk.
+//! Besides operations there are *sync marks*. Each records up to which byte the file was known to
+//! be durable when it was written, and the global checkpoint at that time. A mark can be recognised
+//! on its own, so that corruption before it can be distinguished from a tail that never reached the
+//! disk.
 
 use crate::operation::{LoggedKind, LoggedOperation};
 use bytes::{Buf as _, Bytes};
@@ -18,7 +20,8 @@ pub(crate) const RECORD_BYTES_MAX: usize = 256 << 20;
 /// Length and checksum before each payload.
 pub(super) const FRAME_HEADER: usize = 8;
 
-/// Magic, generation, first sequence number, last checksum of the previous file, checksum of the header.
+/// Magic, generation, first sequence number, last checksum of the previous file, checksum of the
+/// header.
 pub(super) const FILE_HEADER: usize = 8 + 8 + 8 + 4 + 4;
 
 const FILE_MAGIC: &[u8; 8] = b"TNDMLOG1";
@@ -77,8 +80,11 @@ impl FileHeader {
             return None;
         }
         let mut rest = bytes.get(FILE_MAGIC.len()..)?;
-        let header =
-            FileHeader { generation: rest.get_u64_le(), first_seq_no: SeqNo(rest.get_i64_le()), previous_chain: rest.get_u32_le() };
+        let header = FileHeader {
+            generation: rest.get_u64_le(),
+            first_seq_no: SeqNo(rest.get_i64_le()),
+            previous_chain: rest.get_u32_le(),
+        };
         let crc = rest.get_u32_le();
         (crc == crc32fast::hash(bytes.get(..FILE_HEADER - 4)?)).then_some((header, crc))
     }
@@ -121,7 +127,11 @@ fn put_text(buffer: &mut Vec<u8>, text: &str) {
 }
 
 /// Appends the frame of an operation; returns the chain after it.
-pub(super) fn encode_operation(buffer: &mut Vec<u8>, chain: u32, operation: &LoggedOperation) -> u32 {
+pub(super) fn encode_operation(
+    buffer: &mut Vec<u8>,
+    chain: u32,
+    operation: &LoggedOperation,
+) -> u32 {
     frame(buffer, chain, |buffer| {
         let kind = match operation.kind {
             LoggedKind::Index { .. } => KIND_INDEX,
@@ -148,7 +158,12 @@ pub(super) fn encode_operation(buffer: &mut Vec<u8>, chain: u32, operation: &Log
 }
 
 /// Appends the frame of a sync mark; returns the chain after it.
-pub(super) fn encode_mark(buffer: &mut Vec<u8>, chain: u32, generation: u64, mark: SyncMark) -> u32 {
+pub(super) fn encode_mark(
+    buffer: &mut Vec<u8>,
+    chain: u32,
+    generation: u64,
+    mark: SyncMark,
+) -> u32 {
     frame(buffer, chain, |buffer| {
         buffer.push(KIND_MARK);
         let start = buffer.len();
@@ -173,14 +188,21 @@ fn decode_mark(generation: u64, mut rest: &[u8]) -> Option<SyncMark> {
     }
     let crc = mark_crc(generation, rest.get(..MARK_PAYLOAD - 5)?);
     rest.advance(MARK_MAGIC.len());
-    let mark = SyncMark { synced_length: rest.get_u64_le(), global_checkpoint: SeqNo(rest.get_i64_le()) };
+    let mark = SyncMark {
+        synced_length: rest.get_u64_le(),
+        global_checkpoint: SeqNo(rest.get_i64_le()),
+    };
     (rest.get_u32_le() == crc).then_some(mark)
 }
 
 /// Scans `bytes` for sync marks, even among corrupt data.
 pub(super) fn find_marks(generation: u64, bytes: &[u8]) -> impl Iterator<Item = SyncMark> + '_ {
     let head = MARK_MAGIC.first().copied().unwrap_or_default();
-    bytes.iter().enumerate().filter(move |(_, byte)| **byte == head).filter_map(move |(at, _)| decode_mark(generation, bytes.get(at..)?))
+    bytes
+        .iter()
+        .enumerate()
+        .filter(move |(_, byte)| **byte == head)
+        .filter_map(move |(at, _)| decode_mark(generation, bytes.get(at..)?))
 }
 
 fn take_text(payload: &mut Bytes) -> Option<String> {
@@ -223,7 +245,17 @@ pub(super) fn decode(generation: u64, mut payload: Bytes) -> Option<Entry> {
         KIND_DELETE if payload.is_empty() => LoggedKind::Delete,
         _ => return None,
     };
-    Some(Entry::Operation(LoggedOperation { seq_no, op_term, mapping_version, operation_id, version, id, routing, fresh, kind }))
+    Some(Entry::Operation(LoggedOperation {
+        seq_no,
+        op_term,
+        mapping_version,
+        operation_id,
+        version,
+        id,
+        routing,
+        fresh,
+        kind,
+    }))
 }
 
 #[cfg(test)]
@@ -233,21 +265,43 @@ mod tests {
 
     fn operation() -> impl Strategy<Value = LoggedOperation> {
         let kind = prop_oneof![
-            proptest::collection::vec(any::<u8>(), 0..40).prop_map(|bytes| LoggedKind::Index { source: bytes.into() }),
+            proptest::collection::vec(any::<u8>(), 0..40).prop_map(|bytes| LoggedKind::Index {
+                source: bytes.into()
+            }),
             Just(LoggedKind::Delete)
         ];
-        (any::<i64>(), any::<u64>(), any::<u64>(), any::<u64>(), any::<i64>(), ".*", proptest::option::of(".*"), (any::<bool>(), kind))
-            .prop_map(|(seq_no, op_term, mapping_version, operation_id, version, id, routing, (fresh, kind))| LoggedOperation {
-                seq_no: SeqNo(seq_no),
-                op_term: PrimaryTerm(op_term),
-                mapping_version,
-                operation_id,
-                version,
-                id,
-                routing,
-                fresh,
-                kind,
-            })
+        (
+            any::<i64>(),
+            any::<u64>(),
+            any::<u64>(),
+            any::<u64>(),
+            any::<i64>(),
+            ".*",
+            proptest::option::of(".*"),
+            (any::<bool>(), kind),
+        )
+            .prop_map(
+                |(
+                    seq_no,
+                    op_term,
+                    mapping_version,
+                    operation_id,
+                    version,
+                    id,
+                    routing,
+                    (fresh, kind),
+                )| LoggedOperation {
+                    seq_no: SeqNo(seq_no),
+                    op_term: PrimaryTerm(op_term),
+                    mapping_version,
+                    operation_id,
+                    version,
+                    id,
+                    routing,
+                    fresh,
+                    kind,
+                },
+            )
     }
 
     proptest! {
@@ -270,7 +324,10 @@ mod tests {
 
     #[test]
     fn only_marks_of_the_same_generation_are_found_among_garbage() {
-        let mark = SyncMark { synced_length: 77, global_checkpoint: SeqNo(5) };
+        let mark = SyncMark {
+            synced_length: 77,
+            global_checkpoint: SeqNo(5),
+        };
         let mut buffer = b"garbage".to_vec();
         encode_mark(&mut buffer, 9, 3, mark);
         buffer.extend_from_slice(b"more");
@@ -280,7 +337,11 @@ mod tests {
 
     #[test]
     fn a_header_is_checked() {
-        let header = FileHeader { generation: 4, first_seq_no: SeqNo(10), previous_chain: 7 };
+        let header = FileHeader {
+            generation: 4,
+            first_seq_no: SeqNo(10),
+            previous_chain: 7,
+        };
         let mut bytes = header.encode();
         assert_eq!(FileHeader::decode(&bytes), Some((header, header.chain())));
         bytes[9] ^= 1;

@@ -19,7 +19,9 @@ fn operation(seq_no: i64) -> Arc<LoggedOperation> {
         id: format!("document-{seq_no}"),
         routing: None,
         fresh: false,
-        kind: LoggedKind::Index { source: Bytes::from(vec![b'x'; 50]) },
+        kind: LoggedKind::Index {
+            source: Bytes::from(vec![b'x'; 50]),
+        },
     })
 }
 
@@ -29,12 +31,18 @@ fn lineage() -> Lineage {
 
 fn open(folder: &Path, applied: i64) -> Result<(Translog, Vec<i64>)> {
     let mut seen = Vec::new();
-    let log = Translog::open(folder, SeqNo(applied), |operation| seen.push(operation.seq_no.0))?;
+    let log = Translog::open(folder, SeqNo(applied), |operation| {
+        seen.push(operation.seq_no.0)
+    })?;
     Ok((log, seen))
 }
 
 fn read(log: &Translog, from: i64, to: i64) -> Vec<i64> {
-    log.read(SeqNo(from), SeqNo(to), usize::MAX).unwrap().iter().map(|operation| operation.seq_no.0).collect()
+    log.read(SeqNo(from), SeqNo(to), usize::MAX)
+        .unwrap()
+        .iter()
+        .map(|operation| operation.seq_no.0)
+        .collect()
 }
 
 #[test]
@@ -52,7 +60,10 @@ fn a_crash_at_any_byte_of_the_last_batch_keeps_a_whole_prefix_and_all_that_was_s
     let length = usize::try_from(log.extent().1).unwrap();
     drop(log);
     let mut whole = fs::read(&path).unwrap();
-    assert!(whole.len() > length && whole.split_off(length).iter().all(|byte| *byte == 0), "room is reserved behind the end");
+    assert!(
+        whole.len() > length && whole.split_off(length).iter().all(|byte| *byte == 0),
+        "room is reserved behind the end"
+    );
     let mut ends = std::collections::BTreeSet::new();
     let cuts = (usize::try_from(synced).unwrap()..=length).step_by(3);
     for (cut, room) in cuts.flat_map(|cut| [0, 1, 20_000].map(|room| (cut, room))) {
@@ -60,14 +71,21 @@ fn a_crash_at_any_byte_of_the_last_batch_keeps_a_whole_prefix_and_all_that_was_s
         bytes.resize(cut + room, 0);
         fs::write_durably(&path, &bytes).unwrap();
         let (log, seen) = open(folder.path(), -1).unwrap();
-        assert!(seen.len() >= 3 && seen.iter().copied().eq(0..seen.len() as i64), "cut at {cut}: {seen:?}");
+        assert!(
+            seen.len() >= 3 && seen.iter().copied().eq(0..seen.len() as i64),
+            "cut at {cut}: {seen:?}"
+        );
         assert_eq!(log.global_checkpoint(), SeqNo(2));
         let end = log.max_seq_no();
         ends.insert(end.0);
         log.append([operation(end.0 + 1)]);
         log.commit(true, NO_ROLL).unwrap();
         drop(log);
-        assert_eq!(open(folder.path(), -1).unwrap().1.len() as i64, end.0 + 2, "writing goes on behind the cut");
+        assert_eq!(
+            open(folder.path(), -1).unwrap().1.len() as i64,
+            end.0 + 2,
+            "writing goes on behind the cut"
+        );
     }
     assert_eq!(ends.into_iter().collect::<Vec<_>>(), [2, 3, 4, 5]);
 }
@@ -76,7 +94,8 @@ fn a_crash_at_any_byte_of_the_last_batch_keeps_a_whole_prefix_and_all_that_was_s
 fn space_is_preallocated_at_the_first_write_grows_with_the_file_and_is_released() {
     let folder = tempfile::tempdir().unwrap();
     let log = Translog::create(folder.path(), SeqNo(0), lineage(), PrimaryTerm(0)).unwrap();
-    let length = |generation| fs::file_len(&checkpoint::generation_path(folder.path(), generation)).unwrap();
+    let length =
+        |generation| fs::file_len(&checkpoint::generation_path(folder.path(), generation)).unwrap();
     assert_eq!(length(1), 32, "an index without documents takes nothing");
     log.append((0..1).map(operation));
     log.commit(true, NO_ROLL).unwrap();
@@ -84,7 +103,11 @@ fn space_is_preallocated_at_the_first_write_grows_with_the_file_and_is_released(
     assert!((64 << 10..100 << 10).contains(&room), "{room}");
     log.append((1..2).map(operation));
     log.commit(true, NO_ROLL).unwrap();
-    assert_eq!(length(1), room, "a write into the room leaves the length alone");
+    assert_eq!(
+        length(1),
+        room,
+        "a write into the room leaves the length alone"
+    );
     log.append((2..2000).map(operation));
     log.commit(true, NO_ROLL).unwrap();
     assert!(length(1) > log.extent().1 * 3 / 2, "the room doubles");
@@ -112,7 +135,10 @@ fn corruption_before_a_sync_mark_is_not_treated_as_a_torn_tail() {
     bytes[100] ^= 1;
     fs::write_durably(&path, &bytes).unwrap();
     let error = open(folder.path(), -1).err().unwrap();
-    assert!(matches!(&error, Error::Corrupt { reason } if reason.contains("offset [32]")), "{error}");
+    assert!(
+        matches!(&error, Error::Corrupt { reason } if reason.contains("offset [32]")),
+        "{error}"
+    );
 }
 
 #[test]
@@ -126,16 +152,31 @@ fn files_roll_and_unneeded_ones_are_trimmed() {
     log.shrink_tail(0);
     assert_eq!(read(&log, 7, 44), (7..45).collect::<Vec<_>>());
     let minute = Duration::from_secs(60);
-    log.remove(log.forget(SeqNo(35), minute, clock::now())).unwrap();
+    log.remove(log.forget(SeqNo(35), minute, clock::now()))
+        .unwrap();
     assert_eq!(log.lowest(), SeqNo(0), "files stay for the window");
-    log.remove(log.forget(SeqNo(35), minute, clock::now() + minute * 2)).unwrap();
-    assert_eq!(log.lowest(), SeqNo(30), "the file that holds 35 stays whole");
+    log.remove(log.forget(SeqNo(35), minute, clock::now() + minute * 2))
+        .unwrap();
+    assert_eq!(
+        log.lowest(),
+        SeqNo(30),
+        "the file that holds 35 stays whole"
+    );
     drop(log);
     let (log, seen) = open(folder.path(), 40).unwrap();
     assert_eq!((log.lowest(), log.max_seq_no()), (SeqNo(30), SeqNo(59)));
-    assert!(seen.iter().copied().eq(30..60), "recent files below the index are read for their tombstones");
+    assert!(
+        seen.iter().copied().eq(30..60),
+        "recent files below the index are read for their tombstones"
+    );
     assert_eq!(read(&log, 30, 59), (30..60).collect::<Vec<_>>());
-    assert!(matches!(log.read(SeqNo(29), SeqNo(59), 1), Err(Error::HistoryNotAvailable { from: 29, lowest: 30 })));
+    assert!(matches!(
+        log.read(SeqNo(29), SeqNo(59), 1),
+        Err(Error::HistoryNotAvailable {
+            from: 29,
+            lowest: 30
+        })
+    ));
 }
 
 #[test]
@@ -168,7 +209,9 @@ fn a_file_from_another_position_in_the_log_is_refused() {
     drop(log);
     let first = fs::read(&checkpoint::generation_path(folder.path(), 1)).unwrap();
     fs::write_durably(&checkpoint::generation_path(folder.path(), 2), &first).unwrap();
-    assert!(matches!(open(folder.path(), -1), Err(Error::Corrupt { reason }) if reason.contains("translog-2.tlog")));
+    assert!(
+        matches!(open(folder.path(), -1), Err(Error::Corrupt { reason }) if reason.contains("translog-2.tlog"))
+    );
 }
 
 #[test]
@@ -183,21 +226,31 @@ fn a_log_can_be_truncated_at_any_written_or_queued_operation() {
             log.append(all.filter(|seq_no| *seq_no >= synced).map(operation));
         }
         log.truncate_above(SeqNo(last)).unwrap();
-        assert_eq!((log.max_seq_no(), log.cuts()), (SeqNo(last), u64::from(last < 19)));
+        assert_eq!(
+            (log.max_seq_no(), log.cuts()),
+            (SeqNo(last), u64::from(last < 19))
+        );
         log.shrink_tail(0);
         assert_eq!(read(&log, 0, 30), (0..=last).collect::<Vec<_>>());
         let before = fs::read(&checkpoint::path(folder.path())).unwrap();
         log.append((last + 1..last + 4).map(operation));
-        assert_eq!(log.commit(true, NO_ROLL).unwrap().durable, Some(SeqNo(last + 3)));
+        assert_eq!(
+            log.commit(true, NO_ROLL).unwrap().durable,
+            Some(SeqNo(last + 3))
+        );
         log.truncate_above(SeqNo(last + 2)).unwrap();
         drop(log);
         let (log, seen) = open(folder.path(), -1).unwrap();
-        assert!(seen.iter().copied().eq(0..=last + 2), "cut above {last} with {synced} in files: {seen:?}");
+        assert!(
+            seen.iter().copied().eq(0..=last + 2),
+            "cut above {last} with {synced} in files: {seen:?}"
+        );
         log.append([operation(last + 3)]);
         log.commit(true, NO_ROLL).unwrap();
         drop(log);
         assert_eq!(open(folder.path(), -1).unwrap().1.len() as i64, last + 4);
-        // A crash after the new file is created but before the checkpoint is written leaves the state from before the second truncation.
+        // A crash after the new file is created but before the checkpoint is written leaves the
+        // state from before the second truncation.
         fs::write_durably(&checkpoint::path(folder.path()), &before).unwrap();
         let reopened = open(folder.path(), -1).map(|(_, seen)| seen);
         assert_eq!(reopened.unwrap(), (0..=last + 3).collect::<Vec<_>>());
@@ -211,7 +264,10 @@ fn committed_operations_are_never_truncated() {
     log.append((0..4).map(operation));
     log.commit(true, NO_ROLL).unwrap();
     log.set_global_checkpoint(SeqNo(2));
-    assert!(matches!(log.truncate_above(SeqNo(1)), Err(Error::HistoryMismatch { seq_no: 1, .. })));
+    assert!(matches!(
+        log.truncate_above(SeqNo(1)),
+        Err(Error::HistoryMismatch { seq_no: 1, .. })
+    ));
     assert_eq!(read(&log, 0, 9), [0, 1, 2, 3]);
     log.truncate_above(SeqNo(2)).unwrap();
     assert_eq!(read(&log, 0, 9), [0, 1, 2]);
@@ -254,7 +310,10 @@ fn a_closed_log_does_not_write_its_queued_operations() {
     assert_eq!(seen, [0]);
     let path = checkpoint::generation_path(folder.path(), 1);
     let before = fs::read(&path).unwrap();
-    assert!(matches!(log.commit(true, NO_ROLL), Err(Error::ShardNotReady { .. })));
+    assert!(matches!(
+        log.commit(true, NO_ROLL),
+        Err(Error::ShardNotReady { .. })
+    ));
     assert!(log.roll().is_err() && log.store_checkpoint().is_err());
     assert!(fs::read(&path).unwrap() == before, "the file is as it was");
     other.append([operation(1)]);

@@ -1,8 +1,8 @@
 //! Truncation of the translog: a copy discards the operations that a new primary does not have.
 //!
-//! The file with the last operation to keep is not changed. The checkpoint lists it with a shorter length, and a new file continues from
-//! there. So replacing the checkpoint makes the truncation atomic: a crash before it leaves the old translog, and a crash after it the new
-//! one.
+//! The file with the last operation to keep is not changed. The checkpoint lists it with a shorter
+//! length, and a new file continues from there. So replacing the checkpoint makes the truncation
+//! atomic: a crash before it leaves the old translog, and a crash after it the new one.
 
 use super::checkpoint::{self, GenerationRange};
 use super::reader::{FrameReader, Next, Position};
@@ -21,11 +21,12 @@ impl Translog {
         self.cuts.load(Ordering::Acquire)
     }
 
-    /// Durably discards every operation above `last`. Nothing may be appended meanwhile. Any error after the check of `last` is permanent.
-    /// Blocking.
+    /// Durably discards every operation above `last`. Nothing may be appended meanwhile. Any error
+    /// after the check of `last` is permanent. Blocking.
     ///
     /// # Errors
-    /// [`Error::HistoryMismatch`] if `last` is below the global checkpoint: committed operations are never rolled back.
+    /// [`Error::HistoryMismatch`] if `last` is below the global checkpoint: committed operations
+    /// are never rolled back.
     pub(crate) fn truncate_above(&self, last: SeqNo) -> Result<()> {
         let mut writer = self.writer.lock();
         let kept = {
@@ -35,14 +36,23 @@ impl Translog {
             }
             let committed = queue.global_checkpoint;
             if last < committed {
-                let detail = format!("the operations up to [{committed}] are committed and cannot be undone");
-                return Err(Error::HistoryMismatch { seq_no: last.0, detail });
+                let detail = format!(
+                    "the operations up to [{committed}] are committed and cannot be undone"
+                );
+                return Err(Error::HistoryMismatch {
+                    seq_no: last.0,
+                    detail,
+                });
             }
             std::mem::take(&mut queue.pending)
         };
 
-        // Queued operations that are kept are written first, so that only files need to be truncated.
-        let kept: Vec<Arc<LoggedOperation>> = kept.into_iter().filter(|operation| operation.seq_no <= last).collect();
+        // Queued operations that are kept are written first, so that only files need to be
+        // truncated.
+        let kept: Vec<Arc<LoggedOperation>> = kept
+            .into_iter()
+            .filter(|operation| operation.seq_no <= last)
+            .collect();
         if !kept.is_empty() {
             let written = writer.write(&kept)?;
             self.queue.lock().note_written(written);
@@ -63,7 +73,8 @@ impl Translog {
         self.queue.lock().cut_memory(last);
         self.cuts.fetch_add(1, Ordering::AcqRel);
 
-        // Replacing the checkpoint commits the truncation. Files are deleted only once it no longer lists them.
+        // Replacing the checkpoint commits the truncation. Files are deleted only once it no longer
+        // lists them.
         let newest = writer.durable_range();
         self.write_checkpoint(&mut writer, &[newest])?;
         for generation in dropped {
@@ -76,10 +87,22 @@ impl Translog {
     fn find_cut(&self, last: SeqNo) -> Result<Cut> {
         let (kept, newest, oldest) = {
             let queue = self.queue.lock();
-            let kept = queue.generations.iter().rev().find(|generation| generation.range.first_seq_no <= last);
-            let kept = kept.map(|generation| (generation.range, generation.position_before(last.next())));
-            let newest = queue.generations.back().map_or(0, |generation| generation.range.generation);
-            (kept, newest, queue.generations.front().map(|generation| generation.range))
+            let kept = queue
+                .generations
+                .iter()
+                .rev()
+                .find(|generation| generation.range.first_seq_no <= last);
+            let kept =
+                kept.map(|generation| (generation.range, generation.position_before(last.next())));
+            let newest = queue
+                .generations
+                .back()
+                .map_or(0, |generation| generation.range.generation);
+            (
+                kept,
+                newest,
+                queue.generations.front().map(|generation| generation.range),
+            )
         };
 
         let (length, chain) = match kept {
@@ -89,11 +112,19 @@ impl Translog {
             }
             None => (None, oldest.map_or(0, |range| range.previous_chain)),
         };
-        Ok(Cut { kept: length, next: GenerationRange::empty(newest + 1, last.next(), chain) })
+        Ok(Cut {
+            kept: length,
+            next: GenerationRange::empty(newest + 1, last.next(), chain),
+        })
     }
 
     /// Where the first operation above `last` starts in a file, or where the file ends.
-    fn end_of(&self, range: &GenerationRange, seek_to: Option<Position>, last: SeqNo) -> Result<Position> {
+    fn end_of(
+        &self,
+        range: &GenerationRange,
+        seek_to: Option<Position>,
+        last: SeqNo,
+    ) -> Result<Position> {
         let mut reader = FrameReader::open(&self.folder, range)?;
         reader.limit(range.length);
         if let Some(seek_to) = seek_to {
@@ -104,7 +135,9 @@ impl Translog {
             match reader.next()? {
                 Next::End => return Ok(position),
                 Next::Broken(detail) => return Err(reader.corrupt(detail)),
-                Next::Entry(Entry::Operation(operation)) if operation.seq_no > last => return Ok(position),
+                Next::Entry(Entry::Operation(operation)) if operation.seq_no > last => {
+                    return Ok(position);
+                }
                 Next::Entry(Entry::Operation(_) | Entry::Mark(_)) => {}
             }
         }
@@ -113,7 +146,8 @@ impl Translog {
 
 /// A position between two operations.
 struct Cut {
-    /// The generation and new length of the file with the last kept operation; `None` if no file keeps any.
+    /// The generation and new length of the file with the last kept operation; `None` if no file
+    /// keeps any.
     kept: Option<(u64, u64)>,
     /// The new file that continues the translog.
     next: GenerationRange,
@@ -133,10 +167,18 @@ impl Queue {
                     newest.closed_at = now;
                     break;
                 }
-                _ => dropped.extend(self.generations.pop_back().map(|generation| generation.range.generation)),
+                _ => dropped.extend(
+                    self.generations
+                        .pop_back()
+                        .map(|generation| generation.range.generation),
+                ),
             }
         }
-        self.generations.push_back(Generation { range: cut.next, positions: Vec::new(), closed_at: now });
+        self.generations.push_back(Generation {
+            range: cut.next,
+            positions: Vec::new(),
+            closed_at: now,
+        });
         dropped
     }
 

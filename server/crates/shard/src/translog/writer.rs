@@ -1,5 +1,5 @@
-//! Writes the newest translog file. The writer has one owner and runs on the blocking pool. No lock of the write path is held while waiting
-//! for it.
+//! Writes the newest translog file. The writer has one owner and runs on the blocking pool. No lock
+//! of the write path is held while waiting for it.
 
 use super::checkpoint::{GenerationRange, generation_path};
 use super::reader::Position;
@@ -10,16 +10,20 @@ use std::sync::Arc;
 use tandem_common::env::fs::{self, File};
 use tandem_common::{Error, Result, SeqNo, planted};
 
-/// The first preallocation of a file. It happens at the first write, so an empty index takes no space.
+/// The first preallocation of a file. It happens at the first write, so an empty index takes no
+/// space.
 const ROOM_BYTES_MIN: u64 = 64 << 10;
 
-/// The maximum preallocation beyond what is needed. Below it, the preallocation doubles with the file.
+/// The maximum preallocation beyond what is needed. Below it, the preallocation doubles with the
+/// file.
 const ROOM_BYTES_MAX: u64 = 4 << 20;
 
-/// The encoded bytes per write call, few enough to still be in the CPU cache when the file system copies them.
+/// The encoded bytes per write call, few enough to still be in the CPU cache when the file system
+/// copies them.
 const WRITE_BYTES: usize = 256 << 10;
 
-/// The buffer capacity that is kept between batches. It is small because there may be many translogs.
+/// The buffer capacity that is kept between batches. It is small because there may be many
+/// translogs.
 const BUFFER_KEPT_BYTES: usize = 16 << 10;
 
 /// The newest file of the log.
@@ -29,7 +33,8 @@ pub(super) struct LogWriter {
     range: GenerationRange,
     end: Position,
     synced_length: u64,
-    /// The length of the file including preallocated space. A sync below it need not persist a new length.
+    /// The length of the file including preallocated space. A sync below it need not persist a new
+    /// length.
     allocated: u64,
     last_indexed_offset: u64,
     broken: bool,
@@ -49,25 +54,42 @@ pub(super) struct Written {
 impl LogWriter {
     /// Durably creates an empty file.
     pub(super) fn begin(folder: &Path, range: GenerationRange) -> Result<LogWriter> {
-        let header = FileHeader { generation: range.generation, first_seq_no: range.first_seq_no, previous_chain: range.previous_chain };
+        let header = FileHeader {
+            generation: range.generation,
+            first_seq_no: range.first_seq_no,
+            previous_chain: range.previous_chain,
+        };
         let mut file = File::create(&generation_path(folder, range.generation))?;
         file.write_all(&header.encode())?;
         file.sync_all()?;
-        let end = Position { offset: range.length, chain: header.chain() };
-        planted!(LogNameNotSynced, folder, return Ok(Self::at(folder, file, range, end)));
+        let end = Position {
+            offset: range.length,
+            chain: header.chain(),
+        };
+        planted!(
+            LogNameNotSynced,
+            folder,
+            return Ok(Self::at(folder, file, range, end))
+        );
         fs::sync_folder(folder)?;
         Ok(Self::at(folder, file, range, end))
     }
 
-    /// Resumes writing a file that ends at `end` and is known to be durable up to `durable`. Anything after the end is truncated.
-    pub(super) fn resume(folder: &Path, mut range: GenerationRange, end: Position, durable: u64) -> Result<LogWriter> {
+    /// Resumes writing a file that ends at `end` and is known to be durable up to `durable`.
+    /// Anything after the end is truncated.
+    pub(super) fn resume(
+        folder: &Path,
+        mut range: GenerationRange,
+        end: Position,
+        durable: u64,
+    ) -> Result<LogWriter> {
         let file = File::open(&generation_path(folder, range.generation))?;
         if file.len()? != end.offset {
             file.set_len(end.offset)?;
         }
 
-        // If an earlier sync of the tail failed, it may be only in the page cache, and no later sync would write it. Writing it again makes
-        // the sync below cover it.
+        // If an earlier sync of the tail failed, it may be only in the page cache, and no later
+        // sync would write it. Writing it again makes the sync below cover it.
         let mut offset = durable;
         planted!(TailNotWrittenAgain, folder, offset = end.offset);
         while offset < end.offset {
@@ -101,7 +123,10 @@ impl LogWriter {
 
     /// Returns the range of the file, with the length that is known to be durable.
     pub(super) fn durable_range(&self) -> GenerationRange {
-        GenerationRange { length: self.synced_length, ..self.range }
+        GenerationRange {
+            length: self.synced_length,
+            ..self.range
+        }
     }
 
     /// Returns the length of the file.
@@ -119,7 +144,8 @@ impl LogWriter {
         self.synced_length < self.end.offset
     }
 
-    /// Appends operations that directly follow the last one. Writes all of them or, on a full disk, none.
+    /// Appends operations that directly follow the last one. Writes all of them or, on a full disk,
+    /// none.
     ///
     /// # Errors
     /// [`Error::DiskFull`] leaves the file unchanged; any other error is permanent.
@@ -131,8 +157,16 @@ impl LogWriter {
         let mut positions = Vec::new();
         for operation in operations {
             let offset = self.end.offset + self.buffer.len() as u64;
-            if self.last_indexed_offset == 0 || offset >= self.last_indexed_offset + super::POSITION_SPACING {
-                positions.push((operation.seq_no, Position { offset, chain: self.end.chain }));
+            if self.last_indexed_offset == 0
+                || offset >= self.last_indexed_offset + super::POSITION_SPACING
+            {
+                positions.push((
+                    operation.seq_no,
+                    Position {
+                        offset,
+                        chain: self.end.chain,
+                    },
+                ));
                 self.last_indexed_offset = offset;
             }
             self.end.chain = record::encode_operation(&mut self.buffer, self.end.chain, operation);
@@ -145,14 +179,26 @@ impl LogWriter {
         self.write_buffer()?;
         self.buffer.shrink_to(BUFFER_KEPT_BYTES);
         self.range.length = self.end.offset;
-        Ok(Written { range: self.range, positions })
+        Ok(Written {
+            range: self.range,
+            positions,
+        })
     }
 
-    /// Appends a sync mark with the durable length and the global checkpoint. The mark is not synced, and is skipped on a full disk.
+    /// Appends a sync mark with the durable length and the global checkpoint. The mark is not
+    /// synced, and is skipped on a full disk.
     pub(super) fn mark(&mut self, global_checkpoint: SeqNo) -> Result<()> {
-        let mark = SyncMark { synced_length: self.synced_length, global_checkpoint };
+        let mark = SyncMark {
+            synced_length: self.synced_length,
+            global_checkpoint,
+        };
         let marked = self.all_or_nothing(|writer| {
-            writer.end.chain = record::encode_mark(&mut writer.buffer, writer.end.chain, writer.range.generation, mark);
+            writer.end.chain = record::encode_mark(
+                &mut writer.buffer,
+                writer.end.chain,
+                writer.range.generation,
+                mark,
+            );
             writer.write_buffer()
         });
         self.range.length = self.end.offset;
@@ -170,10 +216,17 @@ impl LogWriter {
     /// Runs an operation on the file. Any error other than a full disk makes the writer unusable.
     pub(super) fn guarded<T>(&mut self, work: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
         if self.closed {
-            return Err(Error::ShardNotReady { reason: format!("the log [{}] is closed", self.file.path().display()) });
+            return Err(Error::ShardNotReady {
+                reason: format!("the log [{}] is closed", self.file.path().display()),
+            });
         }
         if self.broken {
-            return Err(Error::Io { reason: format!("an earlier write or sync of [{}] failed", self.file.path().display()) });
+            return Err(Error::Io {
+                reason: format!(
+                    "an earlier write or sync of [{}] failed",
+                    self.file.path().display()
+                ),
+            });
         }
 
         // Only the outcome resets the flag, so a panic in between leaves the writer unusable.
@@ -203,7 +256,9 @@ impl LogWriter {
     fn write_buffer(&mut self) -> Result<()> {
         self.guarded(|writer| {
             writer.preallocate(writer.end.offset + writer.buffer.len() as u64);
-            Ok(writer.file.write_all_at(&writer.buffer, writer.end.offset)?)
+            Ok(writer
+                .file
+                .write_all_at(&writer.buffer, writer.end.offset)?)
         })?;
         self.end.offset += self.buffer.len() as u64;
         self.buffer.clear();
@@ -216,8 +271,13 @@ impl LogWriter {
             return;
         }
         let room = length + length.clamp(ROOM_BYTES_MIN, ROOM_BYTES_MAX);
-        // If preallocation fails, on a full disk or one that does not support it, writes extend the file as usual.
-        self.allocated = if self.file.allocate(room).is_ok() { room } else { length };
+        // If preallocation fails, on a full disk or one that does not support it, writes extend the
+        // file as usual.
+        self.allocated = if self.file.allocate(room).is_ok() {
+            room
+        } else {
+            length
+        };
     }
 
     /// Releases the unused preallocated space. No data is cut, so this need not be durable.
@@ -245,8 +305,8 @@ impl LogWriter {
         Ok(())
     }
 
-    /// Syncs this file and starts the next generation. Returns this file's range and the next writer. This file stays writable, in case the
-    /// next one is not recorded.
+    /// Syncs this file and starts the next generation. Returns this file's range and the next
+    /// writer. This file stays writable, in case the next one is not recorded.
     pub(super) fn begin_next(&mut self) -> Result<(GenerationRange, LogWriter)> {
         if self.needs_sync() {
             self.sync()?;
@@ -256,6 +316,9 @@ impl LogWriter {
         let mut number = ended.generation + 1;
         planted!(NameReused, &self.folder, number = ended.generation);
         let next = GenerationRange::empty(number, ended.last_seq_no.next(), self.end.chain);
-        Ok((ended, self.guarded(|writer| LogWriter::begin(&writer.folder, next))?))
+        Ok((
+            ended,
+            self.guarded(|writer| LogWriter::begin(&writer.folder, next))?,
+        ))
     }
 }

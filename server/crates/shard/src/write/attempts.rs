@@ -1,7 +1,8 @@
 //! The attempts of a batch of writes that its sender repeats, because an answer was lost.
 //!
-//! A retry first fences the attempts before it, which may still be under way, and then asks what they have written. What it learns
-//! therefore stays true: a write that it finds missing is applied by this attempt or a later one, or not at all.
+//! A retry first fences the attempts before it, which may still be under way, and then asks what
+//! they have written. What it learns therefore stays true: a write that it finds missing is applied
+//! by this attempt or a later one, or not at all.
 
 use super::operation_ids::{RETRY_WINDOW, Sequenced};
 use crate::operation::{LoggedKind, LoggedOperation, WriteResult};
@@ -28,7 +29,10 @@ impl Attempt {
     /// The number of an attempt that no other has preceded.
     pub const FIRST: u64 = 1;
     /// The attempt of a sender that does not count them, as a node of 0.13.
-    pub const UNCOUNTED: Self = Self { batch: 0, number: 0 };
+    pub const UNCOUNTED: Self = Self {
+        batch: 0,
+        number: 0,
+    };
 
     /// Whether it is known that no attempt has preceded this one.
     pub fn is_first(self) -> bool {
@@ -64,14 +68,24 @@ impl Fences {
             self.by_batch.pop_first();
         }
 
-        let latest = self.by_batch.get(&attempt.batch).map_or(Attempt::FIRST + 1, |fence| fence.attempt_number);
-        let fence = Fence { attempt_number: latest.max(attempt.number), arrived: now };
+        let latest = self
+            .by_batch
+            .get(&attempt.batch)
+            .map_or(Attempt::FIRST + 1, |fence| fence.attempt_number);
+        let fence = Fence {
+            attempt_number: latest.max(attempt.number),
+            arrived: now,
+        };
         self.by_batch.insert(attempt.batch, fence);
     }
 
     pub(crate) fn admits(&self, attempt: Attempt) -> bool {
         let is_counted = attempt.number >= Attempt::FIRST;
-        !is_counted || self.by_batch.get(&attempt.batch).is_none_or(|fence| attempt.number >= fence.attempt_number)
+        !is_counted
+            || self
+                .by_batch
+                .get(&attempt.batch)
+                .is_none_or(|fence| attempt.number >= fence.attempt_number)
     }
 }
 
@@ -104,14 +118,29 @@ pub enum EarlierWrite {
 
 impl Inner {
     pub(crate) fn superseded(&self) -> Error {
-        Error::ShardNotReady { reason: format!("{} has received a later attempt of this write", self.shard) }
+        Error::ShardNotReady {
+            reason: format!("{} has received a later attempt of this write", self.shard),
+        }
     }
 
-    /// Reads the operation that the retry window has for an operation id. Returns `None` if that belongs to another document, whose
-    /// operation id only collides.
-    pub(crate) fn read_sequenced(&self, operation_id: u64, id: &str, sequenced: Sequenced) -> Result<Option<Arc<LoggedOperation>>> {
-        let logged = self.log.read(sequenced.seq_no, sequenced.seq_no, 1)?.into_iter().next();
-        Ok(logged.filter(|logged| logged.operation_id == operation_id && logged.id == id && logged.op_term == sequenced.op_term))
+    /// Reads the operation that the retry window has for an operation id. Returns `None` if that
+    /// belongs to another document, whose operation id only collides.
+    pub(crate) fn read_sequenced(
+        &self,
+        operation_id: u64,
+        id: &str,
+        sequenced: Sequenced,
+    ) -> Result<Option<Arc<LoggedOperation>>> {
+        let logged = self
+            .log
+            .read(sequenced.seq_no, sequenced.seq_no, 1)?
+            .into_iter()
+            .next();
+        Ok(logged.filter(|logged| {
+            logged.operation_id == operation_id
+                && logged.id == id
+                && logged.op_term == sequenced.op_term
+        }))
     }
 
     fn read_earlier(&self, write: &RetriedWrite, sequenced: Sequenced) -> Result<EarlierWrite> {
@@ -122,17 +151,27 @@ impl Inner {
             LoggedKind::Index { source } if write.wants_source => Some(source.clone()),
             LoggedKind::Index { .. } | LoggedKind::Delete => None,
         };
-        Ok(EarlierWrite::Applied { result: sequenced.result(logged.version), source })
+        Ok(EarlierWrite::Applied {
+            result: sequenced.result(logged.version),
+            source,
+        })
     }
 }
 
 impl IndexShard {
-    /// For an attempt that may not be the first: fences the earlier ones, and returns what they have done with each of `writes`.
+    /// For an attempt that may not be the first: fences the earlier ones, and returns what they
+    /// have done with each of `writes`.
     ///
     /// # Errors
-    /// [`Error::ShardNotReady`] if this copy is not the primary, or a later attempt has arrived; those of waiting for a [write](Self::write).
+    /// [`Error::ShardNotReady`] if this copy is not the primary, or a later attempt has arrived;
+    /// those of waiting for a [write](Self::write).
     #[tandem_common::boxed]
-    pub async fn recall(&self, attempt: Attempt, writes: Vec<RetriedWrite>, deadline: Instant) -> Result<Vec<EarlierWrite>> {
+    pub async fn recall(
+        &self,
+        attempt: Attempt,
+        writes: Vec<RetriedWrite>,
+        deadline: Instant,
+    ) -> Result<Vec<EarlierWrite>> {
         let inner = &self.inner;
         let mut earlier = Vec::with_capacity(writes.len());
         let mut known = Vec::new();
@@ -145,15 +184,24 @@ impl IndexShard {
             }
 
             for (position, write) in writes.into_iter().enumerate() {
-                let is_forgotten = attempt.is_retry() && sequencer.operation_ids.may_be_forgotten(write.operation_id);
-                earlier.push(if is_forgotten { EarlierWrite::Forgotten } else { EarlierWrite::NotApplied });
+                let is_forgotten = attempt.is_retry()
+                    && sequencer.operation_ids.may_be_forgotten(write.operation_id);
+                earlier.push(if is_forgotten {
+                    EarlierWrite::Forgotten
+                } else {
+                    EarlierWrite::NotApplied
+                });
                 if let Some(sequenced) = sequencer.operation_ids.get(write.operation_id) {
                     known.push((position, write, sequenced));
                 }
             }
         }
 
-        let Some(last) = known.iter().map(|(_, _, sequenced)| (sequenced.seq_no, sequenced.op_term)).max() else {
+        let Some(last) = known
+            .iter()
+            .map(|(_, _, sequenced)| (sequenced.seq_no, sequenced.op_term))
+            .max()
+        else {
             return Ok(earlier);
         };
         inner.wait_until_acknowledgeable(last, deadline).await?;

@@ -1,4 +1,5 @@
-//! Builds the [filters of ids](tandem_index::id_filter) that writes have paid for, in a task that no write waits for.
+//! Builds the [filters of ids](tandem_index::id_filter) that writes have paid for, in a task that
+//! no write waits for.
 
 use crate::Inner;
 use std::sync::Arc;
@@ -7,15 +8,19 @@ use tandem_common::blocking::{self, Lane};
 use tandem_common::{Result, log};
 
 impl Inner {
-    /// Records that this many ids are looked up in the segments, and starts to build the filters that this makes due.
+    /// Records that this many ids are looked up in the segments, and starts to build the filters
+    /// that this makes due.
     pub(crate) fn count_id_lookups(self: &Arc<Self>, count: usize) {
         if count == 0 {
             return;
         }
         let searcher = self.searcher.load();
         searcher.count_id_lookups(count);
-        if searcher.is_id_filter_due() && !self.work.building_id_filters.swap(true, Ordering::AcqRel) {
-            self.tasks.spawn("id-filters", Arc::clone(self).build_id_filters());
+        if searcher.is_id_filter_due()
+            && !self.work.building_id_filters.swap(true, Ordering::AcqRel)
+        {
+            self.tasks
+                .spawn("id-filters", Arc::clone(self).build_id_filters());
         }
     }
 
@@ -28,11 +33,17 @@ impl Inner {
             }
         }
         // A filter that has become due just now is begun after the next lookup.
-        self.work.building_id_filters.store(false, Ordering::Release);
+        self.work
+            .building_id_filters
+            .store(false, Ordering::Release);
     }
 
-    /// Runs one step of a build. The shards of a node take turns, so a large segment does not hold up the small ones of others.
-    async fn in_turn<T: Send + 'static>(&self, step: impl FnOnce() -> Result<T> + Send + 'static) -> Result<T> {
+    /// Runs one step of a build. The shards of a node take turns, so a large segment does not hold
+    /// up the small ones of others.
+    async fn in_turn<T: Send + 'static>(
+        &self,
+        step: impl FnOnce() -> Result<T> + Send + 'static,
+    ) -> Result<T> {
         let _turn = self.buffer.id_filter_turns().acquire().await;
         blocking::run_in(Lane::Stores, step).await
     }

@@ -1,4 +1,5 @@
-//! The reads that precede sequencing: the stored versions of documents, and the original results of retried operations.
+//! The reads that precede sequencing: the stored versions of documents, and the original results of
+//! retried operations.
 //!
 //! They run without the lock of the write path, so the sequencer validates them under it.
 
@@ -21,19 +22,29 @@ pub(super) struct Lookups {
 }
 
 impl Inner {
-    pub(super) async fn look_up(self: &Arc<Self>, operations: &[ParsedOperation]) -> Result<Lookups> {
-        // Load the searcher before reading the version map, so that entries pruned later are detected by their newer checkpoint.
+    pub(super) async fn look_up(
+        self: &Arc<Self>,
+        operations: &[ParsedOperation],
+    ) -> Result<Lookups> {
+        // Load the searcher before reading the version map, so that entries pruned later are
+        // detected by their newer checkpoint.
         let searcher = self.searcher.load_full();
         let ids = self.ids_to_look_up(operations);
         let checkpoint = searcher.checkpoint;
         if ids.is_empty() {
-            return Ok(Lookups { checkpoint, found: HashMap::new() });
+            return Ok(Lookups {
+                checkpoint,
+                found: HashMap::new(),
+            });
         }
 
         self.count_id_lookups(ids.len());
         blocking::run(move || {
             let present = searcher.find_all(&ids)?.into_iter().map(Present::from);
-            Ok(Lookups { checkpoint, found: ids.into_iter().zip(present).collect() })
+            Ok(Lookups {
+                checkpoint,
+                found: ids.into_iter().zip(present).collect(),
+            })
         })
         .await
     }
@@ -45,21 +56,34 @@ impl Inner {
         }
 
         let sequencer = self.sequencer.lock();
-        let unknown = |operation: &&ParsedOperation| !sequencer.is_new(operation) && sequencer.versions.get(operation.id()).is_none();
-        operations.iter().filter(unknown).map(|operation| operation.id().to_owned()).collect()
+        let unknown = |operation: &&ParsedOperation| {
+            !sequencer.is_new(operation) && sequencer.versions.get(operation.id()).is_none()
+        };
+        operations
+            .iter()
+            .filter(unknown)
+            .map(|operation| operation.id().to_owned())
+            .collect()
     }
 
-    /// Reads the original results of retried operations, by operation id. An id that only collides with that of another operation maps to
-    /// `None`.
-    pub(super) async fn find_replays(self: &Arc<Self>, operations: &[ParsedOperation], attempt: Attempt) -> Result<Replays> {
+    /// Reads the original results of retried operations, by operation id. An id that only collides
+    /// with that of another operation maps to `None`.
+    pub(super) async fn find_replays(
+        self: &Arc<Self>,
+        operations: &[ParsedOperation],
+        attempt: Attempt,
+    ) -> Result<Replays> {
         let mut replays = Replays::new();
         let mut known: Vec<(u64, String, Sequenced)> = Vec::new();
         {
             let sequencer = self.sequencer.lock();
             for operation in operations {
                 let operation_id = operation.operation.operation_id;
-                let Some(sequenced) = sequencer.operation_ids.get(operation_id) else { continue };
-                // A retry that had reached this primary would have fenced the first attempt, so the operation is of another request.
+                let Some(sequenced) = sequencer.operation_ids.get(operation_id) else {
+                    continue;
+                };
+                // A retry that had reached this primary would have fenced the first attempt, so the
+                // operation is of another request.
                 if attempt.is_first() && sequencer.role == Role::Primary(sequenced.op_term) {
                     replays.insert(operation_id, None);
                 } else {
@@ -75,7 +99,10 @@ impl Inner {
         blocking::run(move || {
             for (operation_id, id, sequenced) in known {
                 let first = owned.read_sequenced(operation_id, &id, sequenced)?;
-                replays.insert(operation_id, first.map(|first| sequenced.result(first.version)));
+                replays.insert(
+                    operation_id,
+                    first.map(|first| sequenced.result(first.version)),
+                );
             }
             Ok(replays)
         })

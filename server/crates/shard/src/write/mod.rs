@@ -1,4 +1,5 @@
-//! The write path of a primary: check conditions, assign sequence numbers, append to the translog, sync.
+//! The write path of a primary: check conditions, assign sequence numbers, append to the translog,
+//! sync.
 
 pub(crate) mod async_durability;
 pub(crate) mod attempts;

@@ -1,11 +1,14 @@
-//! Idempotent retries: tracks recent operations by their sender-assigned ids, so that a request that arrives twice is applied once.
+//! Idempotent retries: tracks recent operations by their sender-assigned ids, so that a request
+//! that arrives twice is applied once.
 //!
-//! An id is evicted once its operation is committed and either the retry window has elapsed or the size limit is exceeded. Rising ids
-//! with consecutive sequence numbers, as in one request, are stored as one *run*. The version of an operation is read from the translog,
-//! which is retained for the whole window.
+//! An id is evicted once its operation is committed and either the retry window has elapsed or the
+//! size limit is exceeded. Rising ids with consecutive sequence numbers, as in one request, are
+//! stored as one *run*. The version of an operation is read from the translog, which is retained
+//! for the whole window.
 //!
-//! The highest evicted id is kept, because any id up to it may be a retry of an evicted operation. This does not affect senders whose ids
-//! increase over time. The module is pure: time is passed as an argument.
+//! The highest evicted id is kept, because any id up to it may be a retry of an evicted operation.
+//! This does not affect senders whose ids increase over time. The module is pure: time is passed as
+//! an argument.
 
 use crate::operation::{LoggedKind, LoggedOperation, WriteOutcome, WriteResult};
 use smallvec::SmallVec;
@@ -14,7 +17,8 @@ use std::time::Duration;
 use tandem_common::env::clock::Instant;
 use tandem_common::{PrimaryTerm, SeqNo, planted};
 
-/// Longer than every default request timeout, since a retry arrives within the deadline of its request.
+/// Longer than every default request timeout, since a retry arrives within the deadline of its
+/// request.
 pub(crate) const RETRY_WINDOW: Duration = Duration::from_secs(90);
 
 /// The memory limit above which committed operations are evicted early.
@@ -23,23 +27,33 @@ const BYTES_MAX: usize = 4 << 20;
 /// The memory overhead of a run, excluding its entries.
 const RUN_BYTES: usize = 120;
 
-/// The ids of a request are spread over its shards. After a larger gap than this, an id is taken for one of another request.
+/// The ids of a request are spread over its shards. After a larger gap than this, an id is taken
+/// for one of another request.
 const ID_GAP_MAX: u64 = 1_024;
 
-/// How many runs are searched for an id. It takes more than one only if the ids of two requests overlap.
+/// How many runs are searched for an id. It takes more than one only if the ids of two requests
+/// overlap.
 const SEARCHED_RUNS_MAX: usize = 4;
 
 /// The outcomes, by their code in an [`Entry`].
-const OUTCOMES: [WriteOutcome; 4] = [WriteOutcome::Created, WriteOutcome::Updated, WriteOutcome::Deleted, WriteOutcome::NotFound];
+const OUTCOMES: [WriteOutcome; 4] = [
+    WriteOutcome::Created,
+    WriteOutcome::Updated,
+    WriteOutcome::Deleted,
+    WriteOutcome::NotFound,
+];
 
-/// An operation of a run: the distance of its id from the first, and in the two lowest bits its outcome.
+/// An operation of a run: the distance of its id from the first, and in the two lowest bits its
+/// outcome.
 #[derive(Clone, Copy, Debug)]
 struct Entry(u32);
 
 impl Entry {
     fn new(distance: u64, outcome: WriteOutcome) -> Option<Self> {
         let code = OUTCOMES.iter().position(|known| *known == outcome)?;
-        u32::try_from(distance.checked_mul(4)? + code as u64).ok().map(Self)
+        u32::try_from(distance.checked_mul(4)? + code as u64)
+            .ok()
+            .map(Self)
     }
 
     fn distance(self) -> u64 {
@@ -69,9 +83,16 @@ impl Run {
     }
 
     fn find(&self, distance: u64) -> Option<Sequenced> {
-        let position = self.entries.binary_search_by_key(&distance, |entry| entry.distance()).ok()?;
+        let position = self
+            .entries
+            .binary_search_by_key(&distance, |entry| entry.distance())
+            .ok()?;
         let seq_no = SeqNo(self.first_seq_no.0 + position as i64);
-        Some(Sequenced { seq_no, op_term: self.op_term, outcome: self.entries[position].outcome() })
+        Some(Sequenced {
+            seq_no,
+            op_term: self.op_term,
+            outcome: self.entries[position].outcome(),
+        })
     }
 
     fn bytes(&self) -> usize {
@@ -96,12 +117,21 @@ impl Sequenced {
             (LoggedKind::Index { .. }, false) => WriteOutcome::Updated,
             (LoggedKind::Index { .. }, true) => WriteOutcome::Created,
         };
-        Self { seq_no: operation.seq_no, op_term: operation.op_term, outcome }
+        Self {
+            seq_no: operation.seq_no,
+            op_term: operation.op_term,
+            outcome,
+        }
     }
 
     /// Returns its result, given the version in its record.
     pub(crate) fn result(self, version: i64) -> WriteResult {
-        WriteResult { seq_no: self.seq_no, op_term: self.op_term, version, outcome: self.outcome }
+        WriteResult {
+            seq_no: self.seq_no,
+            op_term: self.op_term,
+            version,
+            outcome: self.outcome,
+        }
     }
 }
 
@@ -119,7 +149,10 @@ pub(crate) struct OperationIds {
 impl OperationIds {
     /// Creates an empty window that treats ids up to `forgotten` as evicted.
     pub(crate) fn new(forgotten: u64) -> Self {
-        Self { forgotten, ..Self::default() }
+        Self {
+            forgotten,
+            ..Self::default()
+        }
     }
 
     /// Records the most recently sequenced operation. Ignores id 0, which means no id.
@@ -142,7 +175,11 @@ impl OperationIds {
         }
 
         let entries = Entry::new(0, sequenced.outcome).into_iter().collect();
-        let run = Run { first_seq_no: sequenced.seq_no, op_term: sequenced.op_term, entries };
+        let run = Run {
+            first_seq_no: sequenced.seq_no,
+            op_term: sequenced.op_term,
+            entries,
+        };
         self.bytes += run.bytes();
         if let Some(before) = self.runs.insert(operation_id, run) {
             self.bytes = self.bytes.saturating_sub(before.bytes());
@@ -150,13 +187,18 @@ impl OperationIds {
         self.order.push_back((now, operation_id, sequenced.seq_no));
     }
 
-    /// Returns the operation with this id. Ids can collide, so the caller must check that the document is the same.
+    /// Returns the operation with this id. Ids can collide, so the caller must check that the
+    /// document is the same.
     pub(crate) fn get(&self, operation_id: u64) -> Option<Sequenced> {
         planted!(OperationIdsIgnored, return None);
         if operation_id == 0 {
             return None;
         }
-        let mut nearest = self.runs.range(..=operation_id).rev().take(SEARCHED_RUNS_MAX);
+        let mut nearest = self
+            .runs
+            .range(..=operation_id)
+            .rev()
+            .take(SEARCHED_RUNS_MAX);
         nearest.find_map(|(first_id, run)| run.find(operation_id - first_id))
     }
 
@@ -165,12 +207,18 @@ impl OperationIds {
         operation_id != 0 && operation_id <= self.forgotten
     }
 
-    /// Evicts committed operations, oldest first, while they are older than the retry window or the memory limit is exceeded.
+    /// Evicts committed operations, oldest first, while they are older than the retry window or the
+    /// memory limit is exceeded.
     pub(crate) fn expire(&mut self, committed: SeqNo, now: Instant) {
         while let Some((since, first_id, first_seq_no)) = self.order.front().copied() {
-            let run = self.runs.get(&first_id).filter(|run| run.first_seq_no == first_seq_no);
+            let run = self
+                .runs
+                .get(&first_id)
+                .filter(|run| run.first_seq_no == first_seq_no);
             let is_evictable = run.is_none_or(|run| {
-                run.last_seq_no() <= committed && (self.bytes > BYTES_MAX || now.saturating_duration_since(since) >= RETRY_WINDOW)
+                run.last_seq_no() <= committed
+                    && (self.bytes > BYTES_MAX
+                        || now.saturating_duration_since(since) >= RETRY_WINDOW)
             });
             if !is_evictable {
                 break;
@@ -190,17 +238,25 @@ impl OperationIds {
         }
     }
 
-    /// Removes the operations above `last` after a translog truncation, so that their retries are sequenced again.
+    /// Removes the operations above `last` after a translog truncation, so that their retries are
+    /// sequenced again.
     pub(crate) fn undo(&mut self, last: SeqNo) {
         while let Some((since, first_id, first_seq_no)) = self.order.pop_back() {
-            let Some(run) = self.runs.get_mut(&first_id).filter(|run| run.first_seq_no == first_seq_no) else { continue };
+            let Some(run) = self
+                .runs
+                .get_mut(&first_id)
+                .filter(|run| run.first_seq_no == first_seq_no)
+            else {
+                continue;
+            };
             if run.last_seq_no() <= last {
                 self.order.push_back((since, first_id, first_seq_no));
                 break;
             }
 
             let before = run.bytes();
-            run.entries.truncate(usize::try_from(last.0 - first_seq_no.0 + 1).unwrap_or(0));
+            run.entries
+                .truncate(usize::try_from(last.0 - first_seq_no.0 + 1).unwrap_or(0));
             if run.entries.is_empty() {
                 self.runs.remove(&first_id);
                 self.bytes = self.bytes.saturating_sub(before);
@@ -214,7 +270,12 @@ impl OperationIds {
 
     /// Returns the highest id that is or was in the window.
     pub(crate) fn highest(&self) -> u64 {
-        let last_ids = self.runs.iter().rev().take(SEARCHED_RUNS_MAX).map(|(first_id, run)| run.last_id(*first_id));
+        let last_ids = self
+            .runs
+            .iter()
+            .rev()
+            .take(SEARCHED_RUNS_MAX)
+            .map(|(first_id, run)| run.last_id(*first_id));
         last_ids.fold(self.forgotten, u64::max)
     }
 
@@ -235,8 +296,16 @@ mod tests {
     use tandem_common::env::clock;
 
     fn sequenced(seq_no: i64) -> Sequenced {
-        let outcome = if seq_no % 2 == 0 { WriteOutcome::Created } else { WriteOutcome::Updated };
-        Sequenced { seq_no: SeqNo(seq_no), op_term: PrimaryTerm(1), outcome }
+        let outcome = if seq_no % 2 == 0 {
+            WriteOutcome::Created
+        } else {
+            WriteOutcome::Updated
+        };
+        Sequenced {
+            seq_no: SeqNo(seq_no),
+            op_term: PrimaryTerm(1),
+            outcome,
+        }
     }
 
     fn filled(pairs: impl IntoIterator<Item = (u64, i64)>, now: Instant) -> OperationIds {
@@ -249,7 +318,16 @@ mod tests {
 
     #[test]
     fn an_operation_is_found_by_id_alone_or_in_a_run() {
-        let pairs = [(7, 0), (100, 1), (101, 2), (102, 4), (0, 5), (103, 6), (104, 7), (50, 8)];
+        let pairs = [
+            (7, 0),
+            (100, 1),
+            (101, 2),
+            (102, 4),
+            (0, 5),
+            (103, 6),
+            (104, 7),
+            (50, 8),
+        ];
         let ids = filled(pairs, clock::now());
         assert_eq!(ids.runs.len(), 4);
         for (id, seq_no) in pairs {
@@ -281,7 +359,11 @@ mod tests {
         assert!(ids.get(10).is_some() && !ids.may_be_forgotten(10));
         ids.expire(SeqNo(1), start + RETRY_WINDOW);
         assert_eq!(ids.get(10), None);
-        assert_eq!(ids.get(2_000), Some(sequenced(1)), "the run is not committed to its end");
+        assert_eq!(
+            ids.get(2_000),
+            Some(sequenced(1)),
+            "the run is not committed to its end"
+        );
         assert!(ids.may_be_forgotten(10) && !ids.may_be_forgotten(11) && !ids.may_be_forgotten(0));
         ids.expire(SeqNo(3), start + RETRY_WINDOW);
         assert!(ids.may_be_forgotten(4_000) && ids.lowest().is_none());
@@ -308,7 +390,11 @@ mod tests {
             let mut ids = filled([(10, 0), (20, 1), (21, 2), (22, 3), (5, 4), (10, 5)], now);
             ids.undo(SeqNo(last));
             for (id, seq_no) in [(20, 1), (21, 2), (22, 3), (5, 4)] {
-                assert_eq!(ids.get(id).is_some(), seq_no <= last, "{id} after a cut above {last}");
+                assert_eq!(
+                    ids.get(id).is_some(),
+                    seq_no <= last,
+                    "{id} after a cut above {last}"
+                );
             }
             ids.put(9, sequenced(last + 1), now);
             assert_eq!(ids.get(9), Some(sequenced(last + 1)));

@@ -4,8 +4,8 @@ use crate::DiscoveryNode;
 use std::collections::BTreeMap;
 use std::fmt;
 use tandem_common::settings::catalogue::{
-    ALLOCATION_EXCLUDE, ALLOCATION_INCLUDE, ALLOCATION_REQUIRE, INDEX_ALLOCATION_EXCLUDE, INDEX_ALLOCATION_INCLUDE,
-    INDEX_ALLOCATION_REQUIRE,
+    ALLOCATION_EXCLUDE, ALLOCATION_INCLUDE, ALLOCATION_REQUIRE, INDEX_ALLOCATION_EXCLUDE,
+    INDEX_ALLOCATION_INCLUDE, INDEX_ALLOCATION_REQUIRE,
 };
 use tandem_common::{Setting, Settings, pattern};
 
@@ -36,7 +36,10 @@ pub(crate) struct Filter {
 
 impl Filters {
     pub(crate) fn of_cluster(settings: &Settings) -> Self {
-        Self::of(settings, [ALLOCATION_REQUIRE, ALLOCATION_INCLUDE, ALLOCATION_EXCLUDE])
+        Self::of(
+            settings,
+            [ALLOCATION_REQUIRE, ALLOCATION_INCLUDE, ALLOCATION_EXCLUDE],
+        )
     }
 
     pub(crate) fn of_index(settings: &Settings) -> Self {
@@ -44,14 +47,23 @@ impl Filters {
         if !settings.has_below(OF_INDEX) {
             return Self::default();
         }
-        Self::of(settings, [INDEX_ALLOCATION_REQUIRE, INDEX_ALLOCATION_INCLUDE, INDEX_ALLOCATION_EXCLUDE])
+        Self::of(
+            settings,
+            [
+                INDEX_ALLOCATION_REQUIRE,
+                INDEX_ALLOCATION_INCLUDE,
+                INDEX_ALLOCATION_EXCLUDE,
+            ],
+        )
     }
 
     fn of(settings: &Settings, [require, include, exclude]: [Setting<String>; 3]) -> Self {
         let filter = |setting: Setting<String>, all: bool| {
             let mut values = Values::new();
             for (key, _) in settings.iter() {
-                let Some(attribute) = key.strip_prefix(setting.prefix()) else { continue };
+                let Some(attribute) = key.strip_prefix(setting.prefix()) else {
+                    continue;
+                };
                 let list = settings.list(key).unwrap_or_default();
                 if !list.is_empty() {
                     values.insert(attribute.to_owned(), list);
@@ -59,12 +71,18 @@ impl Filters {
             }
             Filter { values, all }
         };
-        Self { require: filter(require, true), include: filter(include, false), exclude: filter(exclude, false) }
+        Self {
+            require: filter(require, true),
+            include: filter(include, false),
+            exclude: filter(exclude, false),
+        }
     }
 
     /// Whether a node passes all three filters.
     pub(crate) fn allow(&self, node: &DiscoveryNode) -> bool {
-        let is_wanted = [&self.require, &self.include].iter().all(|filter| filter.is_empty() || filter.matches(node));
+        let is_wanted = [&self.require, &self.include]
+            .iter()
+            .all(|filter| filter.is_empty() || filter.matches(node));
         is_wanted && (self.exclude.is_empty() || !self.exclude.matches(node))
     }
 
@@ -103,7 +121,11 @@ fn has(node: &DiscoveryNode, attribute: &str, values: &[String]) -> bool {
 
 /// The host of `host:port`.
 pub(crate) fn host_of(address: &str) -> &str {
-    address.rsplit_once(':').map_or(address, |(host, _)| host).trim_start_matches('[').trim_end_matches(']')
+    address
+        .rsplit_once(':')
+        .map_or(address, |(host, _)| host)
+        .trim_start_matches('[')
+        .trim_end_matches(']')
 }
 
 impl fmt::Display for Filter {
@@ -111,7 +133,11 @@ impl fmt::Display for Filter {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let operator = if self.all { "AND" } else { "OR" };
         for (position, (attribute, values)) in self.values.iter().enumerate() {
-            let between = if position > 0 { format!(" {operator} ") } else { String::new() };
+            let between = if position > 0 {
+                format!(" {operator} ")
+            } else {
+                String::new()
+            };
             write!(f, "{between}{attribute}:\"{}\"", values.join(" OR "))?;
         }
         Ok(())

@@ -3,7 +3,10 @@
 use super::rules::Rules;
 use super::sizes;
 use crate::recovery_order::RestoreWave;
-use crate::{ClusterState, CopyState, DiscoveryNode, DiskFault, DiskPressure, DiskUsage, IndexMetadata, ShardRouting, UnassignedReason};
+use crate::{
+    ClusterState, CopyState, DiscoveryNode, DiskFault, DiskPressure, DiskUsage, IndexMetadata,
+    ShardRouting, UnassignedReason,
+};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::{IndexUuid, NodeId, Settings};
 
@@ -19,7 +22,8 @@ pub(crate) struct NodeView {
     pub(crate) outgoing: usize,
     /// The primaries that the node is opening or creating.
     pub(crate) initial_primaries: usize,
-    /// The primaries that it is restoring or bootstrapping. They take long, so they are counted apart from those.
+    /// The primaries that it is restoring or bootstrapping. They take long, so they are counted
+    /// apart from those.
     pub(crate) copied_primaries: usize,
     /// Those of them that hold up the rest of a restore.
     pub(crate) first_wave: usize,
@@ -62,7 +66,8 @@ impl Tally {
 pub(crate) struct RoutingNodes {
     pub(crate) rules: Rules,
     pub(crate) nodes: BTreeMap<NodeId, NodeView>,
-    /// For each awareness attribute of the rules, the number of values that nodes have or that are forced.
+    /// For each awareness attribute of the rules, the number of values that nodes have or that are
+    /// forced.
     pub(crate) awareness_values: Vec<usize>,
     /// Relocating copies.
     pub(crate) relocating: usize,
@@ -92,7 +97,9 @@ impl Subject<'_> {
     /// Whether the copy is a primary that never had data.
     pub(crate) fn is_new_primary(&self) -> bool {
         let shard = self.index.shards.get(self.shard as usize);
-        self.copy.primary && !self.copy.is_assigned() && shard.is_some_and(|shard| shard.in_sync.is_empty())
+        self.copy.primary
+            && !self.copy.is_assigned()
+            && shard.is_some_and(|shard| shard.in_sync.is_empty())
     }
 
     /// Returns the bytes that a node has to receive for the copy; 0 if they are few or unknown.
@@ -102,12 +109,19 @@ impl Subject<'_> {
 
     /// Returns the node where the copy last failed.
     pub(crate) fn failed_at(&self) -> Option<&NodeId> {
-        self.copy.unassigned.as_ref().filter(|why| why.failed_attempts > 0).and_then(|why| why.last_node.as_ref())
+        self.copy
+            .unassigned
+            .as_ref()
+            .filter(|why| why.failed_attempts > 0)
+            .and_then(|why| why.last_node.as_ref())
     }
 
     /// Returns the node of the shard's primary, if the primary is started.
     pub(crate) fn primary_node(&self) -> Option<&NodeId> {
-        self.copies.iter().find(|copy| copy.primary && copy.is_started()).and_then(|copy| copy.node.as_ref())
+        self.copies
+            .iter()
+            .find(|copy| copy.primary && copy.is_started())
+            .and_then(|copy| copy.node.as_ref())
     }
 }
 
@@ -131,7 +145,11 @@ impl RoutingNodes {
         let data = || state.nodes.values().filter(|node| node.is_data());
         let count_values = |attribute: &String| {
             let forced = rules.forced_values.get(attribute).into_iter().flatten();
-            data().filter_map(|node| node.attributes.get(attribute)).chain(forced).collect::<BTreeSet<_>>().len()
+            data()
+                .filter_map(|node| node.attributes.get(attribute))
+                .chain(forced)
+                .collect::<BTreeSet<_>>()
+                .len()
         };
         Self {
             awareness_values: rules.awareness.iter().map(count_values).collect(),
@@ -146,11 +164,17 @@ impl RoutingNodes {
 
     pub(crate) fn of(state: &ClusterState) -> Self {
         let mut routing_nodes = Self::without_copies(state);
-        let closed = state.indices.values().filter(|index| !state.allocates(index));
+        let closed = state
+            .indices
+            .values()
+            .filter(|index| !state.allocates(index));
         let closed: BTreeSet<&IndexUuid> = closed.map(|index| &index.uuid).collect();
         for (uuid, routing) in &state.routing {
             let open = closed.is_empty() || !closed.contains(uuid);
-            routing.shards.iter().for_each(|copies| routing_nodes.count(copies, open, 1));
+            routing
+                .shards
+                .iter()
+                .for_each(|copies| routing_nodes.count(copies, open, 1));
         }
         routing_nodes.read_space(state);
         routing_nodes
@@ -160,20 +184,31 @@ impl RoutingNodes {
     pub(super) fn read_space(&mut self, state: &ClusterState) {
         let data_nodes = self.nodes.len();
         for (id, view) in &mut self.nodes {
-            let usage = state.disk_usage.get(id).filter(|usage| self.rules.disk && usage.total > 0);
-            view.space = usage.map(|usage| NodeSpace { usage: *usage, room: sizes::room(&self.rules.watermarks, usage, data_nodes) });
+            let usage = state
+                .disk_usage
+                .get(id)
+                .filter(|usage| self.rules.disk && usage.total > 0);
+            view.space = usage.map(|usage| NodeSpace {
+                usage: *usage,
+                room: sizes::room(&self.rules.watermarks, usage, data_nodes),
+            });
         }
     }
 
     /// Counts the bytes of a copy that is allocated to a node as arriving there.
     pub(crate) fn reserve(&mut self, node: &NodeId, bytes: u64) {
-        if let Some(space) = self.nodes.get_mut(node).and_then(|view| view.space.as_mut()) {
+        if let Some(space) = self
+            .nodes
+            .get_mut(node)
+            .and_then(|view| view.space.as_mut())
+        {
             space.usage.arriving = space.usage.arriving.saturating_add(bytes);
             space.room = space.room.saturating_sub(bytes);
         }
     }
 
-    /// Keeps the reservations in the state. They last until the disk is measured again, which a start of the copy does not do.
+    /// Keeps the reservations in the state. They last until the disk is measured again, which a
+    /// start of the copy does not do.
     pub(crate) fn store_arriving(&self, state: &mut ClusterState) {
         for (id, usage) in &mut state.disk_usage {
             if let Some(space) = self.nodes.get(id).and_then(|view| view.space) {
@@ -182,9 +217,13 @@ impl RoutingNodes {
         }
     }
 
-    /// Leaves out the copies of branches, so that a drill neither moves a real copy nor keeps one from its node.
+    /// Leaves out the copies of branches, so that a drill neither moves a real copy nor keeps one
+    /// from its node.
     pub(crate) fn without_branches(mut self, state: &ClusterState) -> Self {
-        state.branches().flat_map(|index| state.shards(&index.uuid)).for_each(|copies| self.count(copies, true, -1));
+        state
+            .branches()
+            .flat_map(|index| state.shards(&index.uuid))
+            .for_each(|copies| self.count(copies, true, -1));
         self
     }
 
@@ -225,10 +264,19 @@ impl RoutingNodes {
         if copy.state != CopyState::Initializing {
             return;
         }
-        let Some(node) = copy.node.as_ref() else { return };
+        let Some(node) = copy.node.as_ref() else {
+            return;
+        };
         if copy.primary {
             if let Some(view) = self.nodes.get_mut(node) {
-                shift(if copy.rank.is_some() { &mut view.copied_primaries } else { &mut view.initial_primaries }, by);
+                shift(
+                    if copy.rank.is_some() {
+                        &mut view.copied_primaries
+                    } else {
+                        &mut view.initial_primaries
+                    },
+                    by,
+                );
                 if holds_up_restore(copy) {
                     shift(&mut view.first_wave, by);
                 }
@@ -238,7 +286,10 @@ impl RoutingNodes {
         if let Some(view) = self.nodes.get_mut(node) {
             shift(&mut view.incoming, by);
         }
-        let primary = copies.iter().find(|copy| copy.primary).and_then(|copy| copy.node.as_ref());
+        let primary = copies
+            .iter()
+            .find(|copy| copy.primary)
+            .and_then(|copy| copy.node.as_ref());
         if let Some(view) = primary.and_then(|primary| self.nodes.get_mut(primary)) {
             shift(&mut view.outgoing, by);
         }
@@ -252,7 +303,11 @@ impl RoutingNodes {
         // The source of a relocation no longer counts.
         if let Some(source) = copy.source_in(copies) {
             self.relocating += 1;
-            if let Some(view) = source.node.as_ref().and_then(|node| self.nodes.get_mut(node)) {
+            if let Some(view) = source
+                .node
+                .as_ref()
+                .and_then(|node| self.nodes.get_mut(node))
+            {
                 view.copies = view.copies.saturating_sub(1);
             }
         } else {
@@ -265,7 +320,9 @@ impl RoutingNodes {
     pub(crate) fn of_index(shards: &[Vec<ShardRouting>]) -> BTreeMap<NodeId, usize> {
         let mut counts: BTreeMap<NodeId, usize> = BTreeMap::new();
         for copies in shards {
-            let staying = copies.iter().filter(|copy| copy.target_in(copies).is_none());
+            let staying = copies
+                .iter()
+                .filter(|copy| copy.target_in(copies).is_none());
             for node in staying.filter_map(|copy| copy.node.clone()) {
                 *counts.entry(node).or_default() += 1;
             }
@@ -276,8 +333,14 @@ impl RoutingNodes {
 
 /// A copy that has failed may never succeed, so nothing waits for it.
 pub(super) fn holds_up_restore(copy: &ShardRouting) -> bool {
-    let has_failed = copy.unassigned.as_ref().is_some_and(|why| why.reason == UnassignedReason::AllocationFailed);
-    !has_failed && copy.rank.is_some_and(|rank| rank.wave == Some(RestoreWave::First))
+    let has_failed = copy
+        .unassigned
+        .as_ref()
+        .is_some_and(|why| why.reason == UnassignedReason::AllocationFailed);
+    !has_failed
+        && copy
+            .rank
+            .is_some_and(|rank| rank.wave == Some(RestoreWave::First))
 }
 
 fn shift(count: &mut usize, by: isize) {

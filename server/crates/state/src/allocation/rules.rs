@@ -5,9 +5,9 @@ use super::watermarks::Watermarks;
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::Settings;
 use tandem_common::settings::catalogue::{
-    ALLOCATION_ENABLE, ALLOW_REBALANCE, AWARENESS, CONCURRENT_REBALANCE, CONCURRENT_RECOVERIES, DISK_HIGH, DISK_LOW, DISK_THRESHOLD,
-    FORCED_AWARENESS, INCOMING_RECOVERIES, INITIAL_PRIMARIES, INITIAL_REPLICAS, OUTGOING_RECOVERIES, REBALANCE_ENABLE,
-    TOTAL_SHARDS_PER_NODE,
+    ALLOCATION_ENABLE, ALLOW_REBALANCE, AWARENESS, CONCURRENT_REBALANCE, CONCURRENT_RECOVERIES,
+    DISK_HIGH, DISK_LOW, DISK_THRESHOLD, FORCED_AWARENESS, INCOMING_RECOVERIES, INITIAL_PRIMARIES,
+    INITIAL_REPLICAS, OUTGOING_RECOVERIES, REBALANCE_ENABLE, TOTAL_SHARDS_PER_NODE,
 };
 
 /// Which copies may be allocated (`cluster.routing.allocation.enable`).
@@ -94,7 +94,8 @@ impl AllowRebalance {
     }
 }
 
-/// The parsed settings. Values are validated when they are set, so an invalid one simply falls back to its default here.
+/// The parsed settings. Values are validated when they are set, so an invalid one simply falls back
+/// to its default here.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Rules {
     pub(crate) enable: Enable,
@@ -130,9 +131,14 @@ impl Rules {
         let recoveries = CONCURRENT_RECOVERIES.get(settings);
         let mut forced_values: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
         for (key, _) in settings.iter() {
-            let attribute = key.strip_prefix(FORCED_AWARENESS.prefix()).and_then(|rest| rest.strip_suffix(".values"));
+            let attribute = key
+                .strip_prefix(FORCED_AWARENESS.prefix())
+                .and_then(|rest| rest.strip_suffix(".values"));
             if let Some(attribute) = attribute {
-                forced_values.entry(attribute.to_owned()).or_default().extend(settings.list(key).unwrap_or_default());
+                forced_values
+                    .entry(attribute.to_owned())
+                    .or_default()
+                    .extend(settings.list(key).unwrap_or_default());
             }
         }
         Self {

@@ -1,7 +1,9 @@
-//! What one allocation keeps for the next, so that it need not look at the indices that have not changed.
+//! What one allocation keeps for the next, so that it need not look at the indices that have not
+//! changed.
 //!
-//! It never changes a result: a node without it, such as one that has just read a snapshot, looks at every index and decides the same. So
-//! it is no part of the stored state. It holds the maps that it describes and finds the changes by itself, so no command has to report any.
+//! It never changes a result: a node without it, such as one that has just read a snapshot, looks
+//! at every index and decides the same. So it is no part of the stored state. It holds the maps
+//! that it describes and finds the changes by itself, so no command has to report any.
 
 use super::gate::Gate;
 use super::moves::Moves;
@@ -37,11 +39,13 @@ impl fmt::Debug for AllocationCache {
     }
 }
 
-/// The counts of a state, and for each step of an allocation the indices that it has to look at. An index enters all of these sets when it
-/// changes, and a step removes those for which it will have nothing to do until then.
+/// The counts of a state, and for each step of an allocation the indices that it has to look at. An
+/// index enters all of these sets when it changes, and a step removes those for which it will have
+/// nothing to do until then.
 #[derive(Clone)]
 pub(super) struct Survey {
-    /// The nodes, their watermark levels and the settings. If one of them changes, nothing is known any more.
+    /// The nodes, their watermark levels and the settings. If one of them changes, nothing is known
+    /// any more.
     basis: Arc<RoutingNodes>,
     indices: SharedMap<String, Arc<IndexMetadata>>,
     routing: SharedMap<IndexUuid, Arc<IndexRouting>>,
@@ -62,8 +66,14 @@ pub(super) struct Survey {
 impl Survey {
     /// Takes the survey out of a state, and brings it up to date.
     pub(super) fn take(state: &mut ClusterState) -> Self {
-        let kept = state.allocation_cache.0.take().filter(|kept| *kept.basis == RoutingNodes::without_copies(state));
-        let Some(mut survey) = kept.map(Arc::unwrap_or_clone) else { return Self::of(state) };
+        let kept = state
+            .allocation_cache
+            .0
+            .take()
+            .filter(|kept| *kept.basis == RoutingNodes::without_copies(state));
+        let Some(mut survey) = kept.map(Arc::unwrap_or_clone) else {
+            return Self::of(state);
+        };
         survey.update(state);
         survey
     }
@@ -80,11 +90,19 @@ impl Survey {
             indices: state.indices.clone(),
             routing: state.routing.clone(),
             counts: RoutingNodes::of(state),
-            unchecked: state.routing.keys().map(|uuid| (uuid.clone(), ())).collect(),
+            unchecked: state
+                .routing
+                .keys()
+                .map(|uuid| (uuid.clone(), ()))
+                .collect(),
             waiting: all_unknown(state),
             unsettled: movable.clone(),
             movable,
-            uneven: state.indices.keys().map(|name| (name.clone(), ())).collect(),
+            uneven: state
+                .indices
+                .keys()
+                .map(|name| (name.clone(), ()))
+                .collect(),
         }
     }
 
@@ -102,14 +120,20 @@ impl Survey {
             self.note_change(state, name);
         }
         for uuid in state.routing.differing_keys(&routing) {
-            for copies in routing.get(uuid).into_iter().flat_map(|before| &before.shards) {
+            for copies in routing
+                .get(uuid)
+                .into_iter()
+                .flat_map(|before| &before.shards)
+            {
                 self.counts.count(copies, true, -1);
             }
             let Some(now) = state.routing.get(uuid) else {
                 self.unchecked.remove(uuid);
                 continue;
             };
-            now.shards.iter().for_each(|copies| self.counts.count(copies, true, 1));
+            now.shards
+                .iter()
+                .for_each(|copies| self.counts.count(copies, true, 1));
             self.unchecked.insert(uuid.clone(), ());
             if let Some(index) = state.index_of_routing(uuid, now) {
                 self.note_change(state, &index.name);
@@ -132,9 +156,13 @@ impl Survey {
     }
 }
 
-/// Lets go of the indices that a command has deleted or replaced, so that their mappings are freed before the next allocation.
+/// Lets go of the indices that a command has deleted or replaced, so that their mappings are freed
+/// before the next allocation.
 pub(crate) fn release_old_indices(state: &mut ClusterState) {
-    let outdated = state.allocation_cache.0.take_if(|kept| !kept.indices.differing_keys(&state.indices).is_empty());
+    let outdated = state
+        .allocation_cache
+        .0
+        .take_if(|kept| !kept.indices.differing_keys(&state.indices).is_empty());
     if let Some(mut survey) = outdated.map(Arc::unwrap_or_clone) {
         survey.update(state);
         survey.keep(state);
@@ -143,5 +171,9 @@ pub(crate) fn release_old_indices(state: &mut ClusterState) {
 
 /// Returns every index, with nothing known of it.
 pub(super) fn all_unknown<T: Clone>(state: &ClusterState) -> SharedMap<String, Option<T>> {
-    state.indices.keys().map(|name| (name.clone(), None)).collect()
+    state
+        .indices
+        .keys()
+        .map(|name| (name.clone(), None))
+        .collect()
 }

@@ -1,4 +1,5 @@
-//! Says in one sentence why a copy has no node. A copy that only waits for its turn, or for its primary, is not unplaced. Pure.
+//! Says in one sentence why a copy has no node. A copy that only waits for its turn, or for its
+//! primary, is not unplaced. Pure.
 
 use super::deciders::Verdict;
 use super::explain::{Explainer, Outlook};
@@ -29,8 +30,16 @@ pub fn primary(state: &ClusterState, index: &IndexMetadata) -> Option<Unplaced> 
 
 impl std::fmt::Display for Unplaced {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let copy = if self.primary { "the primary" } else { "a replica" };
-        write!(f, "{copy} of shard [{}] cannot be placed: {}", self.shard, self.reason)
+        let copy = if self.primary {
+            "the primary"
+        } else {
+            "a replica"
+        };
+        write!(
+            f,
+            "{copy} of shard [{}] cannot be placed: {}",
+            self.shard, self.reason
+        )
     }
 }
 
@@ -40,31 +49,80 @@ fn find<'a>(
     now_millis: i64,
     counts: fn(&ShardRouting) -> bool,
 ) -> impl Iterator<Item = Unplaced> + 'a {
-    // Counting the copies of each node visits the whole routing table, so it is done only if needed.
+    // Counting the copies of each node visits the whole routing table, so it is done only if
+    // needed.
     let mut counted = None;
-    (0u32..).zip(state.shards(&index.uuid)).filter_map(move |(shard, copies)| {
-        let has_primary = copies.iter().any(|copy| copy.primary && copy.is_started());
-        let copy = copies.iter().find(|copy| !copy.is_assigned() && (copy.primary || has_primary) && counts(copy))?;
-        let why = copy.unassigned.as_ref().filter(|why| why.last_attempt != AllocationAttempt::Throttled)?;
-        let (routing_nodes, of_index) =
-            &*counted.get_or_insert_with(|| (RoutingNodes::of(state), RoutingNodes::of_index(state.shards(&index.uuid))));
-        let subject = Subject { index, shard, copies, copy, of_index, by_hand: false };
-        let reason = reason(Explainer { routing_nodes, subject, include_yes: false }.unassigned(now_millis))?;
-        let reason = if why.failed_attempts > 0 { format!("{reason}; it last failed with: {}", why.details) } else { reason };
-        Some(Unplaced { shard, primary: copy.primary, reason })
-    })
+    (0u32..)
+        .zip(state.shards(&index.uuid))
+        .filter_map(move |(shard, copies)| {
+            let has_primary = copies.iter().any(|copy| copy.primary && copy.is_started());
+            let copy = copies.iter().find(|copy| {
+                !copy.is_assigned() && (copy.primary || has_primary) && counts(copy)
+            })?;
+            let why = copy
+                .unassigned
+                .as_ref()
+                .filter(|why| why.last_attempt != AllocationAttempt::Throttled)?;
+            let (routing_nodes, of_index) = &*counted.get_or_insert_with(|| {
+                (
+                    RoutingNodes::of(state),
+                    RoutingNodes::of_index(state.shards(&index.uuid)),
+                )
+            });
+            let subject = Subject {
+                index,
+                shard,
+                copies,
+                copy,
+                of_index,
+                by_hand: false,
+            };
+            let reason = reason(
+                Explainer {
+                    routing_nodes,
+                    subject,
+                    include_yes: false,
+                }
+                .unassigned(now_millis),
+            )?;
+            let reason = if why.failed_attempts > 0 {
+                format!("{reason}; it last failed with: {}", why.details)
+            } else {
+                reason
+            };
+            Some(Unplaced {
+                shard,
+                primary: copy.primary,
+                reason,
+            })
+        })
 }
 
 fn reason(outlook: Outlook) -> Option<String> {
-    let Outlook::Unassigned { can_allocate, sentence, nodes, .. } = outlook else { return None };
+    let Outlook::Unassigned {
+        can_allocate,
+        sentence,
+        nodes,
+        ..
+    } = outlook
+    else {
+        return None;
+    };
     match can_allocate {
         "yes" | "throttled" => None,
         "no" => {
-            let decisions = nodes.iter().flat_map(|node| node.deciders.iter().map(move |decision| (&node.node.name, decision)));
+            let decisions = nodes.iter().flat_map(|node| {
+                node.deciders
+                    .iter()
+                    .map(move |decision| (&node.node.name, decision))
+            });
             // `same_shard` always refuses some node, so any other decider says more.
-            let refusal =
-                decisions.filter(|(_, decision)| decision.verdict == Verdict::No).min_by_key(|(_, one)| one.decider == "same_shard");
-            Some(refusal.map_or(sentence, |(node, decision)| format!("no node takes it; of [{node}]: {}", decision.explanation)))
+            let refusal = decisions
+                .filter(|(_, decision)| decision.verdict == Verdict::No)
+                .min_by_key(|(_, one)| one.decider == "same_shard");
+            Some(refusal.map_or(sentence, |(node, decision)| {
+                format!("no node takes it; of [{node}]: {}", decision.explanation)
+            }))
         }
         _ => Some(sentence),
     }

@@ -7,7 +7,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_common::{Error, IndexUuid, Result, budget};
 
-/// Changes aliases. The submitter has validated and expanded the names; the checks that depend on the state are made here.
+/// Changes aliases. The submitter has validated and expanded the names; the checks that depend on
+/// the state are made here.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct UpdateAliases {
     /// The changes, in order.
@@ -46,8 +47,15 @@ impl UpdateAliases {
         for change in &self.changes {
             budget::spend(1 + changed.indices.len() / 16);
             match change {
-                AliasChange::RemoveIndex { uuid } => DeleteIndex { uuids: vec![uuid.clone()] }.apply(&mut changed)?,
-                AliasChange::Add { uuid, alias, metadata } => {
+                AliasChange::RemoveIndex { uuid } => DeleteIndex {
+                    uuids: vec![uuid.clone()],
+                }
+                .apply(&mut changed)?,
+                AliasChange::Add {
+                    uuid,
+                    alias,
+                    metadata,
+                } => {
                     let index = index_mut(&mut changed, uuid)?;
                     if index.aliases.get(alias) != Some(metadata) {
                         index.aliases.insert(alias.clone(), metadata.clone());
@@ -76,26 +84,44 @@ impl UpdateAliases {
     }
 }
 
-fn index_mut<'a>(state: &'a mut ClusterState, uuid: &IndexUuid) -> Result<&'a mut crate::IndexMetadata> {
-    let index = state.indices.matching_mut(|index| index.uuid == *uuid).next();
-    index.map(Arc::make_mut).ok_or_else(|| Error::IndexNotFound { index: uuid.to_string() })
+fn index_mut<'a>(
+    state: &'a mut ClusterState,
+    uuid: &IndexUuid,
+) -> Result<&'a mut crate::IndexMetadata> {
+    let index = state
+        .indices
+        .matching_mut(|index| index.uuid == *uuid)
+        .next();
+    index
+        .map(Arc::make_mut)
+        .ok_or_else(|| Error::IndexNotFound {
+            index: uuid.to_string(),
+        })
 }
 
 /// Checks that the indices of an alias are consistent with each other.
 fn check(state: &ClusterState, alias: &str) -> Result<()> {
     if let Some(index) = state.indices.get(alias) {
-        return Err(Error::AliasIsIndex { name: alias.to_owned(), uuid: index.uuid.clone() });
+        return Err(Error::AliasIsIndex {
+            name: alias.to_owned(),
+            uuid: index.uuid.clone(),
+        });
     }
     if state.data_streams.contains_key(alias) {
         return Err(index_names::name_clash(alias));
     }
     let with = |wanted: fn(&AliasMetadata) -> bool, is: bool| -> Vec<&str> {
         let of = state.alias(alias).into_iter();
-        of.filter(|index| index.aliases.get(alias).is_some_and(wanted) == is).map(|index| index.name.as_str()).collect()
+        of.filter(|index| index.aliases.get(alias).is_some_and(wanted) == is)
+            .map(|index| index.name.as_str())
+            .collect()
     };
     let writes = with(|metadata| metadata.is_write_index == Some(true), true);
     if writes.len() > 1 {
-        return Err(Error::illegal_argument(format!("alias [{alias}] has more than one write index [{}]", writes.join(","))));
+        return Err(Error::illegal_argument(format!(
+            "alias [{alias}] has more than one write index [{}]",
+            writes.join(",")
+        )));
     }
     let hidden = |metadata: &AliasMetadata| metadata.is_hidden == Some(true);
     let hides = with(hidden, true);

@@ -14,9 +14,15 @@ impl RotateCa {
     pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
         let next = &self.0;
         let is_start = next.step == RotationStep::Start;
-        let continues = |stored: &Arc<CaRotation>| stored.step.successor() == next.step && (is_start || stored.new == next.new);
+        let continues = |stored: &Arc<CaRotation>| {
+            stored.step.successor() == next.step && (is_start || stored.new == next.new)
+        };
         if !state.ca_rotation.as_ref().map_or(is_start, continues) {
-            return Err(Error::named("version_conflict_engine_exception", 409, "another request has advanced the CA rotation"));
+            return Err(Error::named(
+                "version_conflict_engine_exception",
+                409,
+                "another request has advanced the CA rotation",
+            ));
         }
         state.ca_rotation = Some(Arc::clone(next));
         Ok(())

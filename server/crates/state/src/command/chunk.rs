@@ -1,6 +1,7 @@
 //! A large command goes through the log in chunks, and is applied with the last one.
 //!
-//! This keeps log entries small, so writing one does not delay heartbeats, and urgent commands can be committed between chunks.
+//! This keeps log entries small, so writing one does not delay heartbeats, and urgent commands can
+//! be committed between chunks.
 
 use super::Command;
 use crate::encoding::Encoded as _;
@@ -11,7 +12,8 @@ use tandem_common::{Error, Result};
 
 /// How much of a command's JSON one chunk holds.
 pub const CHUNK_BYTES: usize = 256 << 10;
-/// An incomplete command is dropped if no chunk has arrived for this long, because its submitter is gone.
+/// An incomplete command is dropped if no chunk has arrived for this long, because its submitter is
+/// gone.
 const ABANDONED_MILLIS: i64 = 5 * 60_000;
 
 /// A part of a command.
@@ -19,7 +21,8 @@ const ABANDONED_MILLIS: i64 = 5 * 60_000;
 pub struct Chunk {
     /// The id that all chunks of a command share.
     command: u64,
-    /// The chunk number, from 0. Chunks may arrive in any order, except that the last one arrives last.
+    /// The chunk number, from 0. Chunks may arrive in any order, except that the last one arrives
+    /// last.
     number: usize,
     is_last: bool,
     json: Arc<str>,
@@ -31,7 +34,12 @@ impl Chunk {
         let mut chunks = Vec::new();
         while !json.is_empty() {
             let (first, rest) = json.split_at(json.floor_char_boundary(CHUNK_BYTES));
-            chunks.push(Chunk { command, number: chunks.len(), is_last: rest.is_empty(), json: first.into() });
+            chunks.push(Chunk {
+                command,
+                number: chunks.len(),
+                is_last: rest.is_empty(),
+                json: first.into(),
+            });
             json = rest;
         }
         chunks
@@ -59,11 +67,19 @@ impl PartialCommands {
         let mut partial = self.0.remove(&chunk.command).unwrap_or_default();
         partial.chunks.insert(chunk.number, Arc::clone(&chunk.json));
         if !chunk.is_last {
-            self.0.insert(chunk.command, Partial { touched_at_millis: at_millis, ..partial });
+            self.0.insert(
+                chunk.command,
+                Partial {
+                    touched_at_millis: at_millis,
+                    ..partial
+                },
+            );
             return Ok(None);
         }
         if !partial.chunks.keys().copied().eq(0..=chunk.number) {
-            return Err(Error::Timeout { reason: "a large change of the cluster state did not arrive in time".into() });
+            return Err(Error::Timeout {
+                reason: "a large change of the cluster state did not arrive in time".into(),
+            });
         }
         let json: String = partial.chunks.values().map(|chunk| &**chunk).collect();
         Command::decode(json.as_bytes()).map(Some)
@@ -71,7 +87,9 @@ impl PartialCommands {
 
     /// Drops the chunks of commands whose sender has given up.
     pub fn drop_abandoned(&mut self, now_millis: i64) {
-        self.0.retain(|_, partial| now_millis.saturating_sub(partial.touched_at_millis) < ABANDONED_MILLIS);
+        self.0.retain(|_, partial| {
+            now_millis.saturating_sub(partial.touched_at_millis) < ABANDONED_MILLIS
+        });
     }
 }
 
@@ -97,7 +115,8 @@ mod tests {
         for chunk in [&b, &x, &a, &b, &y] {
             assert_eq!(partial.add(chunk, 0), Ok(None));
         }
-        let mut partial: PartialCommands = serde_json::from_slice(&serde_json::to_vec(&partial).unwrap()).unwrap();
+        let mut partial: PartialCommands =
+            serde_json::from_slice(&serde_json::to_vec(&partial).unwrap()).unwrap();
         assert!(partial.add(&z, 0) == Ok(Some(other)) && partial.add(&c, 0) == Ok(Some(one)));
         assert!(partial.0.is_empty());
     }
@@ -109,6 +128,9 @@ mod tests {
         partial.add(&a, 0).unwrap();
         partial.drop_abandoned(ABANDONED_MILLIS);
         partial.add(&b, ABANDONED_MILLIS).unwrap();
-        assert!(matches!(partial.add(&c, ABANDONED_MILLIS), Err(Error::Timeout { .. })));
+        assert!(matches!(
+            partial.add(&c, ABANDONED_MILLIS),
+            Err(Error::Timeout { .. })
+        ));
     }
 }

@@ -4,8 +4,8 @@ use super::{Facts, replicas};
 use crate::allocation::{Scope, allocate};
 use crate::recovery_order::RecoveryRank;
 use crate::{
-    AliasMetadata, ClusterState, IndexMetadata, IndexOrigin, IndexRouting, IndexState, ShardMetadata, Unassigned, UnassignedReason,
-    index_names,
+    AliasMetadata, ClusterState, IndexMetadata, IndexOrigin, IndexRouting, IndexState,
+    ShardMetadata, Unassigned, UnassignedReason, index_names,
 };
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,7 +13,8 @@ use std::sync::Arc;
 use tandem_common::{Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings, feature_level};
 use tandem_mapping::Mapping;
 
-/// Creates an index. The submitter has validated it; only the checks that depend on the state are made here.
+/// Creates an index. The submitter has validated it; only the checks that depend on the state are
+/// made here.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct CreateIndex {
     /// Its name.
@@ -39,21 +40,44 @@ impl CreateIndex {
         self.apply_with_rank(state, facts, None)
     }
 
-    pub(super) fn apply_with_rank(&self, state: &mut ClusterState, facts: &mut Facts, rank: Option<RecoveryRank>) -> Result<()> {
+    pub(super) fn apply_with_rank(
+        &self,
+        state: &mut ClusterState,
+        facts: &mut Facts,
+        rank: Option<RecoveryRank>,
+    ) -> Result<()> {
         index_names::refuse_taken(state, &self.name)?;
-        if let Some(alias) = self.aliases.keys().find(|alias| state.data_streams.contains_key(*alias)) {
+        if let Some(alias) = self
+            .aliases
+            .keys()
+            .find(|alias| state.data_streams.contains_key(*alias))
+        {
             return Err(index_names::name_clash(alias));
         }
-        if let Some(index) = self.aliases.keys().find_map(|alias| state.indices.get(alias)) {
-            return Err(Error::AliasIsIndex { name: index.name.clone(), uuid: index.uuid.clone() });
+        if let Some(index) = self
+            .aliases
+            .keys()
+            .find_map(|alias| state.indices.get(alias))
+        {
+            return Err(Error::AliasIsIndex {
+                name: index.name.clone(),
+                uuid: index.uuid.clone(),
+            });
         }
-        let shard =
-            |history: &HistoryId| ShardMetadata { primary_term: PrimaryTerm(0), in_sync: BTreeSet::new(), history: history.clone() };
-        // An index that begins with the segments of another has that one's rule for field lengths. Older nodes know only the old rule.
+        let shard = |history: &HistoryId| ShardMetadata {
+            primary_term: PrimaryTerm(0),
+            in_sync: BTreeSet::new(),
+            history: history.clone(),
+        };
+        // An index that begins with the segments of another has that one's rule for field lengths.
+        // Older nodes know only the old rule.
         let discounts_overlaps = state.feature_level >= feature_level::FIELD_LENGTH_RULE
             && (self.origin == IndexOrigin::Empty || self.mapping.discounts_overlaps());
         let token_rule = self.mapping.token_rule().at_level(state.feature_level);
-        let mapping = self.mapping.discounting_overlaps(discounts_overlaps).with_token_rule(token_rule);
+        let mapping = self
+            .mapping
+            .discounting_overlaps(discounts_overlaps)
+            .with_token_rule(token_rule);
         let mut index = IndexMetadata {
             name: self.name.clone(),
             uuid: self.uuid.clone(),
@@ -74,7 +98,11 @@ impl CreateIndex {
         };
         replicas::expand(&mut index, &replicas::DataNodes::of(state));
         state.check_shards_limit(index.copies_configured())?;
-        let mut routing = IndexRouting::unassigned(&index, &Unassigned::new(UnassignedReason::IndexCreated, facts.at_millis), rank);
+        let mut routing = IndexRouting::unassigned(
+            &index,
+            &Unassigned::new(UnassignedReason::IndexCreated, facts.at_millis),
+            rank,
+        );
         state.expect_resized_shards(&index, &mut routing);
         state.routing.insert(self.uuid.clone(), Arc::new(routing));
         state.indices.insert(self.name.clone(), Arc::new(index));

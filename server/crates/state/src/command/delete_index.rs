@@ -15,7 +15,10 @@ pub struct DeleteIndex {
 impl DeleteIndex {
     pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
         // A follower accepts no writes, and must be deletable when its leader is deleted.
-        let indices = self.uuids.iter().filter_map(|uuid| state.index_by_uuid(uuid));
+        let indices = self
+            .uuids
+            .iter()
+            .filter_map(|uuid| state.index_by_uuid(uuid));
         for index in indices.filter(|index| !matches!(index.origin, IndexOrigin::Leader { .. })) {
             if let Some(stream) = state.stream_writing_to(&index.name) {
                 let name = &index.name;

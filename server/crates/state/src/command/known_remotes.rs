@@ -27,7 +27,9 @@ impl UpdateRemotes {
         }
         for (alias, known) in &self.known {
             match known {
-                Some(known) => state.known_remotes.insert(alias.clone(), Arc::new(known.clone())),
+                Some(known) => state
+                    .known_remotes
+                    .insert(alias.clone(), Arc::new(known.clone())),
                 None => state.known_remotes.remove(alias),
             };
         }

@@ -2,8 +2,9 @@
 //!
 //! - *What it is*: everything that goes through Raft.
 //! - *Types to know*: [`Command`].
-//! - **Invariants**: `apply` is deterministic: no clock, randomness, I/O or iteration over a hash map. Times and random values travel in
-//!   the log entry. A command that fails leaves the state untouched.
+//! - **Invariants**: `apply` is deterministic: no clock, randomness, I/O or iteration over a hash
+//!   map. Times and random values travel in the log entry. A command that fails leaves the state
+//!   untouched.
 //! - *How it fails*: with an error for the submitter, the same on every node.
 //! - *How it is tested*: by comparing the state before and after.
 
@@ -82,7 +83,9 @@ pub use migration::{ChangeMigration, ChangePush};
 pub use migration_step::{DroppedCopy, MigrationStep};
 pub use nodes::{NewIncarnation, NodeJoined, NodeLeft};
 pub use put_mapping::{PutMapping, ReplaceMapping};
-pub use replication::{NoteContact, PauseReplication, ResumeReplication, StartReplication, StopReplication};
+pub use replication::{
+    NoteContact, PauseReplication, ResumeReplication, StartReplication, StopReplication,
+};
 pub use replication_delta::{FinishDelta, FollowAgain, FollowFork, WantedDeltas};
 pub use replication_metadata::{AbandonReplication, ChangeOverrides, SyncFollower};
 pub use replication_rules::{DeleteFollowRule, NoteLeaderPosition, PauseFollowRule, PutFollowRule};
@@ -250,26 +253,50 @@ impl Command {
     /// Returns the priority and source of the command in OpenSearch's wording. For display only.
     pub fn source(&self) -> (&'static str, String) {
         match self {
-            Command::CreateIndex(command) => ("URGENT", format!("create-index [{}], cause [api]", command.name)),
+            Command::CreateIndex(command) => (
+                "URGENT",
+                format!("create-index [{}], cause [api]", command.name),
+            ),
             Command::DeleteIndex(_) => ("URGENT", "delete-index".into()),
             Command::NodeJoined(command) => ("URGENT", format!("node-join[{}]", command.node)),
-            Command::NodeLeft(command) => ("IMMEDIATE", format!("node-left[{} reason: {}]", command.node, command.reason)),
+            Command::NodeLeft(command) => (
+                "IMMEDIATE",
+                format!("node-left[{} reason: {}]", command.node, command.reason),
+            ),
             Command::Reroute(_) => ("HIGH", "cluster_reroute (api)".into()),
             Command::PutMapping(_) | Command::ReplaceMapping(_) => ("HIGH", "put-mapping".into()),
-            Command::ShardStarted(command) => ("URGENT", format!("shard-started [{}][{}]", command.uuid, command.shard)),
-            Command::ShardFailed(command) => ("HIGH", format!("shard-failed [{}][{}]", command.uuid, command.shard)),
-            Command::ShardRefused(command) => ("HIGH", format!("shard-failed [{}][{}]", command.uuid, command.shard)),
-            Command::UpdateClusterSettings(_) | Command::Configure(_) => ("IMMEDIATE", "cluster_update_settings".into()),
+            Command::ShardStarted(command) => (
+                "URGENT",
+                format!("shard-started [{}][{}]", command.uuid, command.shard),
+            ),
+            Command::ShardFailed(command) => (
+                "HIGH",
+                format!("shard-failed [{}][{}]", command.uuid, command.shard),
+            ),
+            Command::ShardRefused(command) => (
+                "HIGH",
+                format!("shard-failed [{}][{}]", command.uuid, command.shard),
+            ),
+            Command::UpdateClusterSettings(_) | Command::Configure(_) => {
+                ("IMMEDIATE", "cluster_update_settings".into())
+            }
             Command::UpdateIndexSettings(_) => ("URGENT", "update-settings".into()),
             Command::UpdateAliases(_) => ("URGENT", "index-aliases".into()),
-            Command::ChangeVotingExclusions(_) => ("URGENT", "change-voting-config-exclusions".into()),
+            Command::ChangeVotingExclusions(_) => {
+                ("URGENT", "change-voting-config-exclusions".into())
+            }
             Command::PutTemplate(_) => ("URGENT", "create-index-template".into()),
             Command::DeleteTemplates(_) => ("URGENT", "remove-index-template".into()),
             Command::SetIndexState(_) => ("URGENT", "open-or-close-indices".into()),
             Command::PutScript(command) => ("NORMAL", format!("put-script-{}", command.id)),
             Command::DeleteScript(command) => ("NORMAL", format!("delete-script-{}", command.id)),
-            Command::PutSearchPipeline(command) => ("NORMAL", format!("put-search-pipeline-{}", command.id)),
-            Command::DeleteSearchPipelines(command) => ("NORMAL", format!("delete-search-pipeline-{}", command.pattern)),
+            Command::PutSearchPipeline(command) => {
+                ("NORMAL", format!("put-search-pipeline-{}", command.id))
+            }
+            Command::DeleteSearchPipelines(command) => (
+                "NORMAL",
+                format!("delete-search-pipeline-{}", command.pattern),
+            ),
             Command::Security(command) => ("NORMAL", command.source()),
             Command::Ingest(command) => ("NORMAL", command.source()),
             Command::Snapshot(command) => ("NORMAL", command.source()),
@@ -286,7 +313,9 @@ impl Command {
             Command::Alter(_) => ("URGENT", "alter-index".into()),
             Command::Chunk(_) => ("NORMAL", "chunk of a large change".into()),
             Command::UpdateFaultyDisks(_) => ("IMMEDIATE", "fs-health-monitor".into()),
-            Command::UpdateDisks(_) | Command::UpdateDiskUsage(_) => ("HIGH", "disk-threshold-monitor".into()),
+            Command::UpdateDisks(_) | Command::UpdateDiskUsage(_) => {
+                ("HIGH", "disk-threshold-monitor".into())
+            }
             Command::StartReplication(_)
             | Command::PauseReplication(_)
             | Command::ResumeReplication(_)
@@ -336,12 +365,15 @@ impl Command {
         self.check_standby(state)?;
         operations::refuse_fenced(state, self)?;
         migration_step::refuse_fenced(state, self)?;
-        let had_copies_as_standby = state.followed_standby_group().is_some() && !state.analysis_files.is_empty();
+        let had_copies_as_standby =
+            state.followed_standby_group().is_some() && !state.analysis_files.is_empty();
         let definitions = standby::definitions_before(state, self);
         let removals = standby::alias_removals(state, self);
         let notes = standby::notes_of(state, self);
         let unarchived = kept_for_archive::deleted_by(state, self);
-        fence_guard::guarded(self, state, |state| drills::dispatch_beside_branches(self, state, facts))?;
+        fence_guard::guarded(self, state, |state| {
+            drills::dispatch_beside_branches(self, state, facts)
+        })?;
         for deleted in unarchived {
             deleted.keep(state, facts)?;
         }
@@ -353,7 +385,8 @@ impl Command {
         }
         standby::keep_notes(state, facts, notes);
         if had_copies_as_standby && state.followed_standby_group().is_none() {
-            std::sync::Arc::make_mut(&mut state.analysis_files).standby_until_millis = facts.at_millis;
+            std::sync::Arc::make_mut(&mut state.analysis_files).standby_until_millis =
+                facts.at_millis;
         }
         alter::retreat_if_disturbed(state);
         unsafe_bootstrap::release_followed_groups(state);
@@ -364,7 +397,9 @@ impl Command {
     fn dispatch(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         match self {
             Command::CreateIndex(command) => command.apply(state, facts),
-            Command::DeleteIndex(command) => command.apply(state).map(|()| sources::place_aliases(state)),
+            Command::DeleteIndex(command) => {
+                command.apply(state).map(|()| sources::place_aliases(state))
+            }
             Command::NodeJoined(command) => command.apply(state, facts),
             Command::NodeLeft(command) => command.apply(state, facts),
             Command::Reroute(command) => command.apply(state, facts),
@@ -376,7 +411,9 @@ impl Command {
             Command::UpdateClusterSettings(command) => command.apply(state, facts),
             Command::Configure(command) => command.apply(state, facts),
             Command::UpdateIndexSettings(command) => command.apply(state, facts),
-            Command::UpdateAliases(command) => command.apply(state).map(|()| sources::release_aliases(state)),
+            Command::UpdateAliases(command) => command
+                .apply(state)
+                .map(|()| sources::release_aliases(state)),
             Command::ChangeVotingExclusions(command) => command.apply(state),
             Command::UpdateFaultyDisks(command) => command.apply(state, facts),
             Command::UpdateDisks(command) => command.apply(state, facts),
@@ -384,16 +421,26 @@ impl Command {
             Command::PutTemplate(command) => command.apply(state),
             Command::DeleteTemplates(command) => command.apply(state),
             Command::SetIndexState(command) => command.apply(state, facts),
-            Command::StartReplication(command) => command.apply(state, facts).map(|()| sources::place_aliases(state)),
+            Command::StartReplication(command) => command
+                .apply(state, facts)
+                .map(|()| sources::place_aliases(state)),
             Command::PauseReplication(command) => command.apply(state, facts),
-            Command::ResumeReplication(command) => command.apply(state).map(|()| sources::release_aliases(state)),
+            Command::ResumeReplication(command) => command
+                .apply(state)
+                .map(|()| sources::release_aliases(state)),
             Command::StopReplication(command) => sources::stop(state, command),
-            Command::FollowAgain(command) => command.apply(state, facts).map(|()| sources::release_aliases(state)),
+            Command::FollowAgain(command) => command
+                .apply(state, facts)
+                .map(|()| sources::release_aliases(state)),
             Command::FinishDelta(command) => command.apply(state, facts),
             Command::FollowFork(command) => command.apply(state),
-            Command::SyncFollower(command) => command.apply(state, facts).map(|()| sources::place_aliases(state)),
+            Command::SyncFollower(command) => command
+                .apply(state, facts)
+                .map(|()| sources::place_aliases(state)),
             Command::ChangeOverrides(command) => command.apply(state, facts),
-            Command::AbandonReplication(command) => command.apply(state, facts).map(|()| sources::place_aliases(state)),
+            Command::AbandonReplication(command) => command
+                .apply(state, facts)
+                .map(|()| sources::place_aliases(state)),
             Command::PutFollowRule(command) => command.apply(state),
             Command::PauseFollowRule(command) => command.apply(state),
             Command::DeleteFollowRule(command) => command.apply(state),

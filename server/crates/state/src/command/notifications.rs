@@ -22,7 +22,11 @@ pub enum ChannelCommand {
 
 /// The error for an id that no channel has.
 pub fn not_found(id: &str) -> Error {
-    Error::named("status_exception", 404, format!("NotificationConfig {id} not found"))
+    Error::named(
+        "status_exception",
+        404,
+        format!("NotificationConfig {id} not found"),
+    )
 }
 
 impl ChannelCommand {
@@ -37,15 +41,26 @@ impl ChannelCommand {
                 ));
             }
             Self::Create(..) if channels.len() >= CHANNELS_MAX => {
-                return Err(Error::illegal_argument(format!("there may be at most [{CHANNELS_MAX}] notification channels")));
+                return Err(Error::illegal_argument(format!(
+                    "there may be at most [{CHANNELS_MAX}] notification channels"
+                )));
             }
-            Self::Create(id, channel) => drop(channels.insert(id.clone(), Arc::new(channel.clone()))),
+            Self::Create(id, channel) => {
+                drop(channels.insert(id.clone(), Arc::new(channel.clone())))
+            }
             Self::Update(id, channel) => {
                 let present = channels.get_mut(id).ok_or_else(|| not_found(id))?;
                 if present.config["config_type"] != channel.config["config_type"] {
-                    return Err(Error::named("status_exception", 409, "Config type cannot be changed after creation"));
+                    return Err(Error::named(
+                        "status_exception",
+                        409,
+                        "Config type cannot be changed after creation",
+                    ));
                 }
-                *present = Arc::new(Channel { created_millis: present.created_millis, ..channel.clone() });
+                *present = Arc::new(Channel {
+                    created_millis: present.created_millis,
+                    ..channel.clone()
+                });
             }
             Self::Delete(ids) => {
                 if let Some(id) = ids.iter().find(|id| !channels.contains_key(*id)) {

@@ -21,9 +21,15 @@ impl OutboxCommand {
     pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
         match self {
             Self::Add(..) if state.unsent_events.len() >= EVENTS_MAX => {
-                return Err(Error::illegal_argument(format!("at most [{EVENTS_MAX}] events wait for their channels")));
+                return Err(Error::illegal_argument(format!(
+                    "at most [{EVENTS_MAX}] events wait for their channels"
+                )));
             }
-            Self::Add(id, event) => drop(state.unsent_events.insert(id.clone(), Arc::new(event.clone()))),
+            Self::Add(id, event) => drop(
+                state
+                    .unsent_events
+                    .insert(id.clone(), Arc::new(event.clone())),
+            ),
             Self::Remove(id) => drop(state.unsent_events.remove(id)),
         }
         Ok(())

@@ -1,4 +1,5 @@
-//! Finds out, without changing anything, whether a new index would get the copies that a write to it needs. Pure.
+//! Finds out, without changing anything, whether a new index would get the copies that a write to
+//! it needs. Pure.
 
 use super::{CreateIndex, Facts};
 use crate::allocation::balance::weight;
@@ -22,18 +23,27 @@ impl IndexMetadata {
             "all" => self.number_of_replicas() as usize + 1,
             number => number.parse().unwrap_or(1),
         };
-        let asked = [(WAIT_FOR_ACTIVE_SHARDS.key, active.max(1)), (MIN_IN_SYNC_COPIES.key, MIN_IN_SYNC_COPIES.get(&self.settings))];
+        let asked = [
+            (WAIT_FOR_ACTIVE_SHARDS.key, active.max(1)),
+            (
+                MIN_IN_SYNC_COPIES.key,
+                MIN_IN_SYNC_COPIES.get(&self.settings),
+            ),
+        ];
         match asked.into_iter().find(|(_, wanted)| count < *wanted) {
             None => Ok(()),
-            Some((key, wanted)) => {
-                Err(Error::UnavailableShards { reason: format!("shard [{shard}] has {count} of the {wanted} copies that [{key}] needs") })
-            }
+            Some((key, wanted)) => Err(Error::UnavailableShards {
+                reason: format!(
+                    "shard [{shard}] has {count} of the {wanted} copies that [{key}] needs"
+                ),
+            }),
         }
     }
 }
 
 impl CreateIndex {
-    /// Checks that the cluster has room for an index with these settings, and nodes for the copies that a write to it needs.
+    /// Checks that the cluster has room for an index with these settings, and nodes for the copies
+    /// that a write to it needs.
     ///
     /// # Errors
     /// The limit on shards is reached, or no node takes such a copy.
@@ -46,14 +56,34 @@ impl CreateIndex {
         let mut nodes = RoutingNodes::of(state);
         let mut of_index = BTreeMap::new();
         for shard in 0..index.number_of_shards() {
-            let unassigned = |copy: u32| ShardRouting::unassigned(copy == 0, Unassigned::new(UnassignedReason::IndexCreated, 0));
-            let mut copies: Vec<ShardRouting> = (0..=index.number_of_replicas()).map(unassigned).collect();
+            let unassigned = |copy: u32| {
+                ShardRouting::unassigned(
+                    copy == 0,
+                    Unassigned::new(UnassignedReason::IndexCreated, 0),
+                )
+            };
+            let mut copies: Vec<ShardRouting> =
+                (0..=index.number_of_replicas()).map(unassigned).collect();
             let mut placed = 0;
             while let Err(too_few) = index.require_copies(shard, placed) {
-                let Some(copy) = copies.get(placed) else { return Err(too_few) };
-                let subject = Subject { index, shard, copies: &copies, copy, of_index: &of_index, by_hand: false };
-                let node = choose(&nodes, &subject).map_err(|why| Error::UnavailableShards { reason: format!("{too_few}: {why}") })?;
-                nodes.nodes.entry(node.clone()).and_modify(|view| view.copies += 1);
+                let Some(copy) = copies.get(placed) else {
+                    return Err(too_few);
+                };
+                let subject = Subject {
+                    index,
+                    shard,
+                    copies: &copies,
+                    copy,
+                    of_index: &of_index,
+                    by_hand: false,
+                };
+                let node = choose(&nodes, &subject).map_err(|why| Error::UnavailableShards {
+                    reason: format!("{too_few}: {why}"),
+                })?;
+                nodes
+                    .nodes
+                    .entry(node.clone())
+                    .and_modify(|view| view.copies += 1);
                 *of_index.entry(node.clone()).or_default() += 1;
                 copies[placed].assign(node, facts.allocation_id());
                 copies[placed].state = CopyState::Started;
@@ -67,12 +97,24 @@ impl CreateIndex {
 /// Returns the lightest node that takes a copy now or in its turn, or why there is none.
 fn choose(nodes: &RoutingNodes, subject: &Subject<'_>) -> Result<NodeId, String> {
     let takes = |view: &&NodeView| may_allocate(nodes, subject, view) != Verdict::No;
-    if let Some(view) = nodes.nodes.values().filter(takes).min_by_key(|view| weight(view, subject.of_index)) {
+    if let Some(view) = nodes
+        .nodes
+        .values()
+        .filter(takes)
+        .min_by_key(|view| weight(view, subject.of_index))
+    {
         return Ok(view.node.id.clone());
     }
-    let mut decisions = nodes.nodes.values().flat_map(|view| explain_allocate(nodes, subject, view));
-    let refusal = decisions.find(|decision| decision.verdict == Verdict::No && decision.decider != "same_shard");
-    Err(refusal.map_or_else(|| "there are too few data nodes".to_owned(), |decision| decision.explanation))
+    let mut decisions = nodes
+        .nodes
+        .values()
+        .flat_map(|view| explain_allocate(nodes, subject, view));
+    let refusal = decisions
+        .find(|decision| decision.verdict == Verdict::No && decision.decider != "same_shard");
+    Err(refusal.map_or_else(
+        || "there are too few data nodes".to_owned(),
+        |decision| decision.explanation,
+    ))
 }
 
 #[cfg(test)]
@@ -93,7 +135,13 @@ mod tests {
             attributes: BTreeMap::new(),
             feature_level: crate::FEATURE_LEVEL,
         };
-        ClusterState { nodes: (0..count).map(node).map(|node| (node.id.clone(), node)).collect(), ..ClusterState::default() }
+        ClusterState {
+            nodes: (0..count)
+                .map(node)
+                .map(|node| (node.id.clone(), node))
+                .collect(),
+            ..ClusterState::default()
+        }
     }
 
     #[test]
@@ -101,16 +149,50 @@ mod tests {
         for (nodes, key, value, refusal) in [
             (1, "index.number_of_replicas", "1", None),
             (2, "index.write.wait_for_active_shards", "all", None),
-            (1, "index.write.wait_for_active_shards", "all", Some("too few data nodes")),
-            (3, "index.write.wait_for_active_shards", "3", Some("has 2 of the 3 copies")),
-            (1, "index.write.min_in_sync_copies", "2", Some("[index.write.min_in_sync_copies]")),
-            (1, "index.routing.allocation.total_shards_per_node", "1", Some("shard [1] has 0")),
-            (1, "cluster.routing.allocation.enable", "none", Some("no allocations are allowed")),
-            (1, "cluster.max_shards_per_node", "3", Some("maximum shards open")),
+            (
+                1,
+                "index.write.wait_for_active_shards",
+                "all",
+                Some("too few data nodes"),
+            ),
+            (
+                3,
+                "index.write.wait_for_active_shards",
+                "3",
+                Some("has 2 of the 3 copies"),
+            ),
+            (
+                1,
+                "index.write.min_in_sync_copies",
+                "2",
+                Some("[index.write.min_in_sync_copies]"),
+            ),
+            (
+                1,
+                "index.routing.allocation.total_shards_per_node",
+                "1",
+                Some("shard [1] has 0"),
+            ),
+            (
+                1,
+                "cluster.routing.allocation.enable",
+                "none",
+                Some("no allocations are allowed"),
+            ),
+            (
+                1,
+                "cluster.max_shards_per_node",
+                "3",
+                Some("maximum shards open"),
+            ),
         ] {
             let mut state = with_nodes(nodes);
             let mut settings = Settings::new();
-            let changed = if key.starts_with("index.") { &mut settings } else { &mut state.persistent };
+            let changed = if key.starts_with("index.") {
+                &mut settings
+            } else {
+                &mut state.persistent
+            };
             changed.set(key, value);
             let index = CreateIndex {
                 name: "next".into(),
@@ -122,9 +204,17 @@ mod tests {
                 origin: IndexOrigin::Empty,
                 histories: vec![HistoryId("h".into()); 2],
             };
-            let said = index.try_placement(&state).err().map(|error| error.to_string());
+            let said = index
+                .try_placement(&state)
+                .err()
+                .map(|error| error.to_string());
             assert_eq!(said.is_some(), refusal.is_some(), "{key}: {said:?}");
-            assert!(said.as_deref().unwrap_or_default().contains(refusal.unwrap_or_default()), "{key}: {said:?}");
+            assert!(
+                said.as_deref()
+                    .unwrap_or_default()
+                    .contains(refusal.unwrap_or_default()),
+                "{key}: {said:?}"
+            );
         }
     }
 }

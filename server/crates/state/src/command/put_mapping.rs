@@ -1,5 +1,5 @@
-//! Mapping updates. They are merged here rather than by the submitter, so that two shards that see a new field at the same time agree on
-//! its type.
+//! Mapping updates. They are merged here rather than by the submitter, so that two shards that see
+//! a new field at the same time agree on its type.
 
 use super::feature_level::check_merged_mapping;
 use crate::ClusterState;
@@ -18,8 +18,9 @@ pub struct PutMapping {
     pub body: String,
 }
 
-/// Replaces a follower's mapping with a newer one from the leader. The versions are copied too, so that they mean the same in both
-/// clusters. Also stores a mapping that the submitter has merged because [`PutMapping`] cannot merge it.
+/// Replaces a follower's mapping with a newer one from the leader. The versions are copied too, so
+/// that they mean the same in both clusters. Also stores a mapping that the submitter has merged
+/// because [`PutMapping`] cannot merge it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ReplaceMapping {
     /// The follower index.
@@ -37,9 +38,13 @@ impl PutMapping {
         let mut merged = Vec::new();
         for uuid in &self.uuids {
             let Some(index) = state.index_by_uuid(uuid) else {
-                return Err(Error::IndexNotFound { index: uuid.to_string() });
+                return Err(Error::IndexNotFound {
+                    index: uuid.to_string(),
+                });
             };
-            let mapping = index.mapping.merge(&body, &MappingRules::of_command(&index.settings))?;
+            let mapping = index
+                .mapping
+                .merge(&body, &MappingRules::of_command(&index.settings))?;
             check_merged_mapping(state, &mapping)?;
             merged.push((index.name.clone(), mapping));
         }
@@ -56,9 +61,14 @@ impl PutMapping {
 
 impl ReplaceMapping {
     pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
-        let index = state.indices.matching_mut(|index| index.uuid == self.uuid).next();
+        let index = state
+            .indices
+            .matching_mut(|index| index.uuid == self.uuid)
+            .next();
         let Some(index) = index else {
-            return Err(Error::IndexNotFound { index: self.uuid.to_string() });
+            return Err(Error::IndexNotFound {
+                index: self.uuid.to_string(),
+            });
         };
         // A late response from the leader must not remove newer fields.
         if self.mapping.version > index.mapping.version {

@@ -1,4 +1,5 @@
-//! Revokes clusters by their UUIDs. Removing the trust is not enough: allowlists go by names, and clusters may share certificates or have none.
+//! Revokes clusters by their UUIDs. Removing the trust is not enough: allowlists go by names, and
+//! clusters may share certificates or have none.
 
 use crate::ClusterState;
 use crate::trust::trusted_clusters;
@@ -18,7 +19,10 @@ impl Revocation {
     pub(super) fn apply(&self, state: &mut ClusterState) {
         match self {
             // The nodes of this cluster call each other under these.
-            Self::Revoke(uuid) if uuid.is_empty() || *uuid == state.cluster_uuid || *uuid == state.membership_id() => {}
+            Self::Revoke(uuid)
+                if uuid.is_empty()
+                    || *uuid == state.cluster_uuid
+                    || *uuid == state.membership_id() => {}
             Self::Revoke(uuid) => {
                 state.revoked_clusters.insert(uuid.clone());
                 if trusted_clusters(state).contains_key(uuid)

@@ -31,8 +31,15 @@ impl PutScript {
 
 impl DeleteScript {
     pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
-        let missing = || Error::ResourceNotFound { reason: format!("stored script [{}] does not exist and cannot be deleted", self.id) };
-        Arc::make_mut(&mut state.scripts).remove(&self.id).ok_or_else(missing)?;
+        let missing = || Error::ResourceNotFound {
+            reason: format!(
+                "stored script [{}] does not exist and cannot be deleted",
+                self.id
+            ),
+        };
+        Arc::make_mut(&mut state.scripts)
+            .remove(&self.id)
+            .ok_or_else(missing)?;
         Ok(())
     }
 }

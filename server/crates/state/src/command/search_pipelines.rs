@@ -24,7 +24,9 @@ pub struct DeleteSearchPipelines {
 
 impl PutSearchPipeline {
     pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
-        state.search_pipelines.insert(self.id.clone(), Arc::new(self.definition.clone()));
+        state
+            .search_pipelines
+            .insert(self.id.clone(), Arc::new(self.definition.clone()));
         Ok(())
     }
 }
@@ -32,9 +34,13 @@ impl PutSearchPipeline {
 impl DeleteSearchPipelines {
     pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
         let before = state.search_pipelines.len();
-        state.search_pipelines.retain(|id, _| !pattern::matches(&self.pattern, id));
+        state
+            .search_pipelines
+            .retain(|id, _| !pattern::matches(&self.pattern, id));
         if state.search_pipelines.len() == before && self.pattern != "*" {
-            return Err(Error::ResourceNotFound { reason: format!("pipeline [{}] is missing", self.pattern) });
+            return Err(Error::ResourceNotFound {
+                reason: format!("pipeline [{}] is missing", self.pattern),
+            });
         }
         Ok(())
     }

@@ -3,9 +3,13 @@
 mod followers;
 
 use super::*;
-use crate::{CopyState, DiscoveryNode, FEATURE_LEVEL, IndexOrigin, ReplicationState, ShardRouting, health};
+use crate::{
+    CopyState, DiscoveryNode, FEATURE_LEVEL, IndexOrigin, ReplicationState, ShardRouting, health,
+};
 use tandem_common::settings::catalogue::{LEADER_INDEX, MAX_BUCKETS};
-use tandem_common::{AllocationId, Error, HistoryId, IndexUuid, NodeId, PrimaryTerm, SessionId, Settings};
+use tandem_common::{
+    AllocationId, Error, HistoryId, IndexUuid, NodeId, PrimaryTerm, SessionId, Settings,
+};
 use tandem_mapping::Mapping;
 
 pub(super) fn facts() -> Facts {
@@ -63,15 +67,25 @@ pub(super) fn cluster_with(commands: &[Command]) -> ClusterState {
 pub(super) fn start_all(state: &mut ClusterState, name: &str) {
     let index = state.indices[name].clone();
     for shard in 0..index.number_of_shards() {
-        let id = state.routing[&index.uuid].primary(shard).unwrap().allocation_id.clone().unwrap();
-        Command::ShardStarted(shards::started(&index.uuid, shard, &id)).apply(state, &mut facts()).unwrap();
+        let id = state.routing[&index.uuid]
+            .primary(shard)
+            .unwrap()
+            .allocation_id
+            .clone()
+            .unwrap();
+        Command::ShardStarted(shards::started(&index.uuid, shard, &id))
+            .apply(state, &mut facts())
+            .unwrap();
     }
 }
 
 #[test]
 fn a_new_index_has_its_primaries_allocated_and_is_yellow_without_nodes_for_replicas() {
     let mut state = cluster_with(&[joined(1), Command::CreateIndex(create("a", 2, 1))]);
-    assert_eq!(health::of_index(&state, &state.indices["a"]).0, health::Health::Red);
+    assert_eq!(
+        health::of_index(&state, &state.indices["a"]).0,
+        health::Health::Red
+    );
     start_all(&mut state, "a");
     let (health, counts) = health::of_index(&state, &state.indices["a"]);
     assert_eq!(health, health::Health::Yellow);
@@ -83,7 +97,9 @@ fn a_new_index_has_its_primaries_allocated_and_is_yellow_without_nodes_for_repli
 fn an_index_that_exists_is_not_created_again() {
     let mut state = cluster_with(&[joined(1), Command::CreateIndex(create("a", 1, 0))]);
     let before = state.clone();
-    let error = Command::CreateIndex(create("a", 1, 0)).apply(&mut state, &mut facts()).unwrap_err();
+    let error = Command::CreateIndex(create("a", 1, 0))
+        .apply(&mut state, &mut facts())
+        .unwrap_err();
     assert!(matches!(error, Error::ResourceAlreadyExists { .. }));
     assert_eq!(state, before);
 }
@@ -94,14 +110,20 @@ fn a_new_process_of_a_node_serves_under_a_new_term() {
     start_all(&mut state, "a");
     joined(2).apply(&mut state, &mut facts()).unwrap();
     let uuid = state.indices["a"].uuid.clone();
-    assert_eq!(state.routing[&uuid].primary(0).unwrap().state, CopyState::Initializing);
+    assert_eq!(
+        state.routing[&uuid].primary(0).unwrap().state,
+        CopyState::Initializing
+    );
     let mut put_back = state.clone();
     for state in [&mut state, &mut put_back] {
         start_all(state, "a");
         assert!(state.indices["a"].shards[0].primary_term > PrimaryTerm(1));
     }
     // Different terms keep the writes of the two states distinct.
-    assert_ne!(state.indices["a"].shards[0].primary_term, put_back.indices["a"].shards[0].primary_term);
+    assert_ne!(
+        state.indices["a"].shards[0].primary_term,
+        put_back.indices["a"].shards[0].primary_term
+    );
 }
 
 #[test]
@@ -109,11 +131,20 @@ fn a_report_of_a_copy_that_is_not_expected_is_refused() {
     let mut state = cluster_with(&[joined(1), Command::CreateIndex(create("a", 1, 0))]);
     let uuid = state.indices["a"].uuid.clone();
     let stranger = shards::started(&uuid, 0, &AllocationId("other".into()));
-    assert!(Command::ShardStarted(stranger).apply(&mut state, &mut facts()).is_err());
+    assert!(
+        Command::ShardStarted(stranger)
+            .apply(&mut state, &mut facts())
+            .is_err()
+    );
 }
 
-/// Returns the command that makes a new index follow an index of the cluster `lc`, behind the connection `east`.
-pub(super) fn following(index: CreateIndex, leader_index: &str, leader_uuid: IndexUuid) -> StartReplication {
+/// Returns the command that makes a new index follow an index of the cluster `lc`, behind the
+/// connection `east`.
+pub(super) fn following(
+    index: CreateIndex,
+    leader_index: &str,
+    leader_uuid: IndexUuid,
+) -> StartReplication {
     StartReplication {
         follower_index: index.name.clone(),
         leader_alias: "east".into(),
@@ -154,12 +185,21 @@ pub(super) fn stop_replication(name: &str) -> Command {
 }
 
 fn left(id: &str, session: u64) -> Command {
-    Command::NodeLeft(NodeLeft { node: NodeId(id.into()), session: SessionId(session), reason: "gone".into() })
+    Command::NodeLeft(NodeLeft {
+        node: NodeId(id.into()),
+        session: SessionId(session),
+        reason: "gone".into(),
+    })
 }
 
 /// Three nodes and a one-shard index with all copies started. The primary is on the first node.
 fn three_copies() -> ClusterState {
-    let mut state = cluster_with(&[joined(1), joined_as("n2", 1), joined_as("n3", 1), Command::CreateIndex(create("a", 1, 2))]);
+    let mut state = cluster_with(&[
+        joined(1),
+        joined_as("n2", 1),
+        joined_as("n3", 1),
+        Command::CreateIndex(create("a", 1, 2)),
+    ]);
     start_all(&mut state, "a");
     start_replicas(&mut state);
     state
@@ -171,7 +211,10 @@ fn copies(state: &ClusterState) -> &[ShardRouting] {
 
 fn claim(state: &ClusterState) -> PrimaryClaim {
     let primary = copies(state).iter().find(|copy| copy.primary).unwrap();
-    PrimaryClaim { allocation_id: primary.allocation_id.clone().unwrap(), primary_term: state.indices["a"].shards[0].primary_term }
+    PrimaryClaim {
+        allocation_id: primary.allocation_id.clone().unwrap(),
+        primary_term: state.indices["a"].shards[0].primary_term,
+    }
 }
 
 fn start_replicas(state: &mut ClusterState) {
@@ -183,17 +226,28 @@ fn start_replicas(state: &mut ClusterState) {
         .filter_map(|copy| copy.allocation_id.clone())
         .collect();
     for id in waiting {
-        let started = ShardStarted { by: Some(by.clone()), ..shards::started(&uuid, 0, &id) };
-        Command::ShardStarted(started).apply(state, &mut facts()).unwrap();
+        let started = ShardStarted {
+            by: Some(by.clone()),
+            ..shards::started(&uuid, 0, &id)
+        };
+        Command::ShardStarted(started)
+            .apply(state, &mut facts())
+            .unwrap();
     }
 }
 
 #[test]
 fn copies_of_a_shard_are_on_different_nodes_and_in_sync_once_started() {
     let state = three_copies();
-    let nodes: std::collections::BTreeSet<_> = copies(&state).iter().filter_map(|copy| copy.node.clone()).collect();
+    let nodes: std::collections::BTreeSet<_> = copies(&state)
+        .iter()
+        .filter_map(|copy| copy.node.clone())
+        .collect();
     assert_eq!(nodes.len(), 3);
-    assert_eq!(health::of_index(&state, &state.indices["a"]).0, health::Health::Green);
+    assert_eq!(
+        health::of_index(&state, &state.indices["a"]).0,
+        health::Health::Green
+    );
     assert_eq!(state.indices["a"].shards[0].in_sync.len(), 3);
     assert_eq!(state.indices["a"].shards[0].primary_term, PrimaryTerm(1));
 }
@@ -202,17 +256,34 @@ fn copies_of_a_shard_are_on_different_nodes_and_in_sync_once_started() {
 fn an_in_sync_copy_takes_over_under_a_new_term_when_the_primary_s_node_leaves() {
     let mut state = three_copies();
     let old = claim(&state);
-    let node = copies(&state).iter().find(|copy| copy.primary).unwrap().node.clone().unwrap();
-    left(node.as_str(), 1).apply(&mut state, &mut facts()).unwrap();
+    let node = copies(&state)
+        .iter()
+        .find(|copy| copy.primary)
+        .unwrap()
+        .node
+        .clone()
+        .unwrap();
+    left(node.as_str(), 1)
+        .apply(&mut state, &mut facts())
+        .unwrap();
     let primary = copies(&state).iter().find(|copy| copy.primary).unwrap();
     assert!(primary.is_started() && primary.node.as_ref() != Some(&node));
     let shard = &state.indices["a"].shards[0];
     assert_eq!(shard.primary_term, PrimaryTerm(2));
-    assert!(shard.in_sync.contains(&old.allocation_id), "only the new primary takes a copy out of the set");
+    assert!(
+        shard.in_sync.contains(&old.allocation_id),
+        "only the new primary takes a copy out of the set"
+    );
 
     // A late report from the old primary is rejected.
     let uuid = state.indices["a"].uuid.clone();
-    let other = copies(&state).iter().find(|copy| copy.is_started() && !copy.primary).unwrap().allocation_id.clone().unwrap();
+    let other = copies(&state)
+        .iter()
+        .find(|copy| copy.is_started() && !copy.primary)
+        .unwrap()
+        .allocation_id
+        .clone()
+        .unwrap();
     let fail = |by, id: &AllocationId| {
         Command::ShardFailed(ShardFailed {
             uuid: uuid.clone(),
@@ -223,10 +294,20 @@ fn an_in_sync_copy_takes_over_under_a_new_term_when_the_primary_s_node_leaves() 
             in_favour_of: None,
         })
     };
-    assert!(fail(old.clone(), &other).apply(&mut state, &mut facts()).is_err());
+    assert!(
+        fail(old.clone(), &other)
+            .apply(&mut state, &mut facts())
+            .is_err()
+    );
     let by = claim(&state);
-    fail(by, &old.allocation_id).apply(&mut state, &mut facts()).unwrap();
-    assert!(!state.indices["a"].shards[0].in_sync.contains(&old.allocation_id));
+    fail(by, &old.allocation_id)
+        .apply(&mut state, &mut facts())
+        .unwrap();
+    assert!(
+        !state.indices["a"].shards[0]
+            .in_sync
+            .contains(&old.allocation_id)
+    );
 }
 
 #[test]
@@ -234,8 +315,11 @@ fn a_copy_that_is_not_in_sync_never_becomes_the_primary() {
     let mut state = three_copies();
     let uuid = state.indices["a"].uuid.clone();
     let by = claim(&state);
-    let replicas: Vec<AllocationId> =
-        copies(&state).iter().filter(|copy| !copy.primary).filter_map(|copy| copy.allocation_id.clone()).collect();
+    let replicas: Vec<AllocationId> = copies(&state)
+        .iter()
+        .filter(|copy| !copy.primary)
+        .filter_map(|copy| copy.allocation_id.clone())
+        .collect();
     for id in &replicas {
         let failed = ShardFailed {
             uuid: uuid.clone(),
@@ -245,32 +329,67 @@ fn a_copy_that_is_not_in_sync_never_becomes_the_primary() {
             reason: "r".into(),
             in_favour_of: None,
         };
-        Command::ShardFailed(failed).apply(&mut state, &mut facts()).unwrap();
+        Command::ShardFailed(failed)
+            .apply(&mut state, &mut facts())
+            .unwrap();
     }
-    let node = copies(&state).iter().find(|copy| copy.primary).unwrap().node.clone().unwrap();
-    left(node.as_str(), 1).apply(&mut state, &mut facts()).unwrap();
-    assert!(copies(&state).iter().all(|copy| !copy.is_started()), "{:?}", copies(&state));
-    assert_eq!(health::of_index(&state, &state.indices["a"]).0, health::Health::Red);
+    let node = copies(&state)
+        .iter()
+        .find(|copy| copy.primary)
+        .unwrap()
+        .node
+        .clone()
+        .unwrap();
+    left(node.as_str(), 1)
+        .apply(&mut state, &mut facts())
+        .unwrap();
+    assert!(
+        copies(&state).iter().all(|copy| !copy.is_started()),
+        "{:?}",
+        copies(&state)
+    );
+    assert_eq!(
+        health::of_index(&state, &state.indices["a"]).0,
+        health::Health::Red
+    );
     // The primary's node rejoins, and the primary recovers from its own data.
-    joined_as(node.as_str(), 2).apply(&mut state, &mut facts()).unwrap();
+    joined_as(node.as_str(), 2)
+        .apply(&mut state, &mut facts())
+        .unwrap();
     let primary = copies(&state).iter().find(|copy| copy.primary).unwrap();
-    assert_eq!((primary.state, primary.allocation_id.clone()), (CopyState::Initializing, Some(by.allocation_id)));
+    assert_eq!(
+        (primary.state, primary.allocation_id.clone()),
+        (CopyState::Initializing, Some(by.allocation_id))
+    );
 }
 
 #[test]
 fn a_replica_waits_for_its_node_before_it_is_rebuilt_elsewhere() {
-    let mut state = cluster_with(&[joined(1), joined_as("n2", 1), joined_as("n3", 1), Command::CreateIndex(create("a", 1, 1))]);
+    let mut state = cluster_with(&[
+        joined(1),
+        joined_as("n2", 1),
+        joined_as("n3", 1),
+        Command::CreateIndex(create("a", 1, 1)),
+    ]);
     start_all(&mut state, "a");
     start_replicas(&mut state);
-    let replica = copies(&state).iter().find(|copy| !copy.primary).unwrap().clone();
+    let replica = copies(&state)
+        .iter()
+        .find(|copy| !copy.primary)
+        .unwrap()
+        .clone();
     let home = replica.node.clone().unwrap();
-    left(home.as_str(), 1).apply(&mut state, &mut facts()).unwrap();
+    left(home.as_str(), 1)
+        .apply(&mut state, &mut facts())
+        .unwrap();
     assert!(copies(&state).iter().any(|copy| !copy.is_assigned()));
     let at = crate::allocation::next_retry(&state).delayed_until.unwrap();
     assert_eq!(at, 61_000);
 
     let mut returned = state.clone();
-    joined_as(home.as_str(), 2).apply(&mut returned, &mut facts()).unwrap();
+    joined_as(home.as_str(), 2)
+        .apply(&mut returned, &mut facts())
+        .unwrap();
     let again = copies(&returned).iter().find(|copy| !copy.primary).unwrap();
     assert_eq!(
         (again.node.clone(), again.allocation_id.clone()),
@@ -278,9 +397,14 @@ fn a_replica_waits_for_its_node_before_it_is_rebuilt_elsewhere() {
         "in sync still: the same data"
     );
 
-    Command::Reroute(Reroute::default()).apply(&mut state, &mut Facts::new(1, at)).unwrap();
+    Command::Reroute(Reroute::default())
+        .apply(&mut state, &mut Facts::new(1, at))
+        .unwrap();
     let moved = copies(&state).iter().find(|copy| !copy.primary).unwrap();
-    assert!(moved.state == CopyState::Initializing && moved.node != Some(home), "{moved:?}");
+    assert!(
+        moved.state == CopyState::Initializing && moved.node != Some(home),
+        "{moved:?}"
+    );
 }
 
 #[test]
@@ -292,14 +416,24 @@ fn after_a_full_restart_every_copy_that_is_in_sync_may_be_the_primary() {
     assert!(copies(&state).iter().all(|copy| !copy.is_assigned()));
     joined_as("n3", 2).apply(&mut state, &mut facts()).unwrap();
     let primary = copies(&state).iter().find(|copy| copy.primary).unwrap();
-    assert_eq!((primary.state, primary.node.clone()), (CopyState::Initializing, Some(NodeId("n3".into()))));
+    assert_eq!(
+        (primary.state, primary.node.clone()),
+        (CopyState::Initializing, Some(NodeId("n3".into())))
+    );
     start_all(&mut state, "a");
     for node in ["n1", "n2"] {
         joined_as(node, 2).apply(&mut state, &mut facts()).unwrap();
     }
     start_replicas(&mut state);
-    assert_eq!(health::of_index(&state, &state.indices["a"]).0, health::Health::Green);
-    assert_eq!(state.indices["a"].shards[0].in_sync.len(), 3, "no copy got a new name");
+    assert_eq!(
+        health::of_index(&state, &state.indices["a"]).0,
+        health::Health::Green
+    );
+    assert_eq!(
+        state.indices["a"].shards[0].in_sync.len(),
+        3,
+        "no copy got a new name"
+    );
 }
 
 #[test]
@@ -307,22 +441,40 @@ fn a_failed_copy_is_rebuilt_unless_it_is_the_last_one() {
     let mut state = three_copies();
     let uuid = state.indices["a"].uuid.clone();
     let fail = |state: &mut ClusterState, id: &AllocationId| {
-        let failed =
-            ShardFailed { uuid: uuid.clone(), shard: 0, allocation_id: id.clone(), by: None, reason: "damaged".into(), in_favour_of: None };
-        Command::ShardFailed(failed).apply(state, &mut facts()).unwrap();
+        let failed = ShardFailed {
+            uuid: uuid.clone(),
+            shard: 0,
+            allocation_id: id.clone(),
+            by: None,
+            reason: "damaged".into(),
+            in_favour_of: None,
+        };
+        Command::ShardFailed(failed)
+            .apply(state, &mut facts())
+            .unwrap();
     };
     let old = claim(&state).allocation_id;
     fail(&mut state, &old);
     let primary = copies(&state).iter().find(|copy| copy.primary).unwrap();
-    assert!(primary.is_started() && primary.allocation_id.as_ref() != Some(&old), "another copy has taken over");
-    assert!(copies(&state).iter().all(|copy| copy.allocation_id.as_ref() != Some(&old)));
+    assert!(
+        primary.is_started() && primary.allocation_id.as_ref() != Some(&old),
+        "another copy has taken over"
+    );
+    assert!(
+        copies(&state)
+            .iter()
+            .all(|copy| copy.allocation_id.as_ref() != Some(&old))
+    );
 
     let mut state = cluster_with(&[joined(1), Command::CreateIndex(create("a", 1, 0))]);
     start_all(&mut state, "a");
     let only = claim(&state).allocation_id;
     fail(&mut state, &only);
     let copy = &copies(&state)[0];
-    assert_eq!((copy.state, copy.allocation_id.clone()), (CopyState::Initializing, Some(only)));
+    assert_eq!(
+        (copy.state, copy.allocation_id.clone()),
+        (CopyState::Initializing, Some(only))
+    );
 }
 
 #[test]
@@ -331,12 +483,20 @@ fn a_primary_that_steps_down_names_its_successor() {
     for serves in [true, false] {
         let mut state = three_copies();
         let old = claim(&state);
-        let replicas: Vec<ShardRouting> = copies(&state).iter().filter(|copy| !copy.primary).cloned().collect();
+        let replicas: Vec<ShardRouting> = copies(&state)
+            .iter()
+            .filter(|copy| !copy.primary)
+            .cloned()
+            .collect();
         let successor = replicas[1].clone();
         if !serves {
             let node = successor.node.clone().unwrap();
-            left(node.as_str(), 1).apply(&mut state, &mut facts()).unwrap();
-            joined_as(node.as_str(), 2).apply(&mut state, &mut facts()).unwrap();
+            left(node.as_str(), 1)
+                .apply(&mut state, &mut facts())
+                .unwrap();
+            joined_as(node.as_str(), 2)
+                .apply(&mut state, &mut facts())
+                .unwrap();
         }
         let failed = ShardFailed {
             uuid: state.indices["a"].uuid.clone(),
@@ -346,12 +506,22 @@ fn a_primary_that_steps_down_names_its_successor() {
             reason: "r".into(),
             in_favour_of: successor.allocation_id.clone(),
         };
-        Command::ShardFailed(failed).apply(&mut state, &mut facts()).unwrap();
-        let primaries: Vec<&ShardRouting> = copies(&state).iter().filter(|copy| copy.primary).collect();
-        assert_eq!((primaries.len(), &primaries[0].allocation_id), (1, &successor.allocation_id));
+        Command::ShardFailed(failed)
+            .apply(&mut state, &mut facts())
+            .unwrap();
+        let primaries: Vec<&ShardRouting> =
+            copies(&state).iter().filter(|copy| copy.primary).collect();
+        assert_eq!(
+            (primaries.len(), &primaries[0].allocation_id),
+            (1, &successor.allocation_id)
+        );
         assert_eq!(primaries[0].is_started(), serves);
         let primary_term = state.indices["a"].shards[0].primary_term;
-        assert_eq!(primary_term.0, old.primary_term.0 + u64::from(serves), "one that comes up gets its term when it reports itself");
+        assert_eq!(
+            primary_term.0,
+            old.primary_term.0 + u64::from(serves),
+            "one that comes up gets its term when it reports itself"
+        );
     }
 }
 
@@ -361,9 +531,20 @@ fn transient_settings_last_until_a_full_cluster_restart() {
     state.transient.set("search.max_buckets", "7");
     for node in ["n1", "n2"] {
         joined_as(node, 2).apply(&mut state, &mut facts()).unwrap();
-        assert_eq!(MAX_BUCKETS.explicit_text(&state), Some("7"), "after the restart of {node}");
+        assert_eq!(
+            MAX_BUCKETS.explicit_text(&state),
+            Some("7"),
+            "after the restart of {node}"
+        );
     }
-    let Command::NodeJoined(first) = joined_as("n1", 3) else { unreachable!() };
-    Command::NodeJoined(NodeJoined { full_restart: true, ..first }).apply(&mut state, &mut facts()).unwrap();
+    let Command::NodeJoined(first) = joined_as("n1", 3) else {
+        unreachable!()
+    };
+    Command::NodeJoined(NodeJoined {
+        full_restart: true,
+        ..first
+    })
+    .apply(&mut state, &mut facts())
+    .unwrap();
     assert_eq!(MAX_BUCKETS.explicit_text(&state), None);
 }

@@ -19,7 +19,8 @@ pub struct UpdateClusterSettings {
     pub transient: Settings,
 }
 
-/// Adopts the cluster settings from a new cluster manager's node configuration, replacing those of the previous cluster manager.
+/// Adopts the cluster settings from a new cluster manager's node configuration, replacing those of
+/// the previous cluster manager.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Configure {
     /// The complete set of configured settings.
@@ -64,11 +65,24 @@ impl UpdateIndexSettings {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         state.check_shards_limit(self.added_copies(state))?;
         let data_nodes = replicas::DataNodes::of(state);
-        let changing = self.uuids.iter().filter_map(|uuid| state.index_by_uuid(uuid));
-        let staying: BTreeSet<IndexUuid> = changing.filter(|index| state.stays_if_hidden(index)).map(|index| index.uuid.clone()).collect();
-        for index in state.indices.matching_mut(|index| self.uuids.contains(&index.uuid)) {
+        let changing = self
+            .uuids
+            .iter()
+            .filter_map(|uuid| state.index_by_uuid(uuid));
+        let staying: BTreeSet<IndexUuid> = changing
+            .filter(|index| state.stays_if_hidden(index))
+            .map(|index| index.uuid.clone())
+            .collect();
+        for index in state
+            .indices
+            .matching_mut(|index| self.uuids.contains(&index.uuid))
+        {
             let changes = if self.preserve_existing {
-                self.changes.iter().filter(|(key, _)| index.settings.get(key).is_none()).map(|(k, v)| (k.to_owned(), v.clone())).collect()
+                self.changes
+                    .iter()
+                    .filter(|(key, _)| index.settings.get(key).is_none())
+                    .map(|(k, v)| (k.to_owned(), v.clone()))
+                    .collect()
             } else {
                 self.changes.clone()
             };
@@ -82,7 +96,9 @@ impl UpdateIndexSettings {
                 replicas::fit(index, routing, &data_nodes, facts);
             }
         }
-        self.uuids.iter().for_each(|uuid| allocate(state, facts, Scope::Index(uuid)));
+        self.uuids
+            .iter()
+            .for_each(|uuid| allocate(state, facts, Scope::Index(uuid)));
         Ok(())
     }
 }
@@ -90,9 +106,17 @@ impl UpdateIndexSettings {
 impl UpdateIndexSettings {
     /// Returns how many copies the change adds to open indices.
     fn added_copies(&self, state: &ClusterState) -> usize {
-        let Some(wanted) = NUMBER_OF_REPLICAS.explicit(&self.changes) else { return 0 };
-        let changing = state.indices.values().filter(|index| self.uuids.contains(&index.uuid) && index.state == IndexState::Open);
-        let more = |index: &IndexMetadata| (wanted.saturating_sub(index.number_of_replicas()) as usize).saturating_mul(index.shards.len());
+        let Some(wanted) = NUMBER_OF_REPLICAS.explicit(&self.changes) else {
+            return 0;
+        };
+        let changing = state
+            .indices
+            .values()
+            .filter(|index| self.uuids.contains(&index.uuid) && index.state == IndexState::Open);
+        let more = |index: &IndexMetadata| {
+            (wanted.saturating_sub(index.number_of_replicas()) as usize)
+                .saturating_mul(index.shards.len())
+        };
         changing.map(|index| more(index)).sum()
     }
 }

@@ -48,13 +48,18 @@ mod tests {
     use super::*;
 
     fn exclusion(name: &str) -> VotingExclusion {
-        VotingExclusion { node_id: "_absent_".into(), node_name: name.into() }
+        VotingExclusion {
+            node_id: "_absent_".into(),
+            node_name: name.into(),
+        }
     }
 
     #[test]
     fn the_list_grows_up_to_its_bound_and_is_emptied() {
         let mut state = ClusterState::default();
-        let add = |names: std::ops::Range<u32>| ChangeVotingExclusions::Add(names.map(|n| exclusion(&n.to_string())).collect());
+        let add = |names: std::ops::Range<u32>| {
+            ChangeVotingExclusions::Add(names.map(|n| exclusion(&n.to_string())).collect())
+        };
         add(0..6).apply(&mut state).unwrap();
         add(4..8).apply(&mut state).unwrap();
         assert_eq!(state.voting_exclusions.len(), 8);

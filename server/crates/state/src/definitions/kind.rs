@@ -8,7 +8,8 @@ use std::sync::Arc;
 /// What guards the requests that create and delete a kind of definition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Guard {
-    /// Cluster permissions: what their names begin with, the end of that for creating, and the end of that for deleting.
+    /// Cluster permissions: what their names begin with, the end of that for creating, and the end
+    /// of that for deleting.
     Permission(&'static str, &'static str, &'static str),
     /// An endpoint of the security API.
     Endpoint(&'static str),
@@ -93,19 +94,25 @@ kinds! {
 
 impl Kind {
     /// The kinds of template.
-    pub const TEMPLATES: [Kind; 3] = [Kind::ComponentTemplate, Kind::IndexTemplate, Kind::LegacyTemplate];
+    pub const TEMPLATES: [Kind; 3] = [
+        Kind::ComponentTemplate,
+        Kind::IndexTemplate,
+        Kind::LegacyTemplate,
+    ];
 
     /// Whether a definition of this kind is kept when it is deleted.
     pub fn is_restorable(self) -> bool {
         self.guard() != NoRequest
     }
 
-    /// Whether the names of its definitions are those of users, roles and the like, which only an administrator may see.
+    /// Whether the names of its definitions are those of users, roles and the like, which only an
+    /// administrator may see.
     pub fn names_security_entries(self) -> bool {
         matches!(self.guard(), Endpoint(_)) || matches!(self, Kind::ApiToken | Kind::FormerUser)
     }
 
-    /// Looks up a kind by its name. A leader of a later release may have kinds that this one does not know.
+    /// Looks up a kind by its name. A leader of a later release may have kinds that this one does
+    /// not know.
     pub fn named(name: &str) -> Option<Kind> {
         Kind::ALL.iter().copied().find(|kind| kind.name() == name)
     }

@@ -1,5 +1,6 @@
-//! The definitions of a cluster: its templates, pipelines, scripts, policies, users, settings and so on, as one value that can be sent,
-//! compared and applied. [`Kind`] is their catalogue. Those who copy them differ:
+//! The definitions of a cluster: its templates, pipelines, scripts, policies, users, settings and
+//! so on, as one value that can be sent, compared and applied. [`Kind`] is their catalogue. Those
+//! who copy them differ:
 //!
 //! | who | takes | deletes |
 //! |---|---|---|
@@ -35,7 +36,8 @@ use tandem_tls::sha256;
 /// Definitions by name. Each is JSON text, except that a file is its contents.
 type Texts = BTreeMap<String, Arc<str>>;
 
-/// The definitions of a cluster, by the name of their [`Kind`]. A kind that is absent is unknown, not empty. It holds password hashes.
+/// The definitions of a cluster, by the name of their [`Kind`]. A kind that is absent is unknown,
+/// not empty. It holds password hashes.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Definitions(BTreeMap<String, Texts>);
 
@@ -74,11 +76,18 @@ pub enum Mismatch {
 }
 
 impl Definitions {
-    /// Collects the definitions of a cluster on either side of `group`. The analysis files are the copies in the state; a leader puts
-    /// the files of its nodes in their place with [`Self::set_files`].
+    /// Collects the definitions of a cluster on either side of `group`. The analysis files are the
+    /// copies in the state; a leader puts the files of its nodes in their place with
+    /// [`Self::set_files`].
     pub fn of(state: &ClusterState, group: &Group) -> Self {
         let mut all = Self::of_cluster(state);
-        all.add(Kind::Member, state.indices.values().filter_map(|index| Member::of(state, group, index)));
+        all.add(
+            Kind::Member,
+            state
+                .indices
+                .values()
+                .filter_map(|index| Member::of(state, group, index)),
+        );
         all
     }
 
@@ -88,7 +97,12 @@ impl Definitions {
     }
 
     fn of_kinds(state: &ClusterState, kinds: &[Kind]) -> Self {
-        Self(kinds.iter().filter_map(|kind| Some((kind.name().to_owned(), (kind.store().read)(state)?))).collect())
+        Self(
+            kinds
+                .iter()
+                .filter_map(|kind| Some((kind.name().to_owned(), (kind.store().read)(state)?)))
+                .collect(),
+        )
     }
 
     pub(crate) fn of_templates(templates: &Templates) -> Self {
@@ -99,14 +113,22 @@ impl Definitions {
         all
     }
 
-    /// Whether [`Self::of`] may give other values for two states, apart from what their index metadata changes. It compares pointers. If
-    /// both states are at hand while commands lead from one to the other, the result is the same on every node.
+    /// Whether [`Self::of`] may give other values for two states, apart from what their index
+    /// metadata changes. It compares pointers. If both states are at hand while commands lead from
+    /// one to the other, the result is the same on every node.
     pub fn may_differ(one: &ClusterState, other: &ClusterState) -> bool {
-        Kind::ALL.iter().any(|kind| (kind.store().may_differ)(one, other))
+        Kind::ALL
+            .iter()
+            .any(|kind| (kind.store().may_differ)(one, other))
     }
 
-    pub(crate) fn add(&mut self, kind: Kind, entries: impl IntoIterator<Item = (impl Into<String>, impl Serialize)>) {
-        self.0.insert(kind.name().to_owned(), stores::texts(entries));
+    pub(crate) fn add(
+        &mut self,
+        kind: Kind,
+        entries: impl IntoIterator<Item = (impl Into<String>, impl Serialize)>,
+    ) {
+        self.0
+            .insert(kind.name().to_owned(), stores::texts(entries));
     }
 
     /// Replaces the analysis files.
@@ -116,7 +138,11 @@ impl Definitions {
 
     /// Replaces a definition that is here.
     pub fn replace(&mut self, kind: Kind, name: &str, entry: &impl Serialize) {
-        if let Some(text) = self.0.get_mut(kind.name()).and_then(|texts| texts.get_mut(name)) {
+        if let Some(text) = self
+            .0
+            .get_mut(kind.name())
+            .and_then(|texts| texts.get_mut(name))
+        {
             *text = stores::text(entry);
         }
     }
@@ -140,17 +166,27 @@ impl Definitions {
 
     /// Iterates over the definitions of the known kinds.
     pub fn names(&self) -> impl Iterator<Item = (Kind, &String)> {
-        let known = self.0.iter().filter_map(|(kind, texts)| Some((Kind::named(kind)?, texts)));
+        let known = self
+            .0
+            .iter()
+            .filter_map(|(kind, texts)| Some((Kind::named(kind)?, texts)));
         known.flat_map(|(kind, texts)| texts.keys().map(move |name| (kind, name)))
     }
 
-    /// Returns a digest of each kind, which is the same in every cluster that has the same definitions.
+    /// Returns a digest of each kind, which is the same in every cluster that has the same
+    /// definitions.
     pub fn digests(&self) -> BTreeMap<String, String> {
         let digest = |texts: &Texts| {
-            let lines: Vec<String> = texts.iter().map(|(name, text)| format!("{}:{name}{}", name.len(), sha256(text.as_bytes()))).collect();
+            let lines: Vec<String> = texts
+                .iter()
+                .map(|(name, text)| format!("{}:{name}{}", name.len(), sha256(text.as_bytes())))
+                .collect();
             sha256(lines.concat().as_bytes())
         };
-        self.0.iter().map(|(kind, texts)| (kind.clone(), digest(texts))).collect()
+        self.0
+            .iter()
+            .map(|(kind, texts)| (kind.clone(), digest(texts)))
+            .collect()
     }
 
     /// Drops the kinds that are not wanted.
@@ -165,18 +201,33 @@ impl Definitions {
         self
     }
 
-    /// Replaces each definition with its digest. Two such values have the same [`Self::differences`], and hold no secret.
+    /// Replaces each definition with its digest. Two such values have the same
+    /// [`Self::differences`], and hold no secret.
     #[must_use]
     pub fn without_contents(mut self) -> Self {
-        self.0.values_mut().flat_map(Texts::values_mut).for_each(|text| *text = sha256(text.as_bytes()).into());
+        self.0
+            .values_mut()
+            .flat_map(Texts::values_mut)
+            .for_each(|text| *text = sha256(text.as_bytes()).into());
         self
     }
 
-    /// Lists by kind and name where a follower's definitions differ from these, its leader's. Only kinds that both have are compared.
+    /// Lists by kind and name where a follower's definitions differ from these, its leader's. Only
+    /// kinds that both have are compared.
     pub fn differences(&self, follower: &Definitions) -> Vec<Difference> {
         let mut found = Vec::new();
-        for (kind, there, here) in self.0.iter().filter_map(|(kind, there)| Some((kind, there, follower.0.get(kind)?))) {
-            let mut note = |name: &String, mismatch| found.push(Difference { kind: kind.clone(), name: name.clone(), mismatch });
+        for (kind, there, here) in self
+            .0
+            .iter()
+            .filter_map(|(kind, there)| Some((kind, there, follower.0.get(kind)?)))
+        {
+            let mut note = |name: &String, mismatch| {
+                found.push(Difference {
+                    kind: kind.clone(),
+                    name: name.clone(),
+                    mismatch,
+                })
+            };
             for (name, text) in there {
                 match here.get(name) {
                     None => note(name, Mismatch::Missing),
@@ -184,14 +235,20 @@ impl Definitions {
                     Some(_) => {}
                 }
             }
-            here.keys().filter(|name| !there.contains_key(*name)).for_each(|name| note(name, Mismatch::Extra));
+            here.keys()
+                .filter(|name| !there.contains_key(*name))
+                .for_each(|name| note(name, Mismatch::Extra));
         }
         found
     }
 
     /// Returns the change that makes one definition as it is here.
     pub fn change(&self, kind: &str, name: &str) -> Change {
-        Change { kind: kind.to_owned(), name: name.to_owned(), text: self.0.get(kind).and_then(|texts| texts.get(name)).cloned() }
+        Change {
+            kind: kind.to_owned(),
+            name: name.to_owned(),
+            text: self.0.get(kind).and_then(|texts| texts.get(name)).cloned(),
+        }
     }
 }
 
@@ -202,13 +259,21 @@ impl Change {
     /// It is no `T`.
     pub fn read<T: DeserializeOwned>(&self) -> Result<Option<T>> {
         // The parser's message may quote a secret.
-        let unreadable = |_| Error::Corrupt { reason: format!("the leader's {} [{}] cannot be read", self.kind, self.name) };
-        self.text.as_ref().map(|text| serde_json::from_slice(text.as_bytes()).map_err(unreadable)).transpose()
+        let unreadable = |_| Error::Corrupt {
+            reason: format!("the leader's {} [{}] cannot be read", self.kind, self.name),
+        };
+        self.text
+            .as_ref()
+            .map(|text| serde_json::from_slice(text.as_bytes()).map_err(unreadable))
+            .transpose()
     }
 
-    /// Returns a digest that is the same for definitions that are [alike](Self::is_like); `None` for a deletion.
+    /// Returns a digest that is the same for definitions that are [alike](Self::is_like); `None`
+    /// for a deletion.
     pub fn digest(&self) -> Option<String> {
-        self.rewritten(&Settings::new()).text.map(|text| sha256(text.as_bytes()))
+        self.rewritten(&Settings::new())
+            .text
+            .map(|text| sha256(text.as_bytes()))
     }
 
     /// Parses the definition, if it is a template.
@@ -236,13 +301,21 @@ impl fmt::Display for Difference {
 /// Omits the contents, to keep hashes and keys out of logs.
 impl fmt::Debug for Definitions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_map().entries(self.0.iter().map(|(kind, texts)| (kind, texts.len()))).finish()
+        f.debug_map()
+            .entries(self.0.iter().map(|(kind, texts)| (kind, texts.len())))
+            .finish()
     }
 }
 
 /// Omits the contents, to keep hashes and keys out of logs.
 impl fmt::Debug for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {} [{}]", if self.text.is_some() { "set" } else { "delete" }, self.kind, self.name)
+        write!(
+            f,
+            "{} {} [{}]",
+            if self.text.is_some() { "set" } else { "delete" },
+            self.kind,
+            self.name
+        )
     }
 }

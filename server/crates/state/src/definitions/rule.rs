@@ -1,4 +1,5 @@
-//! The definitions that an auto-follow rule takes. Deletions are not replicated, because the follower may have had a definition first.
+//! The definitions that an auto-follow rule takes. Deletions are not replicated, because the
+//! follower may have had a definition first.
 
 use super::{Change, Definitions, Kind, with_needs};
 use crate::{ClusterState, FollowRule, Templates};
@@ -10,7 +11,8 @@ use std::sync::Arc;
 use tandem_common::script::StoredScripts;
 use tandem_common::{Error, Result, pattern};
 
-/// What a leader sends to a rule besides its templates. A policy has no user or version, since the follower gives it its own.
+/// What a leader sends to a rule besides its templates. A policy has no user or version, since the
+/// follower gives it its own.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct KeptDefinitions {
@@ -22,8 +24,17 @@ pub struct KeptDefinitions {
 impl KeptDefinitions {
     /// Returns those of a cluster.
     pub fn of(state: &ClusterState) -> Self {
-        let policies = state.lifecycle.policies.iter().map(|(id, policy)| (id.clone(), policy.definition.clone())).collect();
-        Self { pipelines: state.ingest_pipelines.clone(), scripts: Arc::clone(&state.scripts), policies }
+        let policies = state
+            .lifecycle
+            .policies
+            .iter()
+            .map(|(id, policy)| (id.clone(), policy.definition.clone()))
+            .collect();
+        Self {
+            pipelines: state.ingest_pipelines.clone(),
+            scripts: Arc::clone(&state.scripts),
+            policies,
+        }
     }
 
     fn with(&self, templates: &Templates) -> Definitions {
@@ -54,7 +65,8 @@ impl Definitions {
         KeptDefinitions::of(state).with(&state.templates)
     }
 
-    /// Parses a leader's [`Templates`] and [`KeptDefinitions`]. What the rule has not asked for is empty.
+    /// Parses a leader's [`Templates`] and [`KeptDefinitions`]. What the rule has not asked for is
+    /// empty.
     ///
     /// # Errors
     /// They cannot be read.
@@ -62,19 +74,39 @@ impl Definitions {
         Ok(read::<KeptDefinitions>("definitions", kept)?.with(&read("templates", templates)?))
     }
 
-    /// Returns those of these definitions that a rule names or needs and that differ in `state`, in the order in which to store them.
+    /// Returns those of these definitions that a rule names or needs and that differ in `state`, in
+    /// the order in which to store them.
     pub fn changes_for_rule(&self, rule: &FollowRule, state: &ClusterState) -> Vec<(Kind, Change)> {
         let here = Self::for_rules(state);
-        let named = self.names().filter(|(kind, name)| rule.patterns_of(*kind).iter().any(|wanted| pattern::matches(wanted, name)));
-        let mut wanted = with_needs(named.map(|(kind, name)| (kind, name.clone())).collect(), &|kind, name| self.value(kind, name));
-        wanted.retain(|(kind, name)| self.value(*kind, name).is_some_and(|theirs| Some(theirs) != here.value(*kind, name)));
-        wanted.iter().map(|(kind, name)| (*kind, self.change(kind.name(), name))).collect()
+        let named = self.names().filter(|(kind, name)| {
+            rule.patterns_of(*kind)
+                .iter()
+                .any(|wanted| pattern::matches(wanted, name))
+        });
+        let mut wanted = with_needs(
+            named.map(|(kind, name)| (kind, name.clone())).collect(),
+            &|kind, name| self.value(kind, name),
+        );
+        wanted.retain(|(kind, name)| {
+            self.value(*kind, name)
+                .is_some_and(|theirs| Some(theirs) != here.value(*kind, name))
+        });
+        wanted
+            .iter()
+            .map(|(kind, name)| (*kind, self.change(kind.name(), name)))
+            .collect()
     }
 }
 
 fn read<T: Default + DeserializeOwned>(what: &str, sent: &[u8]) -> Result<T> {
-    let unreadable = |error: serde_json::Error| Error::Corrupt { reason: format!("the leader's {what} cannot be read: {error}") };
-    if sent.is_empty() { Ok(T::default()) } else { serde_json::from_slice(sent).map_err(unreadable) }
+    let unreadable = |error: serde_json::Error| Error::Corrupt {
+        reason: format!("the leader's {what} cannot be read: {error}"),
+    };
+    if sent.is_empty() {
+        Ok(T::default())
+    } else {
+        serde_json::from_slice(sent).map_err(unreadable)
+    }
 }
 
 #[cfg(test)]
@@ -98,13 +130,31 @@ mod tests {
             "scripts": {"s": script, "t": script},
             "policies": {"log": {}, "metrics": {}},
         });
-        let there = Definitions::sent_to_rule(templates.to_string().as_bytes(), kept.to_string().as_bytes()).unwrap();
-        let kept = Kept { pipelines: vec!["log*".into()], scripts: Vec::new(), policies: vec!["log".into()] };
-        let rule = FollowRule { templates: vec!["logs*".into()], kept, ..FollowRule::default() };
+        let there = Definitions::sent_to_rule(
+            templates.to_string().as_bytes(),
+            kept.to_string().as_bytes(),
+        )
+        .unwrap();
+        let kept = Kept {
+            pipelines: vec!["log*".into()],
+            scripts: Vec::new(),
+            policies: vec!["log".into()],
+        };
+        let rule = FollowRule {
+            templates: vec!["logs*".into()],
+            kept,
+            ..FollowRule::default()
+        };
         let mut here = ClusterState::default();
         let changes = there.changes_for_rule(&rule, &here);
-        assert_eq!(Vec::from_iter(changes.iter().map(|(_, change)| &change.name)), ["s", "logs", "log", "part", "logs", "logs-old"]);
-        changes.iter().filter(|(kind, _)| *kind != Kind::Policy).for_each(|(_, change)| change.apply(&mut here).unwrap());
+        assert_eq!(
+            Vec::from_iter(changes.iter().map(|(_, change)| &change.name)),
+            ["s", "logs", "log", "part", "logs", "logs-old"]
+        );
+        changes
+            .iter()
+            .filter(|(kind, _)| *kind != Kind::Policy)
+            .for_each(|(_, change)| change.apply(&mut here).unwrap());
         assert_eq!(there.changes_for_rule(&rule, &here), changes[2..3]);
         Arc::make_mut(here.ingest_pipelines.get_mut("logs").unwrap())["version"] = 1.into();
         assert_eq!(there.changes_for_rule(&rule, &here), changes[1..3]);

@@ -11,7 +11,8 @@ use std::sync::Arc;
 use tandem_common::feature_level::{self, NOTIFICATIONS, SNAPSHOT_MANAGEMENT};
 use tandem_common::{Error, Result};
 
-/// How to get at the definitions of one kind. Commands use all three functions, so their results for a kind never change.
+/// How to get at the definitions of one kind. Commands use all three functions, so their results
+/// for a kind never change.
 pub(super) struct Store {
     /// Returns them; `None` if the cluster does not have the kind.
     pub(super) read: fn(&ClusterState) -> Option<Texts>,
@@ -49,7 +50,9 @@ macro_rules! secured {
         Store {
             read: |state| Some(texts(&state.security.as_ref()?.$field)),
             write: |state, change| set(&mut security(state)?.$field, change),
-            may_differ: |one, other| one.security.as_ref().map(Arc::as_ptr) != other.security.as_ref().map(Arc::as_ptr),
+            may_differ: |one, other| {
+                one.security.as_ref().map(Arc::as_ptr) != other.security.as_ref().map(Arc::as_ptr)
+            },
         }
     };
 }
@@ -71,17 +74,33 @@ macro_rules! single {
 pub(super) use {map, secured, shared, single};
 
 pub(super) const USERS: Store = Store {
-    read: |state| Some(texts(state.security.as_ref()?.users.iter().filter(|(name, _)| *name != OWN_ADMINISTRATOR))),
+    read: |state| {
+        Some(texts(
+            state
+                .security
+                .as_ref()?
+                .users
+                .iter()
+                .filter(|(name, _)| *name != OWN_ADMINISTRATOR),
+        ))
+    },
     ..secured!(users)
 };
 
 pub(super) const FORMER_USERS: Store = Store {
     read: |state| {
-        let carried = state.security.as_ref()?.former_users.iter().filter(|(name, _)| *name != OWN_ADMINISTRATOR);
+        let carried = state
+            .security
+            .as_ref()?
+            .former_users
+            .iter()
+            .filter(|(name, _)| *name != OWN_ADMINISTRATOR);
         (state.feature_level >= feature_level::FORMER_USERS).then(|| texts(carried))
     },
     write: |state, change| set(&mut security(state)?.former_users, change),
-    may_differ: |one, other| crosses(feature_level::FORMER_USERS, one, other) || (USERS.may_differ)(one, other),
+    may_differ: |one, other| {
+        crosses(feature_level::FORMER_USERS, one, other) || (USERS.may_differ)(one, other)
+    },
 };
 
 pub(super) const SCRIPTS: Store = Store {
@@ -106,7 +125,10 @@ pub(super) const POLICIES: Store = Store {
     write: |state, change| {
         let lifecycle = Arc::make_mut(&mut state.lifecycle);
         set(&mut lifecycle.policies, change)?;
-        let seq_no = lifecycle.policies.get(&change.name).map(|policy| policy.seq_no);
+        let seq_no = lifecycle
+            .policies
+            .get(&change.name)
+            .map(|policy| policy.seq_no);
         lifecycle.count_on_from(seq_no);
         Ok(())
     },
@@ -114,7 +136,11 @@ pub(super) const POLICIES: Store = Store {
 };
 
 /// Which indices are members depends on the group, so [`super::Definitions::of`] reads them.
-pub(super) const MEMBERS: Store = Store { read: |_| None, write: Member::write, may_differ: |_, _| false };
+pub(super) const MEMBERS: Store = Store {
+    read: |_| None,
+    write: Member::write,
+    may_differ: |_, _| false,
+};
 
 pub(super) const REPOSITORIES: Store = Store {
     read: |state| Some(texts(&state.snapshots.repositories)),
@@ -129,42 +155,66 @@ pub(super) const REPOSITORIES: Store = Store {
         }
         Ok(())
     },
-    may_differ: |one, other| differing_keys(&one.snapshots.repositories, &other.snapshots.repositories).next().is_some(),
+    may_differ: |one, other| {
+        differing_keys(&one.snapshots.repositories, &other.snapshots.repositories)
+            .next()
+            .is_some()
+    },
 };
 
 pub(super) const SNAPSHOT_POLICIES: Store = Store {
-    read: |state| (state.feature_level >= SNAPSHOT_MANAGEMENT).then(|| texts(&state.snapshots.policies)),
+    read: |state| {
+        (state.feature_level >= SNAPSHOT_MANAGEMENT).then(|| texts(&state.snapshots.policies))
+    },
     write: |state, change| {
         let snapshots = Arc::make_mut(&mut state.snapshots);
         snapshots.executions.remove(&change.name);
         set(&mut snapshots.policies, change)
     },
     may_differ: |one, other| {
-        crosses(SNAPSHOT_MANAGEMENT, one, other) || differing_keys(&one.snapshots.policies, &other.snapshots.policies).next().is_some()
+        crosses(SNAPSHOT_MANAGEMENT, one, other)
+            || differing_keys(&one.snapshots.policies, &other.snapshots.policies)
+                .next()
+                .is_some()
     },
 };
 
 pub(super) const ARCHIVE: Store = Store {
     read: |state| {
-        (state.feature_level >= feature_level::ARCHIVE).then(|| texts(state.archive.config.iter().map(|config| ("config", config))))
+        (state.feature_level >= feature_level::ARCHIVE)
+            .then(|| texts(state.archive.config.iter().map(|config| ("config", config))))
     },
     write: |state, change| {
         Arc::make_mut(&mut state.archive).config = change.read()?;
         Ok(())
     },
-    may_differ: |one, other| crosses(feature_level::ARCHIVE, one, other) || one.archive.config != other.archive.config,
+    may_differ: |one, other| {
+        crosses(feature_level::ARCHIVE, one, other) || one.archive.config != other.archive.config
+    },
 };
 
 pub(super) const CHANNELS: Store = Store {
-    read: |state| (state.feature_level >= NOTIFICATIONS).then(|| texts(&state.notification_channels)),
+    read: |state| {
+        (state.feature_level >= NOTIFICATIONS).then(|| texts(&state.notification_channels))
+    },
     write: |state, change| set(&mut state.notification_channels, change),
     may_differ: |one, other| {
-        crosses(NOTIFICATIONS, one, other) || differing_keys(&one.notification_channels, &other.notification_channels).next().is_some()
+        crosses(NOTIFICATIONS, one, other)
+            || differing_keys(&one.notification_channels, &other.notification_channels)
+                .next()
+                .is_some()
     },
 };
 
 pub(super) const SETTINGS: Store = Store {
-    read: |state| Some(texts(state.persistent.iter().filter(|(key, _)| is_carried_setting(key)))),
+    read: |state| {
+        Some(texts(
+            state
+                .persistent
+                .iter()
+                .filter(|(key, _)| is_carried_setting(key)),
+        ))
+    },
     write: |state, change| {
         match change.read()? {
             Some(value) => state.persistent.insert(&change.name, value),
@@ -179,9 +229,13 @@ pub(super) const ANALYSIS_FILES: Store = Store {
     read: |state| Some(state.analysis_files.copies.clone()),
     write: |state, change| {
         if let Some(text) = &change.text {
-            Arc::make_mut(&mut state.analysis_files).copies.insert(change.name.clone(), Arc::clone(text));
+            Arc::make_mut(&mut state.analysis_files)
+                .copies
+                .insert(change.name.clone(), Arc::clone(text));
         } else if !state.names_analysis_file(&change.name) {
-            Arc::make_mut(&mut state.analysis_files).copies.remove(&change.name);
+            Arc::make_mut(&mut state.analysis_files)
+                .copies
+                .remove(&change.name);
         }
         Ok(())
     },
@@ -194,14 +248,24 @@ fn crosses(level: u32, one: &ClusterState, other: &ClusterState) -> bool {
 }
 
 pub(super) fn text(entry: &impl Serialize) -> Arc<str> {
-    serde_json::to_string(entry).expect("the cluster state is stored as JSON").into()
+    serde_json::to_string(entry)
+        .expect("the cluster state is stored as JSON")
+        .into()
 }
 
-pub(super) fn texts(entries: impl IntoIterator<Item = (impl Into<String>, impl Serialize)>) -> Texts {
-    entries.into_iter().map(|(name, entry)| (name.into(), text(&entry))).collect()
+pub(super) fn texts(
+    entries: impl IntoIterator<Item = (impl Into<String>, impl Serialize)>,
+) -> Texts {
+    entries
+        .into_iter()
+        .map(|(name, entry)| (name.into(), text(&entry)))
+        .collect()
 }
 
-pub(super) fn set<T: DeserializeOwned>(entries: &mut BTreeMap<String, T>, change: &Change) -> Result<()> {
+pub(super) fn set<T: DeserializeOwned>(
+    entries: &mut BTreeMap<String, T>,
+    change: &Change,
+) -> Result<()> {
     match change.read()? {
         Some(entry) => entries.insert(change.name.clone(), entry),
         None => entries.remove(&change.name),
@@ -211,7 +275,9 @@ pub(super) fn set<T: DeserializeOwned>(entries: &mut BTreeMap<String, T>, change
 
 /// Returns the security document for a change.
 pub(super) fn security(state: &mut ClusterState) -> Result<&mut SecurityDocument> {
-    let open = || Error::illegal_argument("a cluster without security cannot take the users of its leader");
+    let open = || {
+        Error::illegal_argument("a cluster without security cannot take the users of its leader")
+    };
     let document = Arc::make_mut(state.security.as_mut().ok_or_else(open)?);
     document.version += 1;
     Ok(document)

@@ -1,5 +1,5 @@
-//! Drills. Each has a *branch*: a writable copy of a followed group at one consistent point, under a prefix. Its record outlives the branch as
-//! its report.
+//! Drills. Each has a *branch*: a writable copy of a followed group at one consistent point, under
+//! a prefix. Its record outlives the branch as its report.
 
 mod names;
 mod report;
@@ -27,7 +27,8 @@ pub struct Drills {
     pub all: Vec<Arc<Drill>>,
     /// The schedules, by group.
     pub schedules: BTreeMap<String, Schedule>,
-    /// The prefixes of the leader of each group that forwards writes. A branch stays open when its cluster takes over.
+    /// The prefixes of the leader of each group that forwards writes. A branch stays open when its
+    /// cluster takes over.
     pub of_leaders: BTreeMap<String, BTreeSet<String>>,
 }
 
@@ -126,7 +127,10 @@ impl Drill {
 
     /// Returns when its time to live passes, in epoch milliseconds, once it has opened.
     pub fn expires_millis(&self) -> Option<i64> {
-        Some(self.opened_millis?.saturating_add(i64::try_from(self.terms.ttl.as_millis()).unwrap_or(i64::MAX)))
+        Some(
+            self.opened_millis?
+                .saturating_add(i64::try_from(self.terms.ttl.as_millis()).unwrap_or(i64::MAX)),
+        )
     }
 }
 
@@ -139,7 +143,11 @@ impl Drills {
     /// Iterates over the prefixes of all drills, reports and schedules.
     pub fn prefixes(&self) -> impl Iterator<Item = &str> {
         let scheduled = self.schedules.values().map(|schedule| &schedule.terms);
-        self.all.iter().map(|one| &one.terms).chain(scheduled).map(|terms| terms.prefix.as_str())
+        self.all
+            .iter()
+            .map(|one| &one.terms)
+            .chain(scheduled)
+            .map(|terms| terms.prefix.as_str())
     }
 
     /// Iterates over the drills that have not ended.
@@ -152,12 +160,18 @@ impl Drills {
     /// # Errors
     /// `resource_not_found_exception`.
     pub fn get(&self, id: &str) -> Result<&Arc<Drill>> {
-        self.all.iter().find(|one| one.id == id).ok_or_else(|| Error::ResourceNotFound { reason: format!("no drill has the id [{id}]") })
+        self.all
+            .iter()
+            .find(|one| one.id == id)
+            .ok_or_else(|| Error::ResourceNotFound {
+                reason: format!("no drill has the id [{id}]"),
+            })
     }
 }
 
 impl IndexMetadata {
-    /// Whether the index belongs to the branch of a drill. No group, rule, policy or snapshot takes it, and no other cluster sees it.
+    /// Whether the index belongs to the branch of a drill. No group, rule, policy or snapshot takes
+    /// it, and no other cluster sees it.
     pub fn is_branch(&self) -> bool {
         self.branch_prefix().is_some()
     }
@@ -170,17 +184,27 @@ impl IndexMetadata {
 
 impl ClusterState {
     /// Iterates over the indices of a drill's branch.
-    pub fn branch_of<'a>(&'a self, drill: &'a Drill) -> impl Iterator<Item = &'a Arc<IndexMetadata>> {
-        self.indices.values().filter(move |index| drill.is_running() && index.branch_prefix() == Some(drill.terms.prefix.as_str()))
+    pub fn branch_of<'a>(
+        &'a self,
+        drill: &'a Drill,
+    ) -> impl Iterator<Item = &'a Arc<IndexMetadata>> {
+        self.indices.values().filter(move |index| {
+            drill.is_running() && index.branch_prefix() == Some(drill.terms.prefix.as_str())
+        })
     }
 
     /// Iterates over the indices of all branches. Cheap if there are none.
     pub fn branches(&self) -> impl Iterator<Item = &Arc<IndexMetadata>> {
-        self.drills.running().flat_map(|drill| self.branch_of(drill))
+        self.drills
+            .running()
+            .flat_map(|drill| self.branch_of(drill))
     }
 
-    /// Whether an index other than a branch has this name. A branch gives way to what replication brings.
+    /// Whether an index other than a branch has this name. A branch gives way to what replication
+    /// brings.
     pub fn has_real_index(&self, name: &str) -> bool {
-        self.indices.get(name).is_some_and(|index| !index.is_branch())
+        self.indices
+            .get(name)
+            .is_some_and(|index| !index.is_branch())
     }
 }

@@ -18,7 +18,8 @@ pub struct Contents {
     pub indices: usize,
     /// The number of their shards.
     pub shards: usize,
-    /// The first of the group's indices that it lacks, each with the rest of a sentence that says why.
+    /// The first of the group's indices that it lacks, each with the rest of a sentence that says
+    /// why.
     pub left_out: BTreeMap<String, String>,
     /// The number of all that it lacks.
     pub left_out_count: usize,
@@ -43,7 +44,8 @@ pub struct Assessment {
     pub at_millis: i64,
     /// Whether the leader answered. Otherwise the lag is only what was known.
     pub is_reachable: bool,
-    /// Whether every index of the group followed and had heard from the leader. Otherwise the lag is a lower bound.
+    /// Whether every index of the group followed and had heard from the leader. Otherwise the lag
+    /// is a lower bound.
     #[serde(default)]
     pub is_lag_known: bool,
     /// The operations of the leader that this cluster lacked.
@@ -115,7 +117,8 @@ impl PreflightResult {
     /// Records a failed preflight check.
     pub fn add(&mut self, kind: &str, subject: &str, reason: &str) {
         if self.failed.len() < NAMED_MAX {
-            self.failed.push((kind.to_owned(), shortened(subject), shortened(reason)));
+            self.failed
+                .push((kind.to_owned(), shortened(subject), shortened(reason)));
         }
     }
 }
@@ -132,10 +135,14 @@ impl Activity {
 }
 
 impl Observed {
-    /// Records the counters of the indices. No count falls, although a restart resets counters and an index may be deleted.
+    /// Records the counters of the indices. No count falls, although a restart resets counters and
+    /// an index may be deleted.
     pub fn count(&mut self, counters: Vec<(String, Activity)>) {
         let mut unnamed = Activity::default();
-        for (index, counted) in counters.into_iter().filter(|(_, counted)| *counted != Activity::default()) {
+        for (index, counted) in counters
+            .into_iter()
+            .filter(|(_, counted)| *counted != Activity::default())
+        {
             if self.by_index.len() < NAMED_MAX || self.by_index.contains_key(&index) {
                 let known = self.by_index.entry(index).or_default();
                 *known = known.combined(counted, u64::max);
@@ -143,7 +150,10 @@ impl Observed {
                 unnamed = unnamed.combined(counted, u64::saturating_add);
             }
         }
-        let sum = self.by_index.values().fold(unnamed, |sum, one| sum.combined(*one, u64::saturating_add));
+        let sum = self
+            .by_index
+            .values()
+            .fold(unnamed, |sum, one| sum.combined(*one, u64::saturating_add));
         self.total = self.total.combined(sum, u64::max);
     }
 }

@@ -1,7 +1,9 @@
-//! What a leader without a witness knows about a promotion of its standby, and the writes that it refuses for that.
+//! What a leader without a witness knows about a promotion of its standby, and the writes that it
+//! refuses for that.
 //!
-//! No lease stops such a leader, so it asks its standby. Once it has stored that it was replaced, it refuses writes until it follows, or
-//! until an operator removes the pair. No later answer ends the refusal, because that may come from an old copy of the standby.
+//! No lease stops such a leader, so it asks its standby. Once it has stored that it was replaced,
+//! it refuses writes until it follows, or until an operator removes the pair. No later answer ends
+//! the refusal, because that may come from an old copy of the standby.
 
 use super::Group;
 use crate::ClusterState;
@@ -16,7 +18,8 @@ use tandem_common::wording::named_group;
 /// What has answered at the address of the standby, with more promotions than this cluster has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PromotedStandby {
-    /// The standby, which has replaced this cluster. With what it lacks, once the two have compared their shards.
+    /// The standby, which has replaced this cluster. With what it lacks, once the two have compared
+    /// their shards.
     Successor(Option<Unreplicated>),
     /// A copy of the standby, while the standby itself still follows.
     Clone,
@@ -51,11 +54,19 @@ impl Group {
     pub fn replacement_refusal(&self) -> Option<(Blocked, String)> {
         let Self { name, peer, .. } = self;
         if self.is_replaced() {
-            let reason = format!("{} is led by cluster [{}], which has replaced this one", named_group(name), peer.name);
+            let reason = format!(
+                "{} is led by cluster [{}], which has replaced this one",
+                named_group(name),
+                peer.name
+            );
             return Some((Blocked::LedElsewhere, reason));
         }
         if self.must_ask_standby {
-            let reason = format!("this cluster has just started, and asks whether cluster [{}] leads {}", peer.name, named_group(name));
+            let reason = format!(
+                "this cluster has just started, and asks whether cluster [{}] leads {}",
+                peer.name,
+                named_group(name)
+            );
             return Some((Blocked::Opening, reason));
         }
         None
@@ -63,25 +74,45 @@ impl Group {
 }
 
 impl ClusterState {
-    /// Returns the group for which this cluster has to ask whether it was replaced. With automatic failover, the voters tell that.
+    /// Returns the group for which this cluster has to ask whether it was replaced. With automatic
+    /// failover, the voters tell that.
     pub fn group_that_asks_standby(&self) -> Option<&Arc<Group>> {
         let group = self.relaying_group().filter(|group| !group.is_followed())?;
         let asks = group.options.refuse_writes_if_replaced && !self.has_automatic_failover(group);
         (asks || group.promoted_standby.is_some() || group.must_ask_standby).then_some(group)
     }
 
-    /// Checks that the index `name`, or a new one of that name, is in no group whose leader was or may have been replaced.
+    /// Checks that the index `name`, or a new one of that name, is in no group whose leader was or
+    /// may have been replaced.
     ///
     /// # Errors
     /// The block [`LEAD_BLOCK`], with its cause.
     pub fn check_not_replaced(&self, name: &str) -> Result<(), (Blocked, Error)> {
         for group in self.groups.values() {
-            let Some((blocked, description)) = group.replacement_refusal() else { continue };
-            if self.indices.get(name).map_or_else(|| group.covers_name(name), |index| group.covers(index)) {
-                let block = BlockReason { id: LEAD_BLOCK, description, status_name: "SERVICE_UNAVAILABLE".into(), leader: None };
+            let Some((blocked, description)) = group.replacement_refusal() else {
+                continue;
+            };
+            if self
+                .indices
+                .get(name)
+                .map_or_else(|| group.covers_name(name), |index| group.covers(index))
+            {
+                let block = BlockReason {
+                    id: LEAD_BLOCK,
+                    description,
+                    status_name: "SERVICE_UNAVAILABLE".into(),
+                    leader: None,
+                };
                 // That name stands for all that a standby takes, such as users and templates.
                 let index = (name != SAVED_OBJECTS_INDEX).then(|| name.to_owned());
-                return Err((blocked, Error::ClusterBlock { index, blocks: vec![block], status: 503 }));
+                return Err((
+                    blocked,
+                    Error::ClusterBlock {
+                        index,
+                        blocks: vec![block],
+                        status: 503,
+                    },
+                ));
             }
         }
         Ok(())
@@ -89,7 +120,11 @@ impl ClusterState {
 
     /// Makes a leader that has been down ask its standby before it takes a write.
     pub(crate) fn ask_standby_after_start(&mut self) {
-        let Some(name) = self.group_that_asks_standby().filter(|group| !group.is_replaced()).map(|group| group.name.clone()) else {
+        let Some(name) = self
+            .group_that_asks_standby()
+            .filter(|group| !group.is_replaced())
+            .map(|group| group.name.clone())
+        else {
             return;
         };
         if let Ok(group) = self.group_mut(&name) {

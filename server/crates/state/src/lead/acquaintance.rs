@@ -65,7 +65,10 @@ impl Acquaintance {
 
     /// Returns the watermark that marks this voter as recovered.
     pub fn assurance(&self, own: &Presence) -> Assurance {
-        Assurance { incarnation: own.mark().number, doubts: self.doubts }
+        Assurance {
+            incarnation: own.mark().number,
+            doubts: self.doubts,
+        }
     }
 }
 
@@ -78,26 +81,43 @@ impl Known {
     /// Whether `caller` is a barred incarnation, or has come from one by restarts.
     pub fn bars(&self, caller: &Presence) -> bool {
         let mut ancestors = caller.incarnations.latest.iter().rev().map(|one| one.id);
-        ancestors.find(|id| *id == self.id() || self.barred.contains(id)).is_some_and(|id| id != self.id())
+        ancestors
+            .find(|id| *id == self.id() || self.barred.contains(id))
+            .is_some_and(|id| id != self.id())
     }
 
-    /// Whether it has all that the incarnation of `mark` has confirmed, as far as this voter can tell.
+    /// Whether it has all that the incarnation of `mark` has confirmed, as far as this voter can
+    /// tell.
     pub fn inherits(&self, mark: Mark) -> bool {
         let is_unbroken = |later: &[Incarnation]| later.iter().all(|one| Some(one.id) != self.gap);
         self.presence.continues(mark) && self.presence.since(mark).is_some_and(is_unbroken)
     }
 
-    /// Listens to `caller` from now on. `heard` is the last point that the present incarnation has told of.
+    /// Listens to `caller` from now on. `heard` is the last point that the present incarnation has
+    /// told of.
     #[must_use]
     pub fn followed_by(&self, caller: &Presence, heard: Mark) -> Self {
-        let gap = if caller.since(heard).is_some() { self.gap } else { Some(caller.mark().id) };
-        Self { serial: self.serial + 1, presence: caller.clone(), gap, ..self.clone() }
+        let gap = if caller.since(heard).is_some() {
+            self.gap
+        } else {
+            Some(caller.mark().id)
+        };
+        Self {
+            serial: self.serial + 1,
+            presence: caller.clone(),
+            gap,
+            ..self.clone()
+        }
     }
 
     /// Bars `caller`, which runs beside the present incarnation.
     #[must_use]
     pub fn barring(&self, caller: &Presence) -> Self {
-        let mut next = Self { serial: self.serial + 1, clone: Some(caller.address.clone()), ..self.clone() };
+        let mut next = Self {
+            serial: self.serial + 1,
+            clone: Some(caller.address.clone()),
+            ..self.clone()
+        };
         next.bar(caller.mark().id);
         next
     }
@@ -105,7 +125,10 @@ impl Known {
     /// Listens to `caller`, which an operator has chosen. `heard` is as in [`Self::followed_by`].
     #[must_use]
     pub fn keeping(&self, caller: &Presence, heard: Mark) -> Self {
-        let mut next = Self { clone: None, ..self.followed_by(caller, heard) };
+        let mut next = Self {
+            clone: None,
+            ..self.followed_by(caller, heard)
+        };
         let id = caller.mark().id;
         next.barred.retain(|barred| *barred != id);
         if self.bars(caller) {
@@ -117,6 +140,7 @@ impl Known {
 
     fn bar(&mut self, id: u64) {
         self.barred.push(id);
-        self.barred.drain(..self.barred.len().saturating_sub(BARRED_MAX));
+        self.barred
+            .drain(..self.barred.len().saturating_sub(BARRED_MAX));
     }
 }

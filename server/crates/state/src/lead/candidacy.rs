@@ -1,4 +1,5 @@
-//! What the stored state of a group allows: whether this cluster may serve it, and whether it may acknowledge a write.
+//! What the stored state of a group allows: whether this cluster may serve it, and whether it may
+//! acknowledge a write.
 
 use super::{Lead, Phase, Record, Vote};
 use tandem_common::error::BlockReason;
@@ -64,12 +65,22 @@ impl<'a> Candidacy<'a> {
 
     /// Whether a quorum has stored the newest record.
     pub fn is_settled(self) -> bool {
-        self.lead.settled.as_ref().is_some_and(|settled| settled.version() == self.record().version())
+        self.lead
+            .settled
+            .as_ref()
+            .is_some_and(|settled| settled.version() == self.record().version())
     }
 
-    /// Whether the holder needs no grants: an operator has forced a promotion, or no voter would elect another cluster.
+    /// Whether the holder needs no grants: an operator has forced a promotion, or no voter would
+    /// elect another cluster.
     pub fn needs_no_grants(self) -> bool {
-        self.lead.is_forced || !(self.record().is_automatic() || self.lead.settled.as_ref().is_none_or(|settled| settled.is_automatic()))
+        self.lead.is_forced
+            || !(self.record().is_automatic()
+                || self
+                    .lead
+                    .settled
+                    .as_ref()
+                    .is_none_or(|settled| settled.is_automatic()))
     }
 
     /// Whether the other candidate could still be elected as an in-sync standby.
@@ -79,11 +90,19 @@ impl<'a> Candidacy<'a> {
         is_in_sync(self.record()) || self.lead.settled.as_deref().is_some_and(is_in_sync)
     }
 
-    /// Whether the confirmations of this incarnation of the other candidate count for acknowledging writes: a quorum has stored its id.
+    /// Whether the confirmations of this incarnation of the other candidate count for acknowledging
+    /// writes: a quorum has stored its id.
     pub fn counts(self, incarnation: u64) -> bool {
-        let agrees = |record: &Record| record.incarnations.get(self.other()).is_none_or(|named| named.mark.id == incarnation);
+        let agrees = |record: &Record| {
+            record
+                .incarnations
+                .get(self.other())
+                .is_none_or(|named| named.mark.id == incarnation)
+        };
         planted!(CopiesTrusted, return true);
-        !self.is_holder() || !self.record().is_automatic() || (agrees(self.record()) && self.lead.settled.as_deref().is_none_or(agrees))
+        !self.is_holder()
+            || !self.record().is_automatic()
+            || (agrees(self.record()) && self.lead.settled.as_deref().is_none_or(agrees))
     }
 
     /// Returns the epoch in which this cluster may serve the group, given a valid lease.
@@ -96,7 +115,13 @@ impl<'a> Candidacy<'a> {
             Err(Blocked::LedElsewhere)
         } else if self.lead.is_yielding || record.phase == Phase::Released {
             Err(Blocked::Yielding)
-        } else if record.phase != Phase::Open || self.lead.settled.as_ref().is_none_or(|settled| settled.phase != Phase::Open) {
+        } else if record.phase != Phase::Open
+            || self
+                .lead
+                .settled
+                .as_ref()
+                .is_none_or(|settled| settled.phase != Phase::Open)
+        {
             Err(Blocked::Opening)
         } else {
             Ok(record.epoch)
@@ -112,15 +137,29 @@ impl<'a> Candidacy<'a> {
             Blocked::Yielding => format!("is being handed over to cluster [{other}]"),
             Blocked::Opening => "has no confirmed lead in this cluster yet".to_owned(),
             Blocked::Expired => "has lost its quorum of voters".to_owned(),
-            Blocked::StandbyInSync => format!("could fail over to cluster [{other}], which lacks the write"),
+            Blocked::StandbyInSync => {
+                format!("could fail over to cluster [{other}], which lacks the write")
+            }
         };
-        format!("{} {why} in epoch [{}]", named_group(&record.group), record.epoch)
+        format!(
+            "{} {why} in epoch [{}]",
+            named_group(&record.group),
+            record.epoch
+        )
     }
 
     /// Returns the error for a request to `index`.
     pub fn block(self, index: &str, blocked: Blocked) -> Error {
-        let block =
-            BlockReason { id: LEAD_BLOCK, description: self.explain(blocked), status_name: "SERVICE_UNAVAILABLE".into(), leader: None };
-        Error::ClusterBlock { index: Some(index.to_owned()), blocks: vec![block], status: 503 }
+        let block = BlockReason {
+            id: LEAD_BLOCK,
+            description: self.explain(blocked),
+            status_name: "SERVICE_UNAVAILABLE".into(),
+            leader: None,
+        };
+        Error::ClusterBlock {
+            index: Some(index.to_owned()),
+            blocks: vec![block],
+            status: 503,
+        }
     }
 }

@@ -1,4 +1,5 @@
-//! The record that the voters of a group store: who holds the leader lease, in which epoch, and who may succeed it.
+//! The record that the voters of a group store: who holds the leader lease, in which epoch, and who
+//! may succeed it.
 
 use super::super::UseRoles;
 use super::super::groups::Peer;
@@ -13,7 +14,8 @@ use tandem_common::{Error, Result};
 pub const LEASE_MIN: Duration = Duration::from_secs(1);
 /// The longest lease.
 pub const LEASE_MAX: Duration = Duration::from_secs(300);
-/// The highest epoch or revision that another cluster may send, so that incrementing it cannot overflow.
+/// The highest epoch or revision that another cluster may send, so that incrementing it cannot
+/// overflow.
 pub const COUNT_MAX: u64 = 1 << 53;
 
 /// Orders records: the epoch, then the revision.
@@ -41,9 +43,11 @@ pub struct Record {
     pub in_sync: BTreeSet<String>,
     /// The configuration.
     pub terms: Terms,
-    /// The witness that is being replaced. Until it is gone, a quorum needs a majority with each witness.
+    /// The witness that is being replaced. Until it is gone, a quorum needs a majority with each
+    /// witness.
     pub old_witness: Option<Peer>,
-    /// The incarnation of each candidate that `holder` and `in_sync` refer to, by UUID. A candidate below feature level 11 has none.
+    /// The incarnation of each candidate that `holder` and `in_sync` refer to, by UUID. A candidate
+    /// below feature level 11 has none.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub incarnations: BTreeMap<String, Named>,
 }
@@ -51,7 +55,8 @@ pub struct Record {
 /// The phase of an epoch. It only moves forward.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Phase {
-    /// The holder has won the election and is promoting its indices. The in-sync set is still that of the previous epoch.
+    /// The holder has won the election and is promoting its indices. The in-sync set is still that
+    /// of the previous epoch.
     Taken,
     /// As `Taken`, but a `_promote` request does the promotion.
     TakenByHand,
@@ -68,7 +73,8 @@ pub struct Terms {
     pub mode: Mode,
     /// The third voter.
     pub witness: Peer,
-    /// How long a grant lasts. It never shrinks, because a restarted voter waits for the lease that it has stored.
+    /// How long a grant lasts. It never shrinks, because a restarted voter waits for the lease that
+    /// it has stored.
     pub lease: Duration,
     /// The maximum lag with which a follower that is not in sync may take over; zero if it may not.
     pub max_loss: Duration,
@@ -76,7 +82,8 @@ pub struct Terms {
     pub rejoin: bool,
     /// The roles that a former leader follows under.
     pub roles: Option<UseRoles>,
-    /// The end of the last maintenance window, in epoch milliseconds. It is set only while all voters have feature level 12.
+    /// The end of the last maintenance window, in epoch milliseconds. It is set only while all
+    /// voters have feature level 12.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub maintenance_until_millis: Option<i64>,
 }
@@ -88,7 +95,8 @@ pub enum Mode {
     Observe,
     /// Writes need the leader lease, and the follower takes over.
     Automatic,
-    /// Failover has been switched off. Voters keep the record, so that a follower that missed it cannot win an election.
+    /// Failover has been switched off. Voters keep the record, so that a follower that missed it
+    /// cannot win an election.
     Off,
 }
 
@@ -104,9 +112,11 @@ impl Mode {
 }
 
 impl Terms {
-    /// Returns the end of the maintenance window, if that is still ahead. Until then only an operator changes the leader.
+    /// Returns the end of the maintenance window, if that is still ahead. Until then only an
+    /// operator changes the leader.
     pub fn maintenance_until(&self, now_millis: i64) -> Option<i64> {
-        self.maintenance_until_millis.filter(|until| now_millis < *until)
+        self.maintenance_until_millis
+            .filter(|until| now_millis < *until)
     }
 
     /// The interval at which a candidate calls each voter.
@@ -114,7 +124,8 @@ impl Terms {
         (self.lease / 6).min(Duration::from_secs(1))
     }
 
-    /// How long an incarnation of a candidate must not have called, before a voter listens to another.
+    /// How long an incarnation of a candidate must not have called, before a voter listens to
+    /// another.
     pub fn silence(&self) -> Duration {
         self.heartbeat() * 2 + self.retry_pause()
     }
@@ -136,7 +147,8 @@ impl Terms {
 }
 
 impl Record {
-    /// Returns the first record of a group. Its mode is `Observe`, because the leader's nodes do not enforce the leader lease yet.
+    /// Returns the first record of a group. Its mode is `Observe`, because the leader's nodes do
+    /// not enforce the leader lease yet.
     pub fn first(id: String, group: String, leader: Peer, follower: Peer, terms: Terms) -> Self {
         Self {
             id,
@@ -147,7 +159,10 @@ impl Record {
             phase: Phase::Open,
             in_sync: BTreeSet::from([leader.uuid.clone()]),
             contenders: [leader, follower],
-            terms: Terms { mode: Mode::Observe, ..terms },
+            terms: Terms {
+                mode: Mode::Observe,
+                ..terms
+            },
             old_witness: None,
             incarnations: BTreeMap::new(),
         }
@@ -175,20 +190,34 @@ impl Record {
 
     /// Returns the candidates and the witnesses.
     pub fn voters(&self) -> impl Iterator<Item = &Peer> {
-        self.contenders.iter().chain([&self.terms.witness]).chain(&self.old_witness)
+        self.contenders
+            .iter()
+            .chain([&self.terms.witness])
+            .chain(&self.old_witness)
     }
 
     /// Returns the name of a voter, or the UUID itself if it is not a voter.
     pub fn name_of<'a>(&'a self, uuid: &'a str) -> &'a str {
-        self.voters().find(|voter| voter.uuid == uuid).map_or(uuid, |voter| voter.name.as_str())
+        self.voters()
+            .find(|voter| voter.uuid == uuid)
+            .map_or(uuid, |voter| voter.name.as_str())
     }
 
     /// Whether the voters for which `agrees` holds are a quorum.
     pub fn is_quorum(&self, agrees: &dyn Fn(&str) -> bool) -> bool {
-        match (agrees(&self.contenders[0].uuid), agrees(&self.contenders[1].uuid)) {
+        match (
+            agrees(&self.contenders[0].uuid),
+            agrees(&self.contenders[1].uuid),
+        ) {
             (true, true) => true,
             (false, false) => false,
-            _ => agrees(&self.terms.witness.uuid) && self.old_witness.as_ref().is_none_or(|old| agrees(&old.uuid)),
+            _ => {
+                agrees(&self.terms.witness.uuid)
+                    && self
+                        .old_witness
+                        .as_ref()
+                        .is_none_or(|old| agrees(&old.uuid))
+            }
         }
     }
 
@@ -197,17 +226,25 @@ impl Record {
         self.id == other.id && self.group == other.group && self.contenders == other.contenders
     }
 
-    /// Whether this is `stored` with other incarnations. A voter below feature level 11 stores and passes on records without them.
+    /// Whether this is `stored` with other incarnations. A voter below feature level 11 stores and
+    /// passes on records without them.
     pub fn amends(&self, stored: &Record) -> bool {
         !self.incarnations.is_empty()
             && self.incarnations != stored.incarnations
-            && *self == Self { incarnations: self.incarnations.clone(), ..stored.clone() }
+            && *self
+                == Self {
+                    incarnations: self.incarnations.clone(),
+                    ..stored.clone()
+                }
     }
 
     /// Returns a copy with the next revision.
     #[must_use]
     pub fn revised(&self) -> Self {
-        Self { revision: self.revision + 1, ..self.clone() }
+        Self {
+            revision: self.revision + 1,
+            ..self.clone()
+        }
     }
 
     /// Checks a record that another cluster has sent.
@@ -223,12 +260,19 @@ impl Record {
         } else if voters.len() != self.voters().count() {
             "its voters are not distinct clusters"
         } else if !self.is_contender(&self.holder)
-            || !self.in_sync.iter().chain(self.incarnations.keys()).all(|successor| self.is_contender(successor))
+            || !self
+                .in_sync
+                .iter()
+                .chain(self.incarnations.keys())
+                .all(|successor| self.is_contender(successor))
         {
             "its leader or an in-sync standby is not one of its clusters"
         } else {
             return Ok(());
         };
-        Err(Error::illegal_argument(format!("the failover record of {} is invalid: {problem}", named_group_as("group", &self.group))))
+        Err(Error::illegal_argument(format!(
+            "the failover record of {} is invalid: {problem}",
+            named_group_as("group", &self.group)
+        )))
     }
 }

@@ -1,8 +1,10 @@
-//! The fence of new names in the old cluster of a migration: rules at the front of its `action.auto_create_index`. All here is pure.
+//! The fence of new names in the old cluster of a migration: rules at the front of its
+//! `action.auto_create_index`. All here is pure.
 //!
-//! The value itself says what is ours, so no record has to outlast it, and a person may edit the rest. The rules of a migration stand
-//! between two marks with its start and their checksum. A third mark says that the rest stands for `true` or for no value. A mark refuses
-//! a name that no index can have.
+//! The value itself says what is ours, so no record has to outlast it, and a person may edit the
+//! rest. The rules of a migration stand between two marks with its start and their checksum. A
+//! third mark says that the rest stands for `true` or for no value. A mark refuses a name that no
+//! index can have.
 
 mod rules;
 
@@ -14,7 +16,8 @@ use tandem_common::{Error, Result};
 pub const KEY: &str = "action.auto_create_index";
 /// Where the settings are read and changed.
 pub const PATH: &str = "/_cluster/settings?flat_settings=true";
-/// A transient value overrides the persistent one until it is reset, or the cluster restarts. So both get the fence.
+/// A transient value overrides the persistent one until it is reset, or the cluster restarts. So
+/// both get the fence.
 const LEVELS: [&str; 2] = ["persistent", "transient"];
 const MARK: &str = "-_tandem-";
 const WAS: &str = "-_tandem-was-";
@@ -35,13 +38,20 @@ struct Setting {
 
 fn mark(subject: &str, rules: &[String]) -> String {
     let rules: Vec<&str> = rules.iter().map(|rule| rule.trim()).collect();
-    format!("{MARK}{subject}-{:08x}", crc32fast::hash(rules.join(",").as_bytes()))
+    format!(
+        "{MARK}{subject}-{:08x}",
+        crc32fast::hash(rules.join(",").as_bytes())
+    )
 }
 
 impl Setting {
     fn parse(level: &str, value: &Value) -> Result<Self> {
-        let refusal = |what: &str| Error::illegal_argument(format!("the {level} [{KEY}] of the old cluster {what}"));
-        let text = value.as_str().ok_or_else(|| refusal("is not a string; write it as one"))?;
+        let refusal = |what: &str| {
+            Error::illegal_argument(format!("the {level} [{KEY}] of the old cluster {what}"))
+        };
+        let text = value
+            .as_str()
+            .ok_or_else(|| refusal("is not a string; write it as one"))?;
         let mut setting = Self::default();
         let mut rest = text.split(',');
         while let Some(rule) = rest.next() {
@@ -49,10 +59,24 @@ impl Setting {
             if name.starts_with(WAS) {
                 setting.was = Some(name.to_owned());
             } else if let Some(tail) = name.strip_prefix(MARK) {
-                let rules: Vec<String> = rest.by_ref().map(str::trim).take_while(|one| *one != name).map(str::to_owned).collect();
-                let start = tail.split('-').next().filter(|start| mark(start, &rules) == name).and_then(|start| start.parse().ok());
+                let rules: Vec<String> = rest
+                    .by_ref()
+                    .map(str::trim)
+                    .take_while(|one| *one != name)
+                    .map(str::to_owned)
+                    .collect();
+                let start = tail
+                    .split('-')
+                    .next()
+                    .filter(|start| mark(start, &rules) == name)
+                    .and_then(|start| start.parse().ok());
                 let advice = "remove Tandem's rules there with their two marks, and keep your own";
-                setting.fences.insert(start.ok_or_else(|| refusal(&format!("was edited inside the fence [{name}]; {advice}")))?, rules);
+                setting.fences.insert(
+                    start.ok_or_else(|| {
+                        refusal(&format!("was edited inside the fence [{name}]; {advice}"))
+                    })?,
+                    rules,
+                );
             } else {
                 setting.own.push(rule.to_owned());
             }
@@ -63,14 +87,32 @@ impl Setting {
     /// Reads a value that is to get a fence. `None` if no write creates an index anyway.
     fn for_raising(level: &str, settings: &Value) -> Result<Option<Self>> {
         let value = &settings[level][KEY];
-        let in_force = if value.is_null() { &settings["defaults"][KEY] } else { value };
+        let in_force = if value.is_null() {
+            &settings["defaults"][KEY]
+        } else {
+            value
+        };
         if in_force == "false" || (value.is_null() && level == "transient") {
             return Ok(None);
         }
         let allows_all = in_force.is_null() || in_force == "true" || in_force == "";
-        let mut setting = if allows_all { Self { own: vec!["+*".to_owned()], ..Self::default() } } else { Self::parse(level, in_force)? };
+        let mut setting = if allows_all {
+            Self {
+                own: vec!["+*".to_owned()],
+                ..Self::default()
+            }
+        } else {
+            Self::parse(level, in_force)?
+        };
         if value.is_null() || allows_all {
-            setting.was = Some(mark(if value.is_null() { "was-unset" } else { "was-true" }, &setting.own));
+            setting.was = Some(mark(
+                if value.is_null() {
+                    "was-unset"
+                } else {
+                    "was-true"
+                },
+                &setting.own,
+            ));
         }
         Ok(Some(setting))
     }
@@ -98,28 +140,44 @@ impl Setting {
     }
 }
 
-/// Returns the update that gives each level the value that `wanted` returns for it, unless all have theirs.
-fn update(settings: &Value, wanted: impl Fn(&str) -> Result<Option<Setting>>) -> Result<Option<Value>> {
+/// Returns the update that gives each level the value that `wanted` returns for it, unless all have
+/// theirs.
+fn update(
+    settings: &Value,
+    wanted: impl Fn(&str) -> Result<Option<Setting>>,
+) -> Result<Option<Value>> {
     let mut body = Map::new();
     for level in LEVELS {
-        if let Some(value) = wanted(level)?.map(Setting::into_value).filter(|value| *value != settings[level][KEY]) {
+        if let Some(value) = wanted(level)?
+            .map(Setting::into_value)
+            .filter(|value| *value != settings[level][KEY])
+        {
             body.insert(level.to_owned(), Value::from_iter([(KEY, value)]));
         }
     }
     Ok((!body.is_empty()).then_some(Value::Object(body)))
 }
 
-/// Returns the body of a `PUT` that fences the selected names, unless they are fenced. `settings` is the answer from [`PATH`], with the
-/// defaults if there is no persistent value.
+/// Returns the body of a `PUT` that fences the selected names, unless they are fenced. `settings`
+/// is the answer from [`PATH`], with the defaults if there is no persistent value.
 ///
 /// # Errors
 /// A fence was edited; an exclusion needs too many rules.
 pub fn raising(settings: &Value, selections: &Selections) -> Result<Option<Value>> {
     update(settings, |level| {
-        let Some(mut setting) = Setting::for_raising(level, settings)? else { return Ok(None) };
+        let Some(mut setting) = Setting::for_raising(level, settings)? else {
+            return Ok(None);
+        };
         for (start, patterns) in selections {
-            let earlier = setting.fences.range(..*start).rev().flat_map(|(_, rules)| rules);
-            let former: Vec<&str> = earlier.chain(&setting.own).map(|rule| rule.trim()).collect();
+            let earlier = setting
+                .fences
+                .range(..*start)
+                .rev()
+                .flat_map(|(_, rules)| rules);
+            let former: Vec<&str> = earlier
+                .chain(&setting.own)
+                .map(|rule| rule.trim())
+                .collect();
             let rules = rules::refusing(patterns, &former)?;
             setting.fences.insert(*start, rules);
         }
@@ -130,16 +188,23 @@ pub fn raising(settings: &Value, selections: &Selections) -> Result<Option<Value
 /// Reads the value of a level if it has a mark.
 fn marked(level: &str, settings: &Value) -> Result<Option<Setting>> {
     let value = &settings[level][KEY];
-    value.to_string().contains(MARK).then(|| Setting::parse(level, value)).transpose()
+    value
+        .to_string()
+        .contains(MARK)
+        .then(|| Setting::parse(level, value))
+        .transpose()
 }
 
-/// Returns the body of a `PUT` that removes the fences of the migrations with these starts, unless they are gone.
+/// Returns the body of a `PUT` that removes the fences of the migrations with these starts, unless
+/// they are gone.
 ///
 /// # Errors
 /// A fence was edited, so that its rules cannot be told from a person's.
 pub fn lifting(settings: &Value, starts: &[i64]) -> Result<Option<Value>> {
     update(settings, |level| {
-        let Some(mut setting) = marked(level, settings)? else { return Ok(None) };
+        let Some(mut setting) = marked(level, settings)? else {
+            return Ok(None);
+        };
         setting.fences.retain(|start, _| !starts.contains(start));
         Ok(Some(setting))
     })
@@ -185,26 +250,56 @@ mod tests {
     }
 
     fn allows(settings: &Value, level: &str, name: &str) -> bool {
-        rules::allows(&Vec::from_iter(settings[level][KEY].as_str().unwrap().split(',').map(str::trim)), name)
+        rules::allows(
+            &Vec::from_iter(
+                settings[level][KEY]
+                    .as_str()
+                    .unwrap()
+                    .split(',')
+                    .map(str::trim),
+            ),
+            name,
+        )
     }
 
     fn edited(from: &str, to: &str) -> Value {
         let mut fenced = settings(None, None);
         raise(&mut fenced, 1, "a*");
-        settings(Some(&format!("^{}", fenced["persistent"][KEY].as_str().unwrap()).replace(from, to).replace('^', "")), None)
+        settings(
+            Some(
+                &format!("^{}", fenced["persistent"][KEY].as_str().unwrap())
+                    .replace(from, to)
+                    .replace('^', ""),
+            ),
+            None,
+        )
     }
 
     #[test]
     fn both_levels_are_fenced_and_get_their_values_back_in_any_order() {
         let values = [None, Some("true"), Some("false"), Some("-x*, +*")];
-        for (persistent, transient) in values.into_iter().flat_map(|one| values.map(|other| (one, other))) {
+        for (persistent, transient) in values
+            .into_iter()
+            .flat_map(|one| values.map(|other| (one, other)))
+        {
             let mut now = settings(persistent, transient);
             raise(&mut now, 2, "b*");
             raise(&mut now, 1, "a*");
-            assert_eq!(raising(&now, &Selections::from([(2, vec!["b*".to_owned()])])).unwrap(), None);
+            assert_eq!(
+                raising(&now, &Selections::from([(2, vec!["b*".to_owned()])])).unwrap(),
+                None
+            );
             assert_eq!(now["transient"][KEY].is_null(), transient.is_none());
-            for level in LEVELS.into_iter().filter(|level| now[*level][KEY].as_str().is_some_and(|value| value != "false")) {
-                assert_eq!(["a1", "b1", "c1"].map(|name| allows(&now, level, name)), [false, false, true], "{now}");
+            for level in LEVELS.into_iter().filter(|level| {
+                now[*level][KEY]
+                    .as_str()
+                    .is_some_and(|value| value != "false")
+            }) {
+                assert_eq!(
+                    ["a1", "b1", "c1"].map(|name| allows(&now, level, name)),
+                    [false, false, true],
+                    "{now}"
+                );
             }
             lift(&mut now, 1);
             assert!(!standing(&now).unwrap().contains(&1));
@@ -218,16 +313,22 @@ mod tests {
         let mut now = settings(None, None);
         now["defaults"] = json!({KEY: "+a*,+b*"});
         raise(&mut now, 1, "a*");
-        assert_eq!(["a1", "b1", "c1"].map(|name| allows(&now, "persistent", name)), [false, true, false]);
+        assert_eq!(
+            ["a1", "b1", "c1"].map(|name| allows(&now, "persistent", name)),
+            [false, true, false]
+        );
         lift(&mut now, 1);
         assert_eq!(now["persistent"][KEY], Value::Null);
     }
 
     #[test]
     fn the_rules_of_a_person_go_behind_the_fence_and_outlast_it() {
-        for (from, to, left) in
-            [("^", "+audit*,", Some("+audit*,+*")), ("+*", "-x,+*", Some("-x,+*")), (",+*", "", Some("false")), (",", ", ", None)]
-        {
+        for (from, to, left) in [
+            ("^", "+audit*,", Some("+audit*,+*")),
+            ("+*", "-x,+*", Some("-x,+*")),
+            (",+*", "", Some("false")),
+            (",", ", ", None),
+        ] {
             let mut lifted = edited(from, to);
             let mut raised = edited(from, to);
             raise(&mut raised, 1, "a*");
@@ -242,9 +343,16 @@ mod tests {
     #[test]
     fn an_edit_inside_a_fence_is_an_error() {
         let first_mark = format!("^{},", mark("1", &["-a*".to_owned(), "-<a*>".to_owned()]));
-        for (from, to) in [(",-a*", ""), (",-a*", ",+audit*,-a*"), (first_mark.as_str(), "")] {
+        for (from, to) in [
+            (",-a*", ""),
+            (",-a*", ",+audit*,-a*"),
+            (first_mark.as_str(), ""),
+        ] {
             let now = edited(from, to);
-            assert!(raising(&now, &Selections::new()).is_err() && lifting(&now, &[1]).is_err(), "{now}");
+            assert!(
+                raising(&now, &Selections::new()).is_err() && lifting(&now, &[1]).is_err(),
+                "{now}"
+            );
         }
     }
 }

@@ -12,7 +12,8 @@ use std::sync::Arc;
 
 /// How many promotions are kept.
 pub const HISTORY_MAX: usize = 100;
-/// How many of them may be of one group, so that one whose lead changes often does not push out all others.
+/// How many of them may be of one group, so that one whose lead changes often does not push out all
+/// others.
 pub const GROUP_HISTORY_MAX: usize = 10;
 /// How many indices a record names in each of its lists.
 pub const NAMES_MAX: usize = 100;
@@ -22,7 +23,8 @@ pub const NAMES_MAX: usize = 100;
 pub struct Promotions {
     /// Its own, oldest first.
     pub history: Vec<Arc<Promotion>>,
-    /// The splits that it has a part in. The id of each begins with the UUID of the promoted cluster and a slash.
+    /// The splits that it has a part in. The id of each begins with the UUID of the promoted
+    /// cluster and a slash.
     pub splits: BTreeMap<String, Arc<Split>>,
 }
 
@@ -61,7 +63,8 @@ pub struct Promotion {
 /// What a change of the leader cost its clients.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PromotionCost {
-    /// The time from the last sign that the former leader took writes until the promotion; `None` if it is not known.
+    /// The time from the last sign that the former leader took writes until the promotion; `None`
+    /// if it is not known.
     pub paused_millis: Option<u64>,
     /// Whether this cluster was proven to have every acknowledged write.
     pub is_lossless: bool,
@@ -117,7 +120,12 @@ impl Promotions {
     }
 
     /// Iterates over the splits with one cluster.
-    pub fn splits_with<'a>(&'a self, peer: &'a Peer) -> impl Iterator<Item = (&'a String, &'a Arc<Split>)> {
-        self.splits.iter().filter(move |(_, split)| split.peer.uuid == peer.uuid)
+    pub fn splits_with<'a>(
+        &'a self,
+        peer: &'a Peer,
+    ) -> impl Iterator<Item = (&'a String, &'a Arc<Split>)> {
+        self.splits
+            .iter()
+            .filter(move |(_, split)| split.peer.uuid == peer.uuid)
     }
 }

@@ -53,12 +53,18 @@ impl Change {
         let (before, after) = match self {
             Change::User(name, entry) => (document.users.contains_key(name), entry.is_some()),
             Change::Role(name, entry) => (document.roles.contains_key(name), entry.is_some()),
-            Change::RoleMapping(name, entry) => (document.role_mappings.contains_key(name), entry.is_some()),
-            Change::ActionGroup(name, entry) => (document.action_groups.contains_key(name), entry.is_some()),
+            Change::RoleMapping(name, entry) => {
+                (document.role_mappings.contains_key(name), entry.is_some())
+            }
+            Change::ActionGroup(name, entry) => {
+                (document.action_groups.contains_key(name), entry.is_some())
+            }
             Change::ApiToken(id, entry) => (document.api_tokens.contains_key(id), entry.is_some()),
             Change::NodesDn(name, entry) => (document.nodes_dn.contains_key(name), entry.is_some()),
             Change::Tenant(name, entry) => (document.tenants.contains_key(name), entry.is_some()),
-            Change::FormerUser(name, entry) => (document.former_users.contains_key(name), entry.is_some()),
+            Change::FormerUser(name, entry) => {
+                (document.former_users.contains_key(name), entry.is_some())
+            }
             Change::Config(_) | Change::Audit(_) => (true, true),
         };
         match (before, after) {
@@ -72,14 +78,20 @@ impl Change {
         match self {
             Change::User(name, entry) => set(&mut document.users, name, entry.as_ref()),
             Change::Role(name, entry) => set(&mut document.roles, name, entry.as_ref()),
-            Change::RoleMapping(name, entry) => set(&mut document.role_mappings, name, entry.as_ref()),
-            Change::ActionGroup(name, entry) => set(&mut document.action_groups, name, entry.as_ref()),
+            Change::RoleMapping(name, entry) => {
+                set(&mut document.role_mappings, name, entry.as_ref())
+            }
+            Change::ActionGroup(name, entry) => {
+                set(&mut document.action_groups, name, entry.as_ref())
+            }
             Change::ApiToken(id, entry) => set(&mut document.api_tokens, id, entry.as_ref()),
             Change::NodesDn(name, entry) => set(&mut document.nodes_dn, name, entry.as_ref()),
             Change::Tenant(name, entry) => set(&mut document.tenants, name, entry.as_ref()),
             Change::Config(config) => document.config = config.clone(),
             Change::Audit(audit) => document.audit = audit.clone(),
-            Change::FormerUser(name, entry) => set(&mut document.former_users, name, entry.as_ref()),
+            Change::FormerUser(name, entry) => {
+                set(&mut document.former_users, name, entry.as_ref())
+            }
         }
     }
 }
@@ -92,16 +104,33 @@ impl fmt::Debug for Change {
 }
 
 impl SecurityDocument {
-    /// Returns the changes that turn this document into `new`. The salt and the trusted clusters are not compared.
+    /// Returns the changes that turn this document into `new`. The salt and the trusted clusters
+    /// are not compared.
     pub fn changes_to(&self, new: &SecurityDocument) -> Vec<Change> {
         let mut changes = differences(&self.users, &new.users, Change::User);
         changes.extend(differences(&self.roles, &new.roles, Change::Role));
-        changes.extend(differences(&self.role_mappings, &new.role_mappings, Change::RoleMapping));
-        changes.extend(differences(&self.action_groups, &new.action_groups, Change::ActionGroup));
-        changes.extend(differences(&self.api_tokens, &new.api_tokens, Change::ApiToken));
+        changes.extend(differences(
+            &self.role_mappings,
+            &new.role_mappings,
+            Change::RoleMapping,
+        ));
+        changes.extend(differences(
+            &self.action_groups,
+            &new.action_groups,
+            Change::ActionGroup,
+        ));
+        changes.extend(differences(
+            &self.api_tokens,
+            &new.api_tokens,
+            Change::ApiToken,
+        ));
         changes.extend(differences(&self.nodes_dn, &new.nodes_dn, Change::NodesDn));
         changes.extend(differences(&self.tenants, &new.tenants, Change::Tenant));
-        changes.extend(differences(&self.former_users, &new.former_users, Change::FormerUser));
+        changes.extend(differences(
+            &self.former_users,
+            &new.former_users,
+            Change::FormerUser,
+        ));
         if self.config != new.config {
             changes.push(Change::Config(new.config.clone()));
         }
@@ -124,7 +153,12 @@ fn differences<T: Clone + PartialEq>(
     new: &BTreeMap<String, T>,
     change: fn(String, Option<T>) -> Change,
 ) -> Vec<Change> {
-    let written = new.iter().filter(|(name, entry)| old.get(*name) != Some(*entry));
+    let written = new
+        .iter()
+        .filter(|(name, entry)| old.get(*name) != Some(*entry));
     let removed = old.keys().filter(|name| !new.contains_key(*name));
-    written.map(|(name, entry)| change(name.clone(), Some(entry.clone()))).chain(removed.map(|name| change(name.clone(), None))).collect()
+    written
+        .map(|(name, entry)| change(name.clone(), Some(entry.clone())))
+        .chain(removed.map(|name| change(name.clone(), None)))
+        .collect()
 }

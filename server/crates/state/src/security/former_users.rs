@@ -1,13 +1,15 @@
-//! What deleted internal users have left under their names, so that a new user of the same name inherits none of it.
+//! What deleted internal users have left under their names, so that a new user of the same name
+//! inherits none of it.
 //!
-//! It is kept apart from users and mappings. So a deleted user that is restored has all that it had, and a mapping stays as it is for the
-//! users of LDAP and OpenID, who have the same names.
+//! It is kept apart from users and mappings. So a deleted user that is restored has all that it
+//! had, and a mapping stays as it is for the users of LDAP and OpenID, who have the same names.
 
 use super::SecurityDocument;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// How many names are remembered only for the sake of saved objects. Some programs create and delete a user for each session.
+/// How many names are remembered only for the sake of saved objects. Some programs create and
+/// delete a user for each session.
 const IDLE_NAMES_MAX: usize = 10_000;
 
 /// The history of one user name.
@@ -49,8 +51,14 @@ impl SecurityDocument {
             return;
         }
 
-        let mappings = self.role_mappings.iter().filter(|(_, mapping)| mapping.users.iter().any(|listed| listed == name));
-        let tokens = self.api_tokens.iter().filter(|(_, token)| token.created_by == name);
+        let mappings = self
+            .role_mappings
+            .iter()
+            .filter(|(_, mapping)| mapping.users.iter().any(|listed| listed == name));
+        let tokens = self
+            .api_tokens
+            .iter()
+            .filter(|(_, token)| token.created_by == name);
         let left = Leftovers {
             role_mappings: mappings.map(|(role, _)| role.clone()).collect(),
             api_tokens: tokens.map(|(id, _)| id.clone()).collect(),
@@ -72,7 +80,8 @@ impl SecurityDocument {
         }
     }
 
-    /// Notes that the mapping of a role was saved or deleted. From now on it applies to new users too, except to those in `still_former`.
+    /// Notes that the mapping of a role was saved or deleted. From now on it applies to new users
+    /// too, except to those in `still_former`.
     pub fn note_saved_mapping(&mut self, role: &str, still_former: &[String]) {
         for (name, former) in &mut self.former_users {
             if still_former.contains(name) {
@@ -87,35 +96,63 @@ impl SecurityDocument {
 
     /// Returns the names in the mapping of a role that stand for deleted users.
     pub fn former_users_in(&self, role: &str) -> Vec<String> {
-        let listed = self.role_mappings.get(role).into_iter().flat_map(|mapping| &mapping.users);
-        let is_former = |name: &&String| self.former_users.get(*name).is_some_and(|former| former.roles().any(|other| other == role));
+        let listed = self
+            .role_mappings
+            .get(role)
+            .into_iter()
+            .flat_map(|mapping| &mapping.users);
+        let is_former = |name: &&String| {
+            self.former_users
+                .get(*name)
+                .is_some_and(|former| former.roles().any(|other| other == role))
+        };
         listed.filter(is_former).cloned().collect()
     }
 
-    /// Whether the mapping of a role lists this name for an earlier internal user than the present one.
+    /// Whether the mapping of a role lists this name for an earlier internal user than the present
+    /// one.
     pub fn is_mapping_withheld(&self, role: &str, name: &str) -> bool {
-        self.former_users.get(name).is_some_and(|former| former.withheld.role_mappings.contains(role))
+        self.former_users
+            .get(name)
+            .is_some_and(|former| former.withheld.role_mappings.contains(role))
     }
 
     /// Returns the ids of the unexpired API tokens that the present user of this name has created.
     pub fn live_tokens_of(&self, name: &str, now_millis: i64) -> Vec<String> {
-        let is_withheld = |id: &String| self.former_users.get(name).is_some_and(|former| former.withheld.api_tokens.contains(id));
-        let created = self.api_tokens.iter().filter(|(_, token)| token.created_by == name && token.expires_at_millis > now_millis);
-        created.map(|(id, _)| id.clone()).filter(|id| !is_withheld(id)).collect()
+        let is_withheld = |id: &String| {
+            self.former_users
+                .get(name)
+                .is_some_and(|former| former.withheld.api_tokens.contains(id))
+        };
+        let created = self
+            .api_tokens
+            .iter()
+            .filter(|(_, token)| token.created_by == name && token.expires_at_millis > now_millis);
+        created
+            .map(|(id, _)| id.clone())
+            .filter(|id| !is_withheld(id))
+            .collect()
     }
 
     /// Returns how many internal users had this name before the present one.
     pub fn generation_of(&self, name: &str) -> u64 {
-        self.former_users.get(name).map_or(0, |former| former.generation)
+        self.former_users
+            .get(name)
+            .map_or(0, |former| former.generation)
     }
 
     fn forget_oldest_idle_name(&mut self) {
         if self.former_users.len() <= IDLE_NAMES_MAX {
             return;
         }
-        let is_idle = |(name, former): &(&String, &FormerUser)| !self.users.contains_key(*name) && former.roles().next().is_none();
+        let is_idle = |(name, former): &(&String, &FormerUser)| {
+            !self.users.contains_key(*name) && former.roles().next().is_none()
+        };
         let idle: Vec<(&String, &FormerUser)> = self.former_users.iter().filter(is_idle).collect();
-        let oldest = idle.iter().min_by_key(|(_, former)| former.deleted_in_version).map(|(name, _)| (*name).clone());
+        let oldest = idle
+            .iter()
+            .min_by_key(|(_, former)| former.deleted_in_version)
+            .map(|(name, _)| (*name).clone());
         if idle.len() > IDLE_NAMES_MAX
             && let Some(name) = oldest
         {
@@ -132,7 +169,13 @@ mod tests {
     #[test]
     fn a_mapping_is_withheld_from_a_successor_but_not_from_the_restored_user() {
         let mut document = SecurityDocument::default();
-        document.role_mappings.insert("payroll".into(), RoleMapping { users: vec!["ann".into()], ..RoleMapping::default() });
+        document.role_mappings.insert(
+            "payroll".into(),
+            RoleMapping {
+                users: vec!["ann".into()],
+                ..RoleMapping::default()
+            },
+        );
         document.users.insert("ann".into(), InternalUser::default());
 
         document.remove_user("ann");

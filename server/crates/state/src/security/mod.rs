@@ -45,7 +45,8 @@ pub struct SecurityDocument {
     pub salt: String,
     /// Join tokens, pairing codes and paired clusters.
     pub trust: super::trust::Trust,
-    /// Whether the password of `admin` is accepted whatever `config` says, because `config` may have come from another cluster.
+    /// Whether the password of `admin` is accepted whatever `config` says, because `config` may
+    /// have come from another cluster.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub admits_own_administrator: bool,
     /// What deleted users have left, by name. From feature level 14.
@@ -56,7 +57,9 @@ pub struct SecurityDocument {
 /// Omits the contents, to keep hashes and keys out of logs.
 impl fmt::Debug for SecurityDocument {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("SecurityDocument").field("version", &self.version).finish_non_exhaustive()
+        f.debug_struct("SecurityDocument")
+            .field("version", &self.version)
+            .finish_non_exhaustive()
     }
 }
 
@@ -111,18 +114,22 @@ impl InternalUser {
 
     /// Keeps it from signing in.
     pub fn disable(&mut self) {
-        self.attributes.insert(ENABLED.to_owned(), "false".to_owned());
+        self.attributes
+            .insert(ENABLED.to_owned(), "false".to_owned());
     }
 
     /// Lets a disabled user sign in again.
     pub fn enable(&mut self) {
         if self.is_disabled() {
-            self.attributes.insert(ENABLED.to_owned(), "true".to_owned());
+            self.attributes
+                .insert(ENABLED.to_owned(), "true".to_owned());
         }
     }
 
     fn has(&self, attribute: &str, value: &str) -> bool {
-        self.attributes.get(attribute).is_some_and(|given| given.eq_ignore_ascii_case(value))
+        self.attributes
+            .get(attribute)
+            .is_some_and(|given| given.eq_ignore_ascii_case(value))
     }
 }
 
@@ -161,7 +168,11 @@ pub struct IndexPermission {
 impl IndexPermission {
     /// Whether it hides documents or fields, or masks them.
     pub fn restricts(&self) -> bool {
-        self.dls.as_ref().is_some_and(|query| !query.trim().is_empty()) || !self.fls.is_empty() || !self.masked_fields.is_empty()
+        self.dls
+            .as_ref()
+            .is_some_and(|query| !query.trim().is_empty())
+            || !self.fls.is_empty()
+            || !self.masked_fields.is_empty()
     }
 }
 

@@ -1,4 +1,5 @@
-//! The section `kibana` of the sign-in configuration, and the names of the indices in which tenants keep their saved objects.
+//! The section `kibana` of the sign-in configuration, and the names of the indices in which tenants
+//! keep their saved objects.
 
 use serde_json::Value;
 use tandem_common::hash::java_hash;
@@ -6,8 +7,9 @@ use tandem_common::hash::java_hash;
 /// The name of the tenant that all users share, in roles.
 pub const GLOBAL_TENANT: &str = "global_tenant";
 
-/// The key of the section that switches tenants on. Earlier releases have stored `multitenancy_enabled` without obeying it, so that key
-/// cannot tell. This one is in the configuration because a standby of any release carries that as it is.
+/// The key of the section that switches tenants on. Earlier releases have stored
+/// `multitenancy_enabled` without obeying it, so that key cannot tell. This one is in the
+/// configuration because a standby of any release carries that as it is.
 const IN_EFFECT: &str = "tenants_in_effect";
 
 /// A view of a sign-in configuration.
@@ -42,7 +44,10 @@ impl<'a> Tenancy<'a> {
 
     /// The ways to sign in that Dashboards offers.
     pub fn sign_in_options(self) -> &'a [Value] {
-        self.0["sign_in_options"].as_array().map(Vec::as_slice).unwrap_or_default()
+        self.0["sign_in_options"]
+            .as_array()
+            .map(Vec::as_slice)
+            .unwrap_or_default()
     }
 
     /// The index that Dashboards addresses.
@@ -57,7 +62,9 @@ impl<'a> Tenancy<'a> {
 
     /// A value from an environment variable is a string.
     fn flag(self, key: &str) -> Option<bool> {
-        self.0[key].as_bool().or_else(|| self.0[key].as_str()?.parse().ok())
+        self.0[key]
+            .as_bool()
+            .or_else(|| self.0[key].as_str()?.parse().ok())
     }
 }
 
@@ -68,7 +75,9 @@ pub fn switch_on(config: &mut Value) {
 
 /// Switches tenants off in a configuration, which is then as its author wrote it.
 pub fn switch_off(config: &mut Value) {
-    let Some(Value::Object(section)) = config.get_mut("kibana") else { return };
+    let Some(Value::Object(section)) = config.get_mut("kibana") else {
+        return;
+    };
     if section.shift_remove(IN_EFFECT).is_some()
         && section.is_empty()
         && let Some(config) = config.as_object_mut()
@@ -77,15 +86,20 @@ pub fn switch_off(config: &mut Value) {
     }
 }
 
-/// Returns the alias of a tenant's indices. It is OpenSearch's, because existing data has these names: Java's `String.hashCode` of the
-/// tenant, and its letters and digits.
+/// Returns the alias of a tenant's indices. It is OpenSearch's, because existing data has these
+/// names: Java's `String.hashCode` of the tenant, and its letters and digits.
 pub fn alias_of(index: &str, tenant: &str) -> String {
     let hash = java_hash(tenant);
-    let plain: String = tenant.to_lowercase().chars().filter(char::is_ascii_alphanumeric).collect();
+    let plain: String = tenant
+        .to_lowercase()
+        .chars()
+        .filter(char::is_ascii_alphanumeric)
+        .collect();
     format!("{index}_{hash}_{plain}")
 }
 
-/// Returns the alias of the tenant that an index or alias belongs to by its name; for the global tenant that is `index` itself.
+/// Returns the alias of the tenant that an index or alias belongs to by its name; for the global
+/// tenant that is `index` itself.
 pub fn owner_of<'n>(index: &str, name: &'n str) -> Option<&'n str> {
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let rest = name.strip_prefix(index)?;
@@ -95,7 +109,9 @@ pub fn owner_of<'n>(index: &str, name: &'n str) -> Option<&'n str> {
     let mut parts = rest.strip_prefix('_')?.split('_');
     match (parts.next()?, parts.next()) {
         (generation, None) if is_number(generation) => name.get(..index.len()),
-        (hash, Some(plain)) if is_number(hash.strip_prefix('-').unwrap_or(hash)) => name.get(..index.len() + hash.len() + plain.len() + 2),
+        (hash, Some(plain)) if is_number(hash.strip_prefix('-').unwrap_or(hash)) => {
+            name.get(..index.len() + hash.len() + plain.len() + 2)
+        }
         _ => None,
     }
 }
@@ -107,7 +123,10 @@ mod tests {
     #[test]
     fn the_alias_of_a_tenant_is_that_of_opensearch() {
         assert_eq!(alias_of(".kibana", "admin"), ".kibana_92668751_admin");
-        assert_eq!(alias_of(".kibana", "admin_tenant"), ".kibana_-152937574_admintenant");
+        assert_eq!(
+            alias_of(".kibana", "admin_tenant"),
+            ".kibana_-152937574_admintenant"
+        );
     }
 
     #[test]

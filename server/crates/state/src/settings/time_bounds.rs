@@ -1,11 +1,12 @@
 //! The lower bounds of time settings.
 //!
-//! The bounds are separate from the catalogue because they apply only to values that a request changes. An index, template or leader with a
-//! lower value from an earlier release keeps working.
+//! The bounds are separate from the catalogue because they apply only to values that a request
+//! changes. An index, template or leader with a lower value from an earlier release keeps working.
 
 use tandem_common::settings::catalogue::{
-    DISK_CHECK_INTERVAL, FOLLOWER_CHECK_INTERVAL, FOLLOWER_CHECK_TIMEOUT, LEADER_CHECK_INTERVAL, LEADER_CHECK_TIMEOUT, NODE_LEFT_DELAY,
-    RETENTION_LEASE_PERIOD, SEARCH_IDLE_AFTER, TRANSLOG_SYNC_INTERVAL,
+    DISK_CHECK_INTERVAL, FOLLOWER_CHECK_INTERVAL, FOLLOWER_CHECK_TIMEOUT, LEADER_CHECK_INTERVAL,
+    LEADER_CHECK_TIMEOUT, NODE_LEFT_DELAY, RETENTION_LEASE_PERIOD, SEARCH_IDLE_AFTER,
+    TRANSLOG_SYNC_INTERVAL,
 };
 use tandem_common::units::parse_time;
 use tandem_common::{Error, Result, Settings, pattern};
@@ -30,12 +31,19 @@ const LOWEST: [(&str, &str); 11] = [
 /// # Errors
 /// A value that is not a valid time, or is below its bound.
 pub fn check_time_bounds(changes: &Settings, present: Option<&Settings>) -> Result<()> {
-    for (key, _) in changes.iter().filter(|(key, value)| present.and_then(|present| present.get(key)) != Some(value)) {
-        if let Some((_, lowest)) = LOWEST.iter().find(|(known, _)| pattern::matches(known, key))
+    for (key, _) in changes
+        .iter()
+        .filter(|(key, value)| present.and_then(|present| present.get(key)) != Some(value))
+    {
+        if let Some((_, lowest)) = LOWEST
+            .iter()
+            .find(|(known, _)| pattern::matches(known, key))
             && let Some(text) = changes.text(key)
             && parse_time(text, key)? < parse_time(lowest, key)?
         {
-            return Err(Error::illegal_argument(format!("failed to parse value [{text}] for setting [{key}], must be >= [{lowest}]")));
+            return Err(Error::illegal_argument(format!(
+                "failed to parse value [{text}] for setting [{key}], must be >= [{lowest}]"
+            )));
         }
     }
     Ok(())
@@ -51,6 +59,9 @@ mod tests {
         low.set("index.translog.sync_interval", "10ms");
         assert!(check_time_bounds(&low, None).is_err());
         assert!(check_time_bounds(&low, Some(&low)).is_ok());
-        assert!(crate::settings::check_create(&low).is_ok(), "a stored template still makes indices");
+        assert!(
+            crate::settings::check_create(&low).is_ok(),
+            "a stored template still makes indices"
+        );
     }
 }

@@ -5,10 +5,12 @@ use crate::definitions::Kind;
 use crate::trust::trusted_clusters;
 use std::collections::BTreeSet;
 
-/// The user that is never carried, so that each cluster has an administrator whatever the other one does.
+/// The user that is never carried, so that each cluster has an administrator whatever the other one
+/// does.
 pub const OWN_ADMINISTRATOR: &str = "admin";
 
-/// The prefixes of the settings that are about the nodes, disks, connections, consents or blocks of one cluster.
+/// The prefixes of the settings that are about the nodes, disks, connections, consents or blocks of
+/// one cluster.
 const OWN_SETTINGS: [&str; 26] = [
     "breaker.",
     "cluster.auto_shrink_voting_configuration",
@@ -43,8 +45,9 @@ pub fn is_carried_setting(key: &str) -> bool {
     !OWN_SETTINGS.iter().any(|prefix| key.starts_with(prefix))
 }
 
-/// The stored roles that replication runs under in this cluster, and the action groups that they use. A standby keeps its own version of
-/// them: its leader could otherwise end the replication that brings the correction.
+/// The stored roles that replication runs under in this cluster, and the action groups that they
+/// use. A standby keeps its own version of them: its leader could otherwise end the replication
+/// that brings the correction.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OwnEntries {
     /// The follower roles of groups, rules and replications, and the roles of paired clusters.
@@ -57,14 +60,40 @@ impl OwnEntries {
     /// Finds them.
     pub fn of(state: &ClusterState) -> Self {
         let mut own = Self::default();
-        let Some(document) = &state.security else { return own };
-        let of_rules = state.all_follow_rules().filter_map(|(_, rule)| rule.roles.as_ref());
-        let followers = of_rules.chain(state.replications.values().filter_map(|entry| entry.roles.as_ref())).map(|roles| &roles.follower);
-        let names: BTreeSet<&String> = followers.chain(trusted_clusters(state).values().flat_map(|cluster| &cluster.roles)).collect();
+        let Some(document) = &state.security else {
+            return own;
+        };
+        let of_rules = state
+            .all_follow_rules()
+            .filter_map(|(_, rule)| rule.roles.as_ref());
+        let followers = of_rules
+            .chain(
+                state
+                    .replications
+                    .values()
+                    .filter_map(|entry| entry.roles.as_ref()),
+            )
+            .map(|roles| &roles.follower);
+        let names: BTreeSet<&String> = followers
+            .chain(
+                trusted_clusters(state)
+                    .values()
+                    .flat_map(|cluster| &cluster.roles),
+            )
+            .collect();
         let mut open: Vec<&String> = Vec::new();
-        for (name, role) in names.into_iter().filter_map(|name| document.roles.get_key_value(name)) {
+        for (name, role) in names
+            .into_iter()
+            .filter_map(|name| document.roles.get_key_value(name))
+        {
             own.roles.insert(name.clone());
-            open.extend(role.cluster_permissions.iter().chain(role.index_permissions.iter().flat_map(|entry| &entry.allowed_actions)));
+            open.extend(
+                role.cluster_permissions.iter().chain(
+                    role.index_permissions
+                        .iter()
+                        .flat_map(|entry| &entry.allowed_actions),
+                ),
+            );
         }
         while let Some(name) = open.pop() {
             if let Some(group) = document.action_groups.get(name)

@@ -41,7 +41,8 @@ pub enum SyncState {
 /// Why a cached sync state proves nothing any more.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StaleCause {
-    /// The follower has not caught up since its cluster started, perhaps on an old copy of its disks, and no voters vouch for it.
+    /// The follower has not caught up since its cluster started, perhaps on an old copy of its
+    /// disks, and no voters vouch for it.
     Restarted,
     /// It is paused or being resynced.
     Interrupted,
@@ -70,7 +71,8 @@ impl SyncState {
 }
 
 impl ReplicationEntry {
-    /// Returns the state that OpenSearch's replication plugin shows. [`ClusterState::follower_phase`] has the whole truth.
+    /// Returns the state that OpenSearch's replication plugin shows.
+    /// [`ClusterState::follower_phase`] has the whole truth.
     pub fn plugin_state(&self) -> ReplicationState {
         self.state
     }
@@ -87,17 +89,24 @@ impl ReplicationEntry {
 
     /// Returns why replication is paused, if it is.
     pub fn pause_cause(&self) -> Option<PauseCause> {
-        self.is_paused().then(|| PauseCause::stored_or_parsed(self.pause_cause, &self.reason))
+        self.is_paused()
+            .then(|| PauseCause::stored_or_parsed(self.pause_cause, &self.reason))
     }
 }
 
 impl ClusterState {
     /// Returns what a follower is doing.
     pub fn follower_phase(&self, entry: &ReplicationEntry) -> FollowerPhase {
-        let is_copied = || self.index_by_uuid(&entry.follower_uuid).is_some_and(|index| index.all_shards_have_started());
+        let is_copied = || {
+            self.index_by_uuid(&entry.follower_uuid)
+                .is_some_and(|index| index.all_shards_have_started())
+        };
         match entry.state {
             ReplicationState::Failed => FollowerPhase::Failed,
-            ReplicationState::Paused => FollowerPhase::Paused(PauseCause::stored_or_parsed(entry.pause_cause, &entry.reason)),
+            ReplicationState::Paused => FollowerPhase::Paused(PauseCause::stored_or_parsed(
+                entry.pause_cause,
+                &entry.reason,
+            )),
             ReplicationState::Running if entry.is_marked_deleted() => FollowerPhase::LeaderDeleted,
             ReplicationState::Running if entry.is_resyncing() => FollowerPhase::Resyncing,
             ReplicationState::Running if is_copied() => FollowerPhase::Following,
@@ -105,9 +114,13 @@ impl ClusterState {
         }
     }
 
-    /// Returns what the leader last reported about a synchronous follower, to compare with its next report.
+    /// Returns what the leader last reported about a synchronous follower, to compare with its next
+    /// report.
     pub fn last_sync_report(&self, index: &str) -> Option<NotedPart> {
-        self.synchronous.noted.get(&self.replications.get(index)?.follower_uuid).copied()
+        self.synchronous
+            .noted
+            .get(&self.replications.get(index)?.follower_uuid)
+            .copied()
     }
 
     /// Returns the sync state of a follower; `None` if its leader has not called it synchronous.
@@ -115,20 +128,32 @@ impl ClusterState {
         self.cached_sync_in(index, self.incarnations.current().id)
     }
 
-    /// As [`Self::cached_sync`], for a state that may have been stored before the cluster began its present `incarnation`.
+    /// As [`Self::cached_sync`], for a state that may have been stored before the cluster began its
+    /// present `incarnation`.
     pub fn cached_sync_in(&self, index: &str, incarnation: u64) -> Option<CachedSync> {
         let entry = self.replications.get(index)?;
         let noted = self.last_sync_report(index)?;
-        let has_voters = || self.group_of_follower(index).is_some_and(|group| self.has_automatic_failover(group));
+        let has_voters = || {
+            self.group_of_follower(index)
+                .is_some_and(|group| self.has_automatic_failover(group))
+        };
         let state = match noted.state {
             _ if noted.is_given_up => SyncState::Abandoned,
             PartState::Joining | PartState::Awaited => SyncState::CatchingUp,
             PartState::Alone => SyncState::FellBack,
-            PartState::Complete if entry.contact.own != incarnation && !has_voters() => SyncState::Stale(StaleCause::Restarted),
-            PartState::Complete if !entry.is_running() || entry.is_resyncing() => SyncState::Stale(StaleCause::Interrupted),
+            PartState::Complete if entry.contact.own != incarnation && !has_voters() => {
+                SyncState::Stale(StaleCause::Restarted)
+            }
+            PartState::Complete if !entry.is_running() || entry.is_resyncing() => {
+                SyncState::Stale(StaleCause::Interrupted)
+            }
             PartState::Complete => SyncState::InSync,
         };
-        Some(CachedSync { state, is_awaited: noted.state.holds_writes(), since_millis: noted.since_millis })
+        Some(CachedSync {
+            state,
+            is_awaited: noted.state.holds_writes(),
+            since_millis: noted.since_millis,
+        })
     }
 
     /// Returns the [`CachedSync::state`] of a follower.
@@ -136,7 +161,8 @@ impl ClusterState {
         self.cached_sync(index).map(|cached| cached.state)
     }
 
-    /// Returns the indices of a followed group that are not in sync, those without a follower among them.
+    /// Returns the indices of a followed group that are not in sync, those without a follower among
+    /// them.
     pub fn members_out_of_sync(&self, group: &Group) -> BTreeSet<String> {
         let mut found: BTreeSet<String> = self.unfollowed_indices(group).into_keys().collect();
         for (name, entry) in self.followers_of(group) {

@@ -26,7 +26,8 @@ impl Group {
         &self.unfollowed
     }
 
-    /// Whether the follower has to compare its metadata again although the leader reports no change.
+    /// Whether the follower has to compare its metadata again although the leader reports no
+    /// change.
     pub fn is_unsettled(&self) -> bool {
         !(self.unfollowed.is_empty() && self.replacements.is_empty() && self.promoted.is_empty())
     }
@@ -35,6 +36,7 @@ impl Group {
 impl ClusterState {
     /// Whether voters decide which cluster takes the writes of a group.
     pub fn has_automatic_failover(&self, group: &Group) -> bool {
-        self.candidacy(&group.name).is_some_and(|candidacy| candidacy.record().is_automatic())
+        self.candidacy(&group.name)
+            .is_some_and(|candidacy| candidacy.record().is_automatic())
     }
 }

@@ -15,7 +15,8 @@ pub struct Lag {
     pub seconds: f64,
 }
 
-/// Whether the leader's writes wait for a follower. The report of a promotion is stored and sent in this form.
+/// Whether the leader's writes wait for a follower. The report of a promotion is stored and sent in
+/// this form.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SynchronousState {
     /// The name of a [`PartState`].
@@ -31,6 +32,10 @@ pub struct SynchronousState {
 impl SynchronousState {
     /// Names a state.
     pub fn new(state: PartState, since_millis: Option<i64>) -> Self {
-        Self { state: state.as_str().to_owned(), since: since_millis.map(iso_time), since_millis }
+        Self {
+            state: state.as_str().to_owned(),
+            since: since_millis.map(iso_time),
+            since_millis,
+        }
     }
 }

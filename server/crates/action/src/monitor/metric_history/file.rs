@@ -1,6 +1,10 @@
-//! The file of the history: lines of JSON, appended without a sync. A line that cannot be parsed is skipped.
+//! The file of the history: lines of JSON, appended without a sync. A line that cannot be parsed is
+//! skipped.
 
-#![allow(clippy::disallowed_methods, reason = "the disk monitor times `env::fs`, and a fault of this file must not cost a node its shards")]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "the disk monitor times `env::fs`, and a fault of this file must not cost a node its shards"
+)]
 
 use super::NodeHistory;
 use crate::Services;
@@ -24,7 +28,10 @@ const FILE_TIMEOUT: Duration = Duration::from_secs(24 * 3_600);
 pub(super) async fn maintain(services: Services, path: PathBuf) {
     let history = &services.metric_history;
     let source = path.clone();
-    if let Ok(Ok(loaded)) = FILE_CALLS.run("history", FILE_TIMEOUT, move || load(&source)).await {
+    if let Ok(Ok(loaded)) = FILE_CALLS
+        .run("history", FILE_TIMEOUT, move || load(&source))
+        .await
+    {
         history.kept.lock().merge(loaded, clock::wall_millis());
     }
     let mut has_failed = false;
@@ -53,9 +60,14 @@ pub(super) async fn maintain(services: Services, path: PathBuf) {
 
 fn load(path: &Path) -> io::Result<NodeHistory> {
     let mut bytes = Vec::new();
-    File::open(path)?.take(2 * FILE_BYTES_MAX).read_to_end(&mut bytes)?;
+    File::open(path)?
+        .take(2 * FILE_BYTES_MAX)
+        .read_to_end(&mut bytes)?;
     let mut history = NodeHistory::default();
-    for part in bytes.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice::<NodeHistory>(line).ok()) {
+    for part in bytes
+        .split(|byte| *byte == b'\n')
+        .filter_map(|line| serde_json::from_slice::<NodeHistory>(line).ok())
+    {
         history.samples.extend(part.samples);
         history.events.extend(part.events);
     }
@@ -77,9 +89,15 @@ fn append(path: &Path, entries: &NodeHistory) -> io::Result<u64> {
 }
 
 fn replace(path: &Path, history: NodeHistory) -> io::Result<()> {
-    let mut bytes = line(&NodeHistory { events: history.events, ..NodeHistory::default() })?;
+    let mut bytes = line(&NodeHistory {
+        events: history.events,
+        ..NodeHistory::default()
+    })?;
     for sample in history.samples {
-        bytes.extend(line(&NodeHistory { samples: [sample].into(), events: Vec::new() })?);
+        bytes.extend(line(&NodeHistory {
+            samples: [sample].into(),
+            events: Vec::new(),
+        })?);
     }
     let temporary = path.with_extension("new");
     let mut file = File::create(&temporary)?;
@@ -96,11 +114,21 @@ mod tests {
     fn damage_loses_only_its_own_line() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("history.jsonl");
-        let sampled =
-            |times: &[i64]| NodeHistory { samples: times.iter().map(|time| (*time, vec![Some(0.5), None])).collect(), events: Vec::new() };
+        let sampled = |times: &[i64]| NodeHistory {
+            samples: times
+                .iter()
+                .map(|time| (*time, vec![Some(0.5), None]))
+                .collect(),
+            events: Vec::new(),
+        };
         append(&path, &sampled(&[0])).unwrap();
         replace(&path, sampled(&[1, 2])).unwrap();
-        File::options().append(true).open(&path).unwrap().write_all(b"\xff{").unwrap();
+        File::options()
+            .append(true)
+            .open(&path)
+            .unwrap()
+            .write_all(b"\xff{")
+            .unwrap();
         append(&path, &sampled(&[3])).unwrap();
         assert_eq!(load(&path).unwrap(), sampled(&[1, 3]));
     }

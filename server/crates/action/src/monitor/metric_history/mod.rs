@@ -1,6 +1,7 @@
 //! `cluster:monitor/nodes/history`: a day of each node's main figures and events.
 //!
-//! Requests only add to counters, and read from memory. A task of its own keeps the file, and nothing waits for that task.
+//! Requests only add to counters, and read from memory. A task of its own keeps the file, and
+//! nothing waits for that task.
 
 mod events;
 mod file;
@@ -58,7 +59,8 @@ impl NodeHistory {
 
     fn retain_between(&mut self, from: i64, to: i64) {
         self.samples.retain(|time, _| (from..=to).contains(time));
-        self.events.retain(|event| (from..=to).contains(&event.time_millis));
+        self.events
+            .retain(|event| (from..=to).contains(&event.time_millis));
     }
 }
 
@@ -84,7 +86,8 @@ impl MetricHistory {
 
     pub(crate) fn count_write(&self, took: Duration) {
         self.write_requests.fetch_add(1, Ordering::Relaxed);
-        self.write_micros.fetch_add(took.as_micros() as u64, Ordering::Relaxed);
+        self.write_micros
+            .fetch_add(took.as_micros() as u64, Ordering::Relaxed);
         self.write_latencies.add(took);
     }
 
@@ -110,9 +113,17 @@ pub fn start(services: &Services, data: &Path, lag: LagReader) {
     if simulation::is_active() {
         return;
     }
-    services.tasks.spawn("history-file", file::maintain(services.clone(), data.join("history.jsonl")));
-    services.tasks.spawn("history-events", events::record(services.clone()));
-    services.tasks.spawn("history-samples", samples::record(services.clone(), data.to_owned(), lag));
+    services.tasks.spawn(
+        "history-file",
+        file::maintain(services.clone(), data.join("history.jsonl")),
+    );
+    services
+        .tasks
+        .spawn("history-events", events::record(services.clone()));
+    services.tasks.spawn(
+        "history-samples",
+        samples::record(services.clone(), data.to_owned(), lag),
+    );
 }
 
 crate::requests! {
@@ -124,19 +135,36 @@ crate::requests! {
     }
 }
 
-/// Returns the history of each node between two times in epoch milliseconds. The names of indices on which the caller has
-/// no permission are left out.
+/// Returns the history of each node between two times in epoch milliseconds. The names of indices
+/// on which the caller has no permission are left out.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, from: i64, to: i64) -> Vec<(NodeDescription, Result<NodeHistory>)> {
+pub async fn execute(
+    services: &Services,
+    context: &Context,
+    from: i64,
+    to: i64,
+) -> Vec<(NodeDescription, Result<NodeHistory>)> {
     let nodes = nodes::pick(&services.cluster, "");
     let mut asked = Vec::new();
     for node in &nodes {
-        asked.push(ask(services, context, &node.id, GetMetricHistory(from, to), STATS_TIMEOUT));
+        asked.push(ask(
+            services,
+            context,
+            &node.id,
+            GetMetricHistory(from, to),
+            STATS_TIMEOUT,
+        ));
     }
     let mut answers: Vec<Result<NodeHistory>> = tandem_common::join_all(asked).await;
     for history in answers.iter_mut().flatten() {
-        for event in history.events.iter_mut().filter(|event| event.kind.starts_with("index_")) {
-            event.names.retain(|name| access::sees(&services.access, context, name));
+        for event in history
+            .events
+            .iter_mut()
+            .filter(|event| event.kind.starts_with("index_"))
+        {
+            event
+                .names
+                .retain(|name| access::sees(&services.access, context, name));
         }
     }
     nodes.iter().cloned().zip(answers).collect()
@@ -148,13 +176,25 @@ mod tests {
 
     #[test]
     fn a_day_is_kept_and_many_events_displace_only_their_own_kind() {
-        let event = |time_millis: i64, kind: &str| HistoryEvent { time_millis, kind: kind.to_owned(), names: Vec::new(), count: 1 };
-        let mut events = vec![event(5, "group_promoted"), event(5, "group_promoted"), event(0, "node_left")];
+        let event = |time_millis: i64, kind: &str| HistoryEvent {
+            time_millis,
+            kind: kind.to_owned(),
+            names: Vec::new(),
+            count: 1,
+        };
+        let mut events = vec![
+            event(5, "group_promoted"),
+            event(5, "group_promoted"),
+            event(0, "node_left"),
+        ];
         events.extend((10..500).map(|time| event(time, "index_deleted")));
         let samples = BTreeMap::from([0, 1, 2 * RETENTION_MILLIS].map(|time| (time, Vec::new())));
         let mut history = NodeHistory::default();
         history.merge(NodeHistory { samples, events }, RETENTION_MILLIS + 1);
         assert_eq!(history.samples, BTreeMap::from([(1, Vec::new())]));
-        assert_eq!(history.events[..2], [event(5, "group_promoted"), event(400, "index_deleted")]);
+        assert_eq!(
+            history.events[..2],
+            [event(5, "group_promoted"), event(400, "index_deleted")]
+        );
     }
 }

@@ -60,7 +60,11 @@ impl Counters {
             write_requests: history.write_requests.load(Ordering::Relaxed),
             write_micros: history.write_micros.load(Ordering::Relaxed),
             failed_requests: history.failed_requests.load(Ordering::Relaxed),
-            failed_writes: requests.doc_status.range(4_u16..).map(|(_, count)| *count).sum(),
+            failed_writes: requests
+                .doc_status
+                .range(4_u16..)
+                .map(|(_, count)| *count)
+                .sum(),
         }
     }
 
@@ -69,9 +73,15 @@ impl Counters {
         let growth = |count: fn(&Self) -> u64| count(self).saturating_sub(count(before)) as f32;
         vec![
             ratio(growth(|all| all.searches), seconds),
-            ratio(growth(|all| all.search_micros) / 1_000.0, growth(|all| all.searches)),
+            ratio(
+                growth(|all| all.search_micros) / 1_000.0,
+                growth(|all| all.searches),
+            ),
             ratio(growth(|all| all.writes), seconds),
-            ratio(growth(|all| all.write_micros) / 1_000.0, growth(|all| all.write_requests)),
+            ratio(
+                growth(|all| all.write_micros) / 1_000.0,
+                growth(|all| all.write_requests),
+            ),
             Some(growth(|all| all.failed_requests)),
             Some(growth(|all| all.failed_writes)),
         ]
@@ -89,31 +99,49 @@ pub(super) async fn record(services: Services, data: PathBuf, lag: LagReader) {
     loop {
         // Rounding keeps a timer that fires early from sampling the same time twice.
         let now_millis = clock::wall_millis();
-        clock::sleep(Duration::from_millis((nearest_sample(now_millis) + INTERVAL_MILLIS).abs_diff(now_millis))).await;
+        clock::sleep(Duration::from_millis(
+            (nearest_sample(now_millis) + INTERVAL_MILLIS).abs_diff(now_millis),
+        ))
+        .await;
         let time_millis = nearest_sample(clock::wall_millis());
         let seconds = clock::now().saturating_duration_since(began).as_secs_f32();
         began = clock::now();
         let counters = Counters::read(&services);
         let mut values = counters.since(&before, seconds);
         before = counters;
-        let percentiles =
-            [&services.requests.search_latencies, &services.metric_history.write_latencies].map(|all| all.take_percentiles(PERCENTS));
+        let percentiles = [
+            &services.requests.search_latencies,
+            &services.metric_history.write_latencies,
+        ]
+        .map(|all| all.take_percentiles(PERCENTS));
 
         let machine = Arc::clone(&services.machine);
-        let stats = PROBES.run("machine", PROBE_TIMEOUT, move || machine.stats()).await.ok();
+        let stats = PROBES
+            .run("machine", PROBE_TIMEOUT, move || machine.stats())
+            .await
+            .ok();
         let folder = data.clone();
-        let space = PROBES.run("disk", PROBE_TIMEOUT, move || fs::disk_space(&folder).ok()).await.ok().flatten();
+        let space = PROBES
+            .run("disk", PROBE_TIMEOUT, move || fs::disk_space(&folder).ok())
+            .await
+            .ok()
+            .flatten();
         let cpu_millis = stats.as_ref().map(|stats| stats.process_cpu_millis);
         values.extend([
             lag().map(|behind| behind as f32),
-            cpu_millis.zip(cpu_millis_before).and_then(|(now, then)| ratio(now.saturating_sub(then) as f32 / 10.0, seconds)),
+            cpu_millis
+                .zip(cpu_millis_before)
+                .and_then(|(now, then)| ratio(now.saturating_sub(then) as f32 / 10.0, seconds)),
             Some(heap::used() as f32),
             stats.map(|stats| stats.resident as f32),
             space.map(|space| space.available as f32),
         ]);
         values.extend(percentiles.into_iter().flatten());
         cpu_millis_before = cpu_millis;
-        services.metric_history.add(NodeHistory { samples: [(time_millis, values)].into(), events: Vec::new() });
+        services.metric_history.add(NodeHistory {
+            samples: [(time_millis, values)].into(),
+            events: Vec::new(),
+        });
     }
 }
 
@@ -127,8 +155,20 @@ mod tests {
 
     #[test]
     fn figures_cover_one_interval_and_there_is_no_latency_without_requests() {
-        let before = Counters { searches: 10, search_micros: 1_000, ..Counters::default() };
-        let after = Counters { searches: 70, search_micros: 301_000, failed_requests: 3, ..Counters::default() };
-        assert_eq!(after.since(&before, 30.0), [Some(2.0), Some(5.0), Some(0.0), None, Some(3.0), Some(0.0)]);
+        let before = Counters {
+            searches: 10,
+            search_micros: 1_000,
+            ..Counters::default()
+        };
+        let after = Counters {
+            searches: 70,
+            search_micros: 301_000,
+            failed_requests: 3,
+            ..Counters::default()
+        };
+        assert_eq!(
+            after.since(&before, 30.0),
+            [Some(2.0), Some(5.0), Some(0.0), None, Some(3.0), Some(0.0)]
+        );
     }
 }

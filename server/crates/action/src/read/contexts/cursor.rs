@@ -1,7 +1,8 @@
 //! The position of a scroll in one shard.
 //!
-//! A query costs nearly the same for one page as for several, and with many shards a page uses only a few of each shard's top docs. So the
-//! cursor keeps the unused ones, and asks for more with each query.
+//! A query costs nearly the same for one page as for several, and with many shards a page uses only
+//! a few of each shard's top docs. So the cursor keeps the unused ones, and asks for more with each
+//! query.
 
 use std::sync::Arc;
 use tandem_query::{QueryResult, ScrollCursor, SearchSource, TopDoc, TrackTotalHits};
@@ -26,20 +27,46 @@ pub(super) struct Cursor {
 
 impl Cursor {
     pub(super) fn new(source: Arc<SearchSource>, now_millis: i64, first: &QueryResult) -> Self {
-        let QueryResult { total, max_score, terminated_early, .. } = *first;
-        let totals = QueryResult { total, max_score, terminated_early, best_value: first.best_value.clone(), ..QueryResult::nothing() };
-        let mut cursor =
-            Self { source: Arc::clone(&source), now_millis, totals, after: None, ahead: Vec::new(), is_exhausted: false, batch: 0 };
+        let QueryResult {
+            total,
+            max_score,
+            terminated_early,
+            ..
+        } = *first;
+        let totals = QueryResult {
+            total,
+            max_score,
+            terminated_early,
+            best_value: first.best_value.clone(),
+            ..QueryResult::nothing()
+        };
+        let mut cursor = Self {
+            source: Arc::clone(&source),
+            now_millis,
+            totals,
+            after: None,
+            ahead: Vec::new(),
+            is_exhausted: false,
+            batch: 0,
+        };
         cursor.fill(&source, first);
         cursor
     }
 
-    /// Returns the query to run before the next page, if one is needed. `window` is `index.max_result_window`.
+    /// Returns the query to run before the next page, if one is needed. `window` is
+    /// `index.max_result_window`.
     pub(super) fn next_query(&self, window: usize) -> Option<SearchSource> {
         let size = self.source.size();
         (self.ahead.len() < size && !self.is_exhausted).then(|| SearchSource {
-            size: Some((self.batch * 4).min(size + READ_AHEAD_MAX).min(window).max(size)),
-            scroll: Some(ScrollCursor { after: self.after.clone() }),
+            size: Some(
+                (self.batch * 4)
+                    .min(size + READ_AHEAD_MAX)
+                    .min(window)
+                    .max(size),
+            ),
+            scroll: Some(ScrollCursor {
+                after: self.after.clone(),
+            }),
             track_total_hits: Some(TrackTotalHits::Off),
             aggregations: None,
             suggest: Vec::new(),
@@ -51,7 +78,13 @@ impl Cursor {
 
     /// Stores the result of a query, unless a concurrent request has moved the cursor since.
     pub(super) fn fill(&mut self, query: &SearchSource, result: &QueryResult) {
-        if query.scroll.as_ref().and_then(|scroll| scroll.after.as_ref()).map(address) == self.after.as_ref().map(address) {
+        if query
+            .scroll
+            .as_ref()
+            .and_then(|scroll| scroll.after.as_ref())
+            .map(address)
+            == self.after.as_ref().map(address)
+        {
             self.batch = query.size();
             self.is_exhausted = result.top_docs.len() < self.batch && !result.timed_out;
             self.totals.timed_out = result.timed_out;
@@ -61,12 +94,24 @@ impl Cursor {
 
     /// Returns this shard's candidates for the next page.
     pub(super) fn page(&self) -> QueryResult {
-        QueryResult { top_docs: self.ahead.iter().take(self.source.size()).cloned().collect(), ..self.totals.clone() }
+        QueryResult {
+            top_docs: self
+                .ahead
+                .iter()
+                .take(self.source.size())
+                .cloned()
+                .collect(),
+            ..self.totals.clone()
+        }
     }
 
     /// Moves past `last`. Idempotent.
     pub(super) fn advance(&mut self, last: &TopDoc) {
-        if let Some(position) = self.ahead.iter().position(|top_doc| address(top_doc) == address(last)) {
+        if let Some(position) = self
+            .ahead
+            .iter()
+            .position(|top_doc| address(top_doc) == address(last))
+        {
             self.after = self.ahead.drain(..=position).next_back();
         }
     }

@@ -1,8 +1,10 @@
-//! Reader contexts: searchers that stay open under an id, so that several requests see the same documents.
+//! Reader contexts: searchers that stay open under an id, so that several requests see the same
+//! documents.
 //!
-//! A plain search keeps a context only on other nodes, between its two phases. Every other search first opens one context per shard and
-//! then searches those: a scroll, a point in time, `dfs_query_then_fetch`, and a search of other clusters. All state is in the contexts
-//! and in the id that the client holds, so any node can coordinate the next request.
+//! A plain search keeps a context only on other nodes, between its two phases. Every other search
+//! first opens one context per shard and then searches those: a scroll, a point in time,
+//! `dfs_query_then_fetch`, and a search of other clusters. All state is in the contexts and in the
+//! id that the client holds, so any node can coordinate the next request.
 
 mod cursor;
 mod open;

@@ -39,7 +39,8 @@ pub(crate) struct OpenRequest {
 /// The outcome for each shard of one cluster.
 pub(super) type Outcomes = Vec<Result<Reader, ShardFailure>>;
 
-/// New contexts. Dropping this frees those that are still in `readers`, so a failed or cancelled request leaves none behind.
+/// New contexts. Dropping this frees those that are still in `readers`, so a failed or cancelled
+/// request leaves none behind.
 pub(crate) struct Opened {
     services: Services,
     subject: Subject,
@@ -53,7 +54,13 @@ impl Opened {
     fn new(services: &Services, context: &Context, outcomes: Outcomes) -> Self {
         let services = services.clone();
         let subject = context.subject.clone();
-        let mut opened = Self { services, subject, readers: Vec::new(), failures: Vec::new(), clusters: None };
+        let mut opened = Self {
+            services,
+            subject,
+            readers: Vec::new(),
+            failures: Vec::new(),
+            clusters: None,
+        };
         for outcome in outcomes {
             match outcome {
                 Ok(reader) => opened.readers.push(reader),
@@ -76,7 +83,10 @@ impl Drop for Opened {
         }
         let services = self.services.clone();
         let readers = std::mem::take(&mut self.readers);
-        let context = Context { subject: self.subject.clone(), ..Context::background(Action("indices:data/read/search[free_context]")) };
+        let context = Context {
+            subject: self.subject.clone(),
+            ..Context::background(Action("indices:data/read/search[free_context]"))
+        };
         self.services.tasks.spawn("free-contexts", async move {
             // If this request is lost, the context expires.
             free(&services, &context, &readers).await;
@@ -89,23 +99,48 @@ impl Drop for Opened {
 /// # Errors
 /// No such index, or a remote cluster without `skip_unavailable` fails.
 #[tandem_common::boxed]
-pub(crate) async fn open(services: &Services, context: &Context, request: OpenRequest) -> Result<Opened> {
+pub(crate) async fn open(
+    services: &Services,
+    context: &Context,
+    request: OpenRequest,
+) -> Result<Opened> {
     let (local, remotes) = remote::split(services, &request.indices.names);
     if context.followers.reads && !remotes.is_empty() {
         return Err(replicated::not_for_remotes());
     }
-    let part = |names| OpenRequest { indices: IndexNames { names, options: request.indices.options }, ..request.clone() };
+    let part = |names| OpenRequest {
+        indices: IndexNames {
+            names,
+            options: request.indices.options,
+        },
+        ..request.clone()
+    };
     let has_local = !local.is_empty() || remotes.is_empty();
-    let here = has_local
-        .then_some(async { open_in_cluster(services, context, part(local), "").await.map(|each| Opened::new(services, context, each)) });
+    let here = has_local.then_some(async {
+        open_in_cluster(services, context, part(local), "")
+            .await
+            .map(|each| Opened::new(services, context, each))
+    });
     let there = remotes.into_iter().map(|(cluster, names)| {
-        let request = OpenRequest { cluster: Some(cluster.alias().to_owned()), ..part(names) };
-        async move { remote::open(context, &cluster, request).await.map(|found| found.map(|each| Opened::new(services, context, each))) }
+        let request = OpenRequest {
+            cluster: Some(cluster.alias().to_owned()),
+            ..part(names)
+        };
+        async move {
+            remote::open(context, &cluster, request)
+                .await
+                .map(|found| found.map(|each| Opened::new(services, context, each)))
+        }
     });
     let (here, there) = join(OptionFuture::from(here), join_all(there)).await;
-    let mut all = here.transpose()?.unwrap_or_else(|| Opened::new(services, context, Vec::new()));
+    let mut all = here
+        .transpose()?
+        .unwrap_or_else(|| Opened::new(services, context, Vec::new()));
     for outcome in there {
-        let clusters = all.clusters.get_or_insert(Clusters { total: u32::from(has_local), skipped: 0 });
+        let clusters = all.clusters.get_or_insert(Clusters {
+            total: u32::from(has_local),
+            skipped: 0,
+        });
         clusters.total += 1;
         match outcome? {
             Some(mut opened) => {
@@ -119,14 +154,24 @@ pub(crate) async fn open(services: &Services, context: &Context, request: OpenRe
     Ok(all)
 }
 
-/// Opens the contexts of an expression that names only indices of this cluster. `remote_user` is empty unless the caller is another
-/// cluster.
+/// Opens the contexts of an expression that names only indices of this cluster. `remote_user` is
+/// empty unless the caller is another cluster.
 #[tandem_common::boxed]
-pub(super) async fn open_in_cluster(services: &Services, context: &Context, request: OpenRequest, remote_user: &str) -> Result<Outcomes> {
+pub(super) async fn open_in_cluster(
+    services: &Services,
+    context: &Context,
+    request: OpenRequest,
+    remote_user: &str,
+) -> Result<Outcomes> {
     shards::await_recent_state(services, context, request.preference.as_deref()).await?;
     let mut aliases = SearchSource::default();
     lookups::resolve(services, context, &request.indices, &mut aliases).await?;
-    let mut targets = shards::targets(services, &request.indices, &aliases, request.routing.as_deref())?;
+    let mut targets = shards::targets(
+        services,
+        &request.indices,
+        &aliases,
+        request.routing.as_deref(),
+    )?;
     copies::retain_named(&mut targets, request.preference.as_deref())?;
     let preference = Preference::parse(request.preference.as_deref())?;
     copies::check_search(services, &targets, &preference)?;
@@ -134,23 +179,40 @@ pub(super) async fn open_in_cluster(services: &Services, context: &Context, requ
     let request = &request;
     let preference = &preference;
     let owner = &owner;
-    let unconfirmed = Unconfirmed::among(&services.cluster.state(), context, targets.iter().map(|target| (&target.index, target.shard)));
-    let opening = shards::in_slice(targets, request.slice.as_ref()).into_iter().map(|(target, position)| async move {
-        let shard = OpenShard {
-            kind: request.kind,
-            keep_alive: request.keep_alive,
-            index: target.index.uuid.clone(),
-            shard: target.shard,
-            alias: target.source.alias_filter.is_some().then(|| Arc::clone(&target.source)),
-            position,
-            awaited: request.awaited.clone(),
-            cluster: request.cluster.clone(),
-            owner: owner.clone(),
-            prefers_local: shards::freshness(preference) == Freshness::Committed,
-        };
-        let opened = shard.open_any(services, context, &target, preference).await;
-        opened.map_err(|error| shards::failure(&services.cluster, target.index.name.clone(), target.shard, error))
-    });
+    let unconfirmed = Unconfirmed::among(
+        &services.cluster.state(),
+        context,
+        targets.iter().map(|target| (&target.index, target.shard)),
+    );
+    let opening = shards::in_slice(targets, request.slice.as_ref())
+        .into_iter()
+        .map(|(target, position)| async move {
+            let shard = OpenShard {
+                kind: request.kind,
+                keep_alive: request.keep_alive,
+                index: target.index.uuid.clone(),
+                shard: target.shard,
+                alias: target
+                    .source
+                    .alias_filter
+                    .is_some()
+                    .then(|| Arc::clone(&target.source)),
+                position,
+                awaited: request.awaited.clone(),
+                cluster: request.cluster.clone(),
+                owner: owner.clone(),
+                prefers_local: shards::freshness(preference) == Freshness::Committed,
+            };
+            let opened = shard.open_any(services, context, &target, preference).await;
+            opened.map_err(|error| {
+                shards::failure(
+                    &services.cluster,
+                    target.index.name.clone(),
+                    target.shard,
+                    error,
+                )
+            })
+        });
     let outcomes = join_all(opening).await;
     match unconfirmed.wait(services, context, None).await {
         Ok(()) => Ok(outcomes),
@@ -182,13 +244,38 @@ pub struct OpenShard {
 
 impl OpenShard {
     /// Tries each copy of the shard.
-    async fn open_any(self, services: &Services, context: &Context, target: &Target, preference: &Preference) -> Result<Reader> {
-        let mut copies = copies::CopyIterator::new(services, context, (&target.index, self.shard), preference, copies::NO_COPY_WAIT);
+    async fn open_any(
+        self,
+        services: &Services,
+        context: &Context,
+        target: &Target,
+        preference: &Preference,
+    ) -> Result<Reader> {
+        let mut copies = copies::CopyIterator::new(
+            services,
+            context,
+            (&target.index, self.shard),
+            preference,
+            copies::NO_COPY_WAIT,
+        );
         loop {
-            let host = Host { cluster: None, node: copies.next().await?.node, named: None };
-            match host.ask(services, context, ContextRequest::Open(self.clone())).await {
+            let host = Host {
+                cluster: None,
+                node: copies.next().await?.node,
+                named: None,
+            };
+            match host
+                .ask(services, context, ContextRequest::Open(self.clone()))
+                .await
+            {
                 Ok(ContextResponse::Opened(id)) => {
-                    return Ok(Reader { shard: self.shard, index: target.index.name.clone(), host, kind: self.kind, id });
+                    return Ok(Reader {
+                        shard: self.shard,
+                        index: target.index.name.clone(),
+                        host,
+                        kind: self.kind,
+                        id,
+                    });
                 }
                 Ok(_) => return Err(ContextResponse::unexpected()),
                 Err(error) => copies.missed(error)?,
@@ -197,13 +284,28 @@ impl OpenShard {
     }
 
     pub(super) async fn open_here(self, services: &Services, context: &Context) -> Result<u64> {
-        self.keep_alive.map_or(Ok(()), |keep_alive| self.kind.check_keep_alive(services, keep_alive))?;
-        let shard = services.indices.serving(context, &(self.index.clone(), self.shard)).await?;
+        self.keep_alive.map_or(Ok(()), |keep_alive| {
+            self.kind.check_keep_alive(services, keep_alive)
+        })?;
+        let shard = services
+            .indices
+            .serving(context, &(self.index.clone(), self.shard))
+            .await?;
         if let Some(awaited) = &self.awaited {
             local_query::show(&shard, awaited).await?;
         }
-        let freshness = if self.prefers_local { Freshness::Committed } else { Freshness::Acknowledged };
-        shards::begin_search(&services.cluster.state(), &shard, freshness, context.remaining()).await?;
+        let freshness = if self.prefers_local {
+            Freshness::Committed
+        } else {
+            Freshness::Acknowledged
+        };
+        shards::begin_search(
+            &services.cluster.state(),
+            &shard,
+            freshness,
+            context.remaining(),
+        )
+        .await?;
         let mut searcher = shards::searcher(&services.cluster.state(), &shard);
         if let Some(cluster) = &self.cluster {
             searcher.shard.index = format!("{cluster}:{}", searcher.shard.index);
@@ -214,6 +316,8 @@ impl OpenShard {
             owner: self.owner,
             ..ReaderContext::new(self.index, shard, searcher)
         };
-        services.contexts.insert(services, self.kind, self.keep_alive, reader)
+        services
+            .contexts
+            .insert(services, self.kind, self.keep_alive, reader)
     }
 }

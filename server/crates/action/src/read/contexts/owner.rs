@@ -1,7 +1,7 @@
 //! Binds a reader context to the user who opened it.
 //!
-//! A client can forge an id, so the node that holds a context authorizes each use. It checks the index that the context really belongs to
-//! against the user's current roles.
+//! A client can forge an id, so the node that holds a context authorizes each use. It checks the
+//! index that the context really belongs to against the user's current roles.
 
 use super::registry::ReaderContext;
 use crate::Services;
@@ -32,24 +32,43 @@ impl Requester {
             Subject::User(_) => true,
             Subject::RemoteCluster { .. } => services.cluster.state().security.is_some(),
         };
-        is_checked.then(|| Requester { subject: context.subject.clone(), remote_user: remote_user.to_owned() })
+        is_checked.then(|| Requester {
+            subject: context.subject.clone(),
+            remote_user: remote_user.to_owned(),
+        })
     }
 
-    /// Returns the text that identifies the owner of a context. It does not change with the user's roles or address.
+    /// Returns the text that identifies the owner of a context. It does not change with the user's
+    /// roles or address.
     pub(super) fn owner(&self) -> String {
         match &self.subject {
             Subject::User(user) => json!([user.name, user.kind]).to_string(),
-            Subject::RemoteCluster { uuid, .. } => json!(["remote", uuid, self.remote_user]).to_string(),
+            Subject::RemoteCluster { uuid, .. } => {
+                json!(["remote", uuid, self.remote_user]).to_string()
+            }
             Subject::Everyone | Subject::Node => String::new(),
         }
     }
 
     /// Prepares the checks on the node that has the contexts.
-    pub(super) fn judge<'a>(&self, services: &'a Services, context: &Context) -> Result<ContextAuthorizer<'a>> {
+    pub(super) fn judge<'a>(
+        &self,
+        services: &'a Services,
+        context: &Context,
+    ) -> Result<ContextAuthorizer<'a>> {
         if services.cluster.state().security.is_none() {
-            return Err(Error::ShardNotReady { reason: "this node does not know the roles yet".to_owned() });
+            return Err(Error::ShardNotReady {
+                reason: "this node does not know the roles yet".to_owned(),
+            });
         }
-        Ok(ContextAuthorizer { services, context: Context { subject: self.subject.clone(), ..context.clone() }, owner: self.owner() })
+        Ok(ContextAuthorizer {
+            services,
+            context: Context {
+                subject: self.subject.clone(),
+                ..context.clone()
+            },
+            owner: self.owner(),
+        })
     }
 }
 
@@ -64,7 +83,10 @@ pub(super) struct ContextAuthorizer<'a> {
 impl ContextAuthorizer<'_> {
     /// A context that was opened before security was turned on has no owner.
     fn owns(&self, reader: &ReaderContext) -> bool {
-        reader.owner.as_ref().is_none_or(|owner| *owner == self.owner)
+        reader
+            .owner
+            .as_ref()
+            .is_none_or(|owner| *owner == self.owner)
     }
 
     /// An operator can list and free the contexts of others, but not read them.
@@ -74,21 +96,36 @@ impl ContextAuthorizer<'_> {
 
     fn wrong_user(&self, reader: &ReaderContext) -> Error {
         // Called only to write the audit log entry.
-        access::refusal(&self.services.access, &self.context, &[permission::SEARCH], std::slice::from_ref(&reader.shard.shard_id().index));
+        access::refusal(
+            &self.services.access,
+            &self.context,
+            &[permission::SEARCH],
+            std::slice::from_ref(&reader.shard.shard_id().index),
+        );
         Error::named("security_exception", 403, "Wrong user in reader context")
     }
 
     pub(super) fn require_owner(&self, reader: &ReaderContext) -> Result<()> {
-        if self.owns(reader) { Ok(()) } else { Err(self.wrong_user(reader)) }
+        if self.owns(reader) {
+            Ok(())
+        } else {
+            Err(self.wrong_user(reader))
+        }
     }
 
-    /// `is_pit` says whether the context belongs to a point in time that was handed to a client of this cluster.
+    /// `is_pit` says whether the context belongs to a point in time that was handed to a client of
+    /// this cluster.
     pub(super) fn require_free(&self, reader: &ReaderContext, is_pit: bool) -> Result<()> {
         if !self.manages(reader) {
             return Err(self.wrong_user(reader));
         }
         if is_pit {
-            access::require_index(&self.services.access, &self.context, &[DELETE_PIT], &reader.shard.shard_id().index)
+            access::require_index(
+                &self.services.access,
+                &self.context,
+                &[DELETE_PIT],
+                &reader.shard.shard_id().index,
+            )
         } else {
             Ok(())
         }
@@ -108,6 +145,11 @@ impl ContextAuthorizer<'_> {
     }
 
     fn allows(&self, action: &str, reader: &ReaderContext) -> bool {
-        access::allows_index(&self.services.access, &self.context, &[action], &reader.shard.shard_id().index)
+        access::allows_index(
+            &self.services.access,
+            &self.context,
+            &[action],
+            &reader.shard.shard_id().index,
+        )
     }
 }

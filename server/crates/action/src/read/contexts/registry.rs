@@ -12,7 +12,9 @@ use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::env::rng;
-use tandem_common::settings::catalogue::{MAX_KEEP_ALIVE, MAX_OPEN_PITS, MAX_OPEN_SCROLLS, PIT_MAX_KEEP_ALIVE};
+use tandem_common::settings::catalogue::{
+    MAX_KEEP_ALIVE, MAX_OPEN_PITS, MAX_OPEN_SCROLLS, PIT_MAX_KEEP_ALIVE,
+};
 use tandem_common::units::format_time;
 use tandem_common::{Error, IndexUuid, Result};
 use tandem_index::searcher::ShardSearcher;
@@ -42,13 +44,26 @@ pub enum Kind {
 impl Kind {
     /// Returns the permission required to open a context on an index.
     pub(in crate::read) fn action(self) -> &'static str {
-        if self == Kind::PointInTime { "indices:data/read/point_in_time/create" } else { permission::SEARCH }
+        if self == Kind::PointInTime {
+            "indices:data/read/point_in_time/create"
+        } else {
+            permission::SEARCH
+        }
     }
 
     /// Fails if a request asks for a longer keep-alive than the cluster allows.
     pub fn check_keep_alive(self, services: &Services, keep_alive: Duration) -> Result<()> {
-        let setting = if self == Kind::PointInTime { &PIT_MAX_KEEP_ALIVE } else { &MAX_KEEP_ALIVE };
-        let Some(limit) = setting.get(&services.cluster_settings()).filter(|limit| keep_alive > *limit) else { return Ok(()) };
+        let setting = if self == Kind::PointInTime {
+            &PIT_MAX_KEEP_ALIVE
+        } else {
+            &MAX_KEEP_ALIVE
+        };
+        let Some(limit) = setting
+            .get(&services.cluster_settings())
+            .filter(|limit| keep_alive > *limit)
+        else {
+            return Ok(());
+        };
         let asked = format_time(keep_alive);
         let limit = format_time(limit);
         let key = setting.definition().key;
@@ -65,21 +80,35 @@ impl Kind {
             Kind::Scroll => ("scroll", Some(&MAX_OPEN_SCROLLS)),
             Kind::PointInTime => ("Point In Time", Some(&MAX_OPEN_PITS)),
         };
-        let limit = setting.map_or(SEARCHES_MAX, |setting| setting.get(&services.cluster_settings()));
+        let limit = setting.map_or(SEARCHES_MAX, |setting| {
+            setting.get(&services.cluster_settings())
+        });
         if open < limit {
             return Ok(());
         }
-        let hint = setting.map(|setting| format!(" This limit can be set by changing the [{}] setting.", setting.definition().key));
+        let hint = setting.map(|setting| {
+            format!(
+                " This limit can be set by changing the [{}] setting.",
+                setting.definition().key
+            )
+        });
         let hint = hint.unwrap_or_default();
         Err(Error::Rejected {
-            reason: format!("Trying to create too many {name} contexts. Must be less than or equal to: [{limit}].{hint}"),
+            reason: format!(
+                "Trying to create too many {name} contexts. Must be less than or equal to: [{limit}].{hint}"
+            ),
         })
     }
 
-    /// Returns the error for a missing context. A single search can restart, so its error is retryable.
+    /// Returns the error for a missing context. A single search can restart, so its error is
+    /// retryable.
     pub(super) fn missing(self, id: u64) -> Error {
         let reason = format!("No search context found for id [{id}]");
-        if self == Kind::Search { Error::ShardNotReady { reason } } else { Error::named("search_context_missing_exception", 404, reason) }
+        if self == Kind::Search {
+            Error::ShardNotReady { reason }
+        } else {
+            Error::named("search_context_missing_exception", 404, reason)
+        }
     }
 
     fn counter(self, shard: &IndexShard) -> Option<&ContextCounter> {
@@ -109,13 +138,15 @@ pub(crate) struct ReaderContext {
     pub searcher: ShardSearcher,
     /// Holds the alias filter and its resolved lookups.
     pub(super) alias: Option<Arc<SearchSource>>,
-    /// The position of the shard among the searched shards of its index, and their number. Slices are assigned by it.
+    /// The position of the shard among the searched shards of its index, and their number. Slices
+    /// are assigned by it.
     pub(super) position: (u32, u32),
     /// Set by the first page of a scroll.
     pub(super) cursor: Mutex<Option<Cursor>>,
     /// The user who opened it; `None` without security.
     pub(super) owner: Option<String>,
-    /// The user's last restriction with the restricted view of `searcher`; `None` if nothing was hidden.
+    /// The user's last restriction with the restricted view of `searcher`; `None` if nothing was
+    /// hidden.
     pub(super) restricted: Mutex<Option<(Arc<Restriction>, ShardSearcher)>>,
     /// The source of the query phase, if the fetch phase needs what its queries have expanded to.
     pub expanded: Option<Arc<SearchSource>>,
@@ -170,7 +201,13 @@ impl ReaderContexts {
     ///
     /// # Errors
     /// Too many contexts of this kind are open.
-    pub(crate) fn insert(&self, services: &Services, kind: Kind, keep_alive: Option<Duration>, context: ReaderContext) -> Result<u64> {
+    pub(crate) fn insert(
+        &self,
+        services: &Services,
+        kind: Kind,
+        keep_alive: Option<Duration>,
+        context: ReaderContext,
+    ) -> Result<u64> {
         let mut open = self.of(kind);
         kind.check_count(services, open.len())?;
         if let Some(counter) = kind.counter(&context.shard) {
@@ -179,11 +216,22 @@ impl ReaderContexts {
         let id = rng::next_u64();
         let now = clock::now();
         let keep_alive = keep_alive.unwrap_or(SEARCH_KEEP_ALIVE);
-        open.insert(id, Entry { kind, context: Arc::new(context), opened: now, used: now, keep_alive, pit: None });
+        open.insert(
+            id,
+            Entry {
+                kind,
+                context: Arc::new(context),
+                opened: now,
+                used: now,
+                keep_alive,
+                pit: None,
+            },
+        );
         Ok(id)
     }
 
-    /// Restarts the keep-alive of a context. As in OpenSearch, `keep_alive` can lengthen it but not shorten it.
+    /// Restarts the keep-alive of a context. As in OpenSearch, `keep_alive` can lengthen it but not
+    /// shorten it.
     pub(super) fn keep_alive(&self, kind: Kind, id: u64, keep_alive: Option<Duration>) {
         if let Some(entry) = self.of(kind).get_mut(&id) {
             entry.used = clock::now();
@@ -193,31 +241,52 @@ impl ReaderContexts {
 
     /// Returns a context.
     pub(super) fn get(&self, kind: Kind, id: u64) -> Result<Arc<ReaderContext>> {
-        self.of(kind).get(&id).map(|entry| Arc::clone(&entry.context)).ok_or_else(|| kind.missing(id))
+        self.of(kind)
+            .get(&id)
+            .map(|entry| Arc::clone(&entry.context))
+            .ok_or_else(|| kind.missing(id))
     }
 
     /// Frees contexts, and returns how many there were. Frees none if `judge` refuses one.
-    pub(super) fn free(&self, kind: Kind, ids: &[u64], judge: Option<&ContextAuthorizer<'_>>) -> Result<usize> {
+    pub(super) fn free(
+        &self,
+        kind: Kind,
+        ids: &[u64],
+        judge: Option<&ContextAuthorizer<'_>>,
+    ) -> Result<usize> {
         if let Some(judge) = judge {
             let found: Vec<_> = {
                 let open = self.of(kind);
-                ids.iter().filter_map(|id| open.get(id)).map(|entry| (Arc::clone(&entry.context), entry.pit.is_some())).collect()
+                ids.iter()
+                    .filter_map(|id| open.get(id))
+                    .map(|entry| (Arc::clone(&entry.context), entry.pit.is_some()))
+                    .collect()
             };
-            found.iter().try_for_each(|(context, is_pit)| judge.require_free(context, *is_pit))?;
+            found
+                .iter()
+                .try_for_each(|(context, is_pit)| judge.require_free(context, *is_pit))?;
         }
-        Ok(ids.iter().filter(|id| self.take(kind, **id).is_ok()).count())
+        Ok(ids
+            .iter()
+            .filter(|id| self.take(kind, **id).is_ok())
+            .count())
     }
 
     /// Removes a context and returns it.
     pub(crate) fn take(&self, kind: Kind, id: u64) -> Result<Arc<ReaderContext>> {
-        self.of(kind).remove(&id).map(|entry| Arc::clone(&entry.context)).ok_or_else(|| kind.missing(id))
+        self.of(kind)
+            .remove(&id)
+            .map(|entry| Arc::clone(&entry.context))
+            .ok_or_else(|| kind.missing(id))
     }
 
     /// Frees all contexts of a kind that `judge` allows, and returns their number.
     pub(super) fn clear(&self, kind: Kind, judge: Option<&ContextAuthorizer<'_>>) -> usize {
         let mut open = self.of(kind);
         let before = open.len();
-        open.retain(|_, entry| judge.is_some_and(|judge| !judge.may_free(&entry.context, entry.pit.is_some())));
+        open.retain(|_, entry| {
+            judge.is_some_and(|judge| !judge.may_free(&entry.context, entry.pit.is_some()))
+        });
         before - open.len()
     }
 
@@ -233,14 +302,28 @@ impl ReaderContexts {
     /// Returns the points in time that have a context here, and that `judge` allows.
     pub(super) fn points_in_time(&self, judge: Option<&ContextAuthorizer<'_>>) -> Vec<PitInfo> {
         let open = self.of(Kind::PointInTime);
-        let listed = open.values().filter(|entry| judge.is_none_or(|judge| judge.may_list(&entry.context)));
-        let each = listed.filter_map(|entry| Some(PitInfo { keep_alive: entry.keep_alive, ..entry.pit.clone()? }));
-        each.map(|pit| (Arc::clone(&pit.id), pit)).collect::<BTreeMap<_, _>>().into_values().collect()
+        let listed = open
+            .values()
+            .filter(|entry| judge.is_none_or(|judge| judge.may_list(&entry.context)));
+        let each = listed.filter_map(|entry| {
+            Some(PitInfo {
+                keep_alive: entry.keep_alive,
+                ..entry.pit.clone()?
+            })
+        });
+        each.map(|pit| (Arc::clone(&pit.id), pit))
+            .collect::<BTreeMap<_, _>>()
+            .into_values()
+            .collect()
     }
 
     /// Whether a context on this node reads an index.
     pub fn has_reader(&self, index: &IndexUuid) -> bool {
-        self.open.iter().any(|open| open.lock().values().any(|entry| entry.context.index == *index))
+        self.open.iter().any(|open| {
+            open.lock()
+                .values()
+                .any(|entry| entry.context.index == *index)
+        })
     }
 
     fn sweep(&self, cluster: &ClusterService) {
@@ -267,7 +350,10 @@ pub fn start(services: &Services) {
     let cluster = services.cluster.clone();
     services.tasks.spawn("reader-contexts", async move {
         let mut states = cluster.watch();
-        while clock::timeout(SWEEP_INTERVAL, states.changed()).await.is_none_or(|changed| changed.is_ok()) {
+        while clock::timeout(SWEEP_INTERVAL, states.changed())
+            .await
+            .is_none_or(|changed| changed.is_ok())
+        {
             contexts.sweep(&cluster);
         }
     });

@@ -32,8 +32,14 @@ pub enum ContextRequest {
 }
 
 impl ContextRequest {
-    /// Wraps the request so that it runs with the caller's permissions. `remote_user` is empty unless the caller is another cluster.
-    pub(super) fn of_caller(self, services: &Services, context: &Context, remote_user: &str) -> Self {
+    /// Wraps the request so that it runs with the caller's permissions. `remote_user` is empty
+    /// unless the caller is another cluster.
+    pub(super) fn of_caller(
+        self,
+        services: &Services,
+        context: &Context,
+        remote_user: &str,
+    ) -> Self {
         match Requester::of(services, context, remote_user) {
             Some(requester) => Self::For(requester, Box::new(self)),
             None => self,
@@ -68,16 +74,24 @@ impl Request for ContextRequest {
     type Response = ContextResponse;
     const RPC: Rpc = |calls, request, limit| calls.ask_contexts(request, limit);
 
-    fn handle<'a>(self, services: &'a Services, context: &'a Context) -> BoxFuture<'a, Result<ContextResponse>> {
+    fn handle<'a>(
+        self,
+        services: &'a Services,
+        context: &'a Context,
+    ) -> BoxFuture<'a, Result<ContextResponse>> {
         let contexts = &services.contexts;
         Box::pin(async move {
             let (judge, request) = match self {
-                Self::For(requester, request) => (Some(requester.judge(services, context)?), *request),
+                Self::For(requester, request) => {
+                    (Some(requester.judge(services, context)?), *request)
+                }
                 request => (None, request),
             };
             let judge = judge.as_ref();
             Ok(match request {
-                Self::Open(request) => ContextResponse::Opened(request.open_here(services, context).await?),
+                Self::Open(request) => {
+                    ContextResponse::Opened(request.open_here(services, context).await?)
+                }
                 Self::Run(kind, id, step) => steps::run(services, judge, kind, id, step).await?,
                 Self::Free(kind, ids) => ContextResponse::Freed(contexts.free(kind, &ids, judge)?),
                 Self::FreeAll(kind) => ContextResponse::Freed(contexts.clear(kind, judge)),
@@ -86,7 +100,11 @@ impl Request for ContextRequest {
                     ContextResponse::Done
                 }
                 Self::PointsInTime => ContextResponse::PointsInTime(contexts.points_in_time(judge)),
-                Self::For(..) => return Err(Error::illegal_argument("a request about reader contexts names two users")),
+                Self::For(..) => {
+                    return Err(Error::illegal_argument(
+                        "a request about reader contexts names two users",
+                    ));
+                }
             })
         })
     }
@@ -94,8 +112,18 @@ impl Request for ContextRequest {
 
 /// Asks every node of this cluster.
 #[tandem_common::boxed]
-pub(crate) async fn ask_all(services: &Services, context: &Context, request: ContextRequest) -> Vec<Result<ContextResponse>> {
+pub(crate) async fn ask_all(
+    services: &Services,
+    context: &Context,
+    request: ContextRequest,
+) -> Vec<Result<ContextResponse>> {
     let state = services.cluster.state();
     let request = request.of_caller(services, context, "");
-    tandem_common::join_all(state.nodes.keys().map(|node| ask(services, context, node, request.clone(), STATS_TIMEOUT))).await
+    tandem_common::join_all(
+        state
+            .nodes
+            .keys()
+            .map(|node| ask(services, context, node, request.clone(), STATS_TIMEOUT)),
+    )
+    .await
 }

@@ -45,27 +45,56 @@ pub struct RatedHits {
 /// # Errors
 /// The body is invalid.
 #[tandem_common::boxed]
-pub async fn execute(services: &Services, context: &Context, request: RankEvalRequest) -> Result<RankEvalResponse> {
+pub async fn execute(
+    services: &Services,
+    context: &Context,
+    request: RankEvalRequest,
+) -> Result<RankEvalResponse> {
     let RankEvalRequest { search, body } = request;
     let state = services.cluster.state();
-    let spec = blocking::run_stoppable(Lane::Short, move || body::parse(&body, &state.scripts)).await?;
+    let spec =
+        blocking::run_stoppable(Lane::Short, move || body::parse(&body, &state.scripts)).await?;
     let searches = spec
         .requests
         .iter()
         .inspect(|_| budget::tick())
-        .map(|rated| rated.source.clone().map(|source| SearchRequest { source, ..search.clone() }))
+        .map(|rated| {
+            rated.source.clone().map(|source| SearchRequest {
+                source,
+                ..search.clone()
+            })
+        })
         .collect();
     let responses = msearch::execute(services, context, searches, Some(spec.concurrent_max)).await;
     let mut requests = Vec::new();
     for (rated, response) in spec.requests.into_iter().zip(responses) {
         let outcome = response.map(|found| {
-            let ranked: Vec<_> =
-                found.hits.iter().map(|(index, hit)| rated.ratings.get(&(index.clone(), hit.id.clone())).copied()).collect();
-            let evaluation = spec.metric.evaluate(&ranked, rated.ratings.into_values().collect());
-            RatedHits { evaluation, hits: found.hits.into_iter().zip(ranked).map(|((index, hit), rating)| (index, hit, rating)).collect() }
+            let ranked: Vec<_> = found
+                .hits
+                .iter()
+                .map(|(index, hit)| rated.ratings.get(&(index.clone(), hit.id.clone())).copied())
+                .collect();
+            let evaluation = spec
+                .metric
+                .evaluate(&ranked, rated.ratings.into_values().collect());
+            RatedHits {
+                evaluation,
+                hits: found
+                    .hits
+                    .into_iter()
+                    .zip(ranked)
+                    .map(|((index, hit), rating)| (index, hit, rating))
+                    .collect(),
+            }
         });
         requests.push((rated.id, outcome));
     }
-    let scores: Vec<f64> = requests.iter().filter_map(|(_, outcome)| Some(outcome.as_ref().ok()?.evaluation.score)).collect();
-    Ok(RankEvalResponse { score: (!scores.is_empty()).then(|| scores.iter().sum::<f64>() / scores.len() as f64), requests })
+    let scores: Vec<f64> = requests
+        .iter()
+        .filter_map(|(_, outcome)| Some(outcome.as_ref().ok()?.evaluation.score))
+        .collect();
+    Ok(RankEvalResponse {
+        score: (!scores.is_empty()).then(|| scores.iter().sum::<f64>() / scores.len() as f64),
+        requests,
+    })
 }

@@ -7,7 +7,11 @@ use tandem_common::blocking::{self, Lane};
 use tandem_query::MmrReranker;
 
 #[tandem_common::boxed]
-pub(super) async fn rerank(services: &Services, reranker: MmrReranker, response: SearchResponse) -> Result<SearchResponse> {
+pub(super) async fn rerank(
+    services: &Services,
+    reranker: MmrReranker,
+    response: SearchResponse,
+) -> Result<SearchResponse> {
     let mut reranker = reranker;
     let mut response = response;
     let candidates = std::mem::take(&mut response.hits);
@@ -17,7 +21,12 @@ pub(super) async fn rerank(services: &Services, reranker: MmrReranker, response:
             reranker.read_mapping(&index.mapping)?;
         }
     }
-    response.hits = blocking::run_stoppable(Lane::Requests, move || reranker.rerank(candidates)).await?;
-    response.max_score = response.hits.iter().filter_map(|(_, hit)| hit.score).reduce(f32::max);
+    response.hits =
+        blocking::run_stoppable(Lane::Requests, move || reranker.rerank(candidates)).await?;
+    response.max_score = response
+        .hits
+        .iter()
+        .filter_map(|(_, hit)| hit.score)
+        .reduce(f32::max);
     Ok(response)
 }

@@ -48,7 +48,11 @@ pub struct SearchRequest {
 impl SearchRequest {
     /// Creates a request with default options.
     pub fn new(indices: IndexNames, source: SearchSource) -> Self {
-        Self { indices, source, ..Self::default() }
+        Self {
+            indices,
+            source,
+            ..Self::default()
+        }
     }
 
     /// Checks that the options fit together.
@@ -59,28 +63,78 @@ impl SearchRequest {
         let source = &self.source;
         let scroll = self.scroll.is_some();
         let pit = source.pit.is_some();
-        let is_inexact = source.track_total_hits.is_some_and(|track| track != TrackTotalHits::Exact);
+        let is_inexact = source
+            .track_total_hits
+            .is_some_and(|track| track != TrackTotalHits::Exact);
         let conflicts = [
-            (scroll && is_inexact, "disabling [track_total_hits] is not allowed in a scroll context"),
-            (scroll && source.from() > 0, "using [from] is not allowed in a scroll context"),
-            (scroll && source.size() == 0, "[size] cannot be [0] in a scroll context"),
-            (scroll && !source.rescore.is_empty(), "using [rescore] is not allowed in a scroll context"),
-            (scroll && source.request_cache == Some(true), "[request_cache] cannot be used in a scroll context"),
-            (scroll && source.mmr.is_some(), "using [mmr] is not allowed in a scroll context"),
-            (scroll && pit, "using [point in time] is not allowed in a scroll context"),
-            (pit && !self.indices.names.is_empty(), "[indices] cannot be used with point in time"),
-            (pit && self.indices.options != IndicesOptions::default(), "[indicesOptions] cannot be used with point in time"),
-            (pit && self.routing.is_some(), "[routing] cannot be used with point in time"),
-            (pit && self.preference.is_some(), "[preference] cannot be used with point in time"),
-            (pit && source.awaited.is_some(), "[wait_for_checkpoint] cannot be used with point in time"),
+            (
+                scroll && is_inexact,
+                "disabling [track_total_hits] is not allowed in a scroll context",
+            ),
+            (
+                scroll && source.from() > 0,
+                "using [from] is not allowed in a scroll context",
+            ),
+            (
+                scroll && source.size() == 0,
+                "[size] cannot be [0] in a scroll context",
+            ),
+            (
+                scroll && !source.rescore.is_empty(),
+                "using [rescore] is not allowed in a scroll context",
+            ),
+            (
+                scroll && source.request_cache == Some(true),
+                "[request_cache] cannot be used in a scroll context",
+            ),
+            (
+                scroll && source.mmr.is_some(),
+                "using [mmr] is not allowed in a scroll context",
+            ),
+            (
+                scroll && pit,
+                "using [point in time] is not allowed in a scroll context",
+            ),
+            (
+                pit && !self.indices.names.is_empty(),
+                "[indices] cannot be used with point in time",
+            ),
+            (
+                pit && self.indices.options != IndicesOptions::default(),
+                "[indicesOptions] cannot be used with point in time",
+            ),
+            (
+                pit && self.routing.is_some(),
+                "[routing] cannot be used with point in time",
+            ),
+            (
+                pit && self.preference.is_some(),
+                "[preference] cannot be used with point in time",
+            ),
+            (
+                pit && source.awaited.is_some(),
+                "[wait_for_checkpoint] cannot be used with point in time",
+            ),
         ];
-        let reasons: Vec<String> = conflicts.iter().filter(|(applies, _)| *applies).map(|(_, reason)| (*reason).to_owned()).collect();
-        if reasons.is_empty() { Ok(()) } else { Err(Error::ActionRequestValidation { reasons }) }
+        let reasons: Vec<String> = conflicts
+            .iter()
+            .filter(|(applies, _)| *applies)
+            .map(|(_, reason)| (*reason).to_owned())
+            .collect();
+        if reasons.is_empty() {
+            Ok(())
+        } else {
+            Err(Error::ActionRequestValidation { reasons })
+        }
     }
 
-    /// Returns the number of reduce phases for this many shard results. Each phase but the first also takes the result of the previous one.
+    /// Returns the number of reduce phases for this many shard results. Each phase but the first
+    /// also takes the result of the previous one.
     pub(super) fn reduce_phases(&self, results: usize) -> usize {
-        let batch = self.batched_reduce_size.unwrap_or(BATCHED_REDUCE_SIZE).max(2);
+        let batch = self
+            .batched_reduce_size
+            .unwrap_or(BATCHED_REDUCE_SIZE)
+            .max(2);
         1 + results.saturating_sub(batch).div_ceil(batch - 1)
     }
 }

@@ -41,7 +41,10 @@ pub struct SuggestedOption {
 
 /// Returns the documents to fetch.
 pub(super) fn top_docs(suggested: &[Suggested]) -> impl Iterator<Item = TopDoc> {
-    suggested.iter().flat_map(Suggested::completions).map(as_top_doc)
+    suggested
+        .iter()
+        .flat_map(Suggested::completions)
+        .map(as_top_doc)
 }
 
 /// A suggestion's document, to be loaded like a hit.
@@ -67,12 +70,21 @@ pub(super) fn entries(
         budget::tick();
         let option = |(suggestion, document): (Suggestion, Option<(String, Hit)>)| {
             let (index, hit) = document?;
-            Some(SuggestedOption { text: suggestion.text, index, hit, contexts: suggestion.contexts })
+            Some(SuggestedOption {
+                text: suggestion.text,
+                index,
+                hit,
+                contexts: suggestion.contexts,
+            })
         };
         let options = match suggestions {
-            Suggested::Completions(found) => {
-                SuggestedOptions::Completions(found.into_iter().zip(documents.by_ref()).filter_map(option).collect())
-            }
+            Suggested::Completions(found) => SuggestedOptions::Completions(
+                found
+                    .into_iter()
+                    .zip(documents.by_ref())
+                    .filter_map(option)
+                    .collect(),
+            ),
             Suggested::Corrections { entries } => SuggestedOptions::Corrections(entries),
         };
         entries.push(SuggestionEntry {

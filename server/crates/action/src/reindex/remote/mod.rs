@@ -1,7 +1,8 @@
 //! A remote server as the source of `_reindex`: OpenSearch, or Elasticsearch from 1.0 on.
 //!
-//! Requests go only to a host and port of `reindex.remote.allowlist`, which is compared with the URL that the client connects to. The
-//! password and the headers appear in no description, log or error.
+//! Requests go only to a host and port of `reindex.remote.allowlist`, which is compared with the
+//! URL that the client connects to. The password and the headers appear in no description, log or
+//! error.
 
 mod client;
 mod scroll;
@@ -45,14 +46,30 @@ impl Remote {
     /// Any other form.
     pub fn at(host: &str) -> Result<Self> {
         if host.contains('@') {
-            return Err(Error::illegal_argument("[host] must not contain credentials; use [username] and [password]"));
+            return Err(Error::illegal_argument(
+                "[host] must not contain credentials; use [username] and [password]",
+            ));
         }
         // A parsed URL does not say whether it named its scheme's default port.
-        let port = host.split('/').nth(2).and_then(|authority| authority.rsplit_once(':')?.1.parse::<u16>().ok());
-        let is_plain = |url: &Url| ["http", "https"].contains(&url.scheme()) && url.query().is_none() && url.fragment().is_none();
-        let url = Url::parse(host).ok().filter(|url| is_plain(url) && port.is_some() && url.port_or_known_default() == port);
-        let malformed = || format!("[host] must be of the form [scheme]://[host]:[port](/[pathPrefix])? but was [{host}]");
-        url.map(Self::new).ok_or_else(|| Error::illegal_argument(malformed()))
+        let port = host
+            .split('/')
+            .nth(2)
+            .and_then(|authority| authority.rsplit_once(':')?.1.parse::<u16>().ok());
+        let is_plain = |url: &Url| {
+            ["http", "https"].contains(&url.scheme())
+                && url.query().is_none()
+                && url.fragment().is_none()
+        };
+        let url = Url::parse(host)
+            .ok()
+            .filter(|url| is_plain(url) && port.is_some() && url.port_or_known_default() == port);
+        let malformed = || {
+            format!(
+                "[host] must be of the form [scheme]://[host]:[port](/[pathPrefix])? but was [{host}]"
+            )
+        };
+        url.map(Self::new)
+            .ok_or_else(|| Error::illegal_argument(malformed()))
     }
 
     /// The server at `url`, without credentials.
@@ -69,7 +86,10 @@ impl Remote {
     }
 
     fn host_and_port(&self) -> (&str, u16) {
-        (self.url.host_str().unwrap_or_default(), self.url.port_or_known_default().unwrap_or_default())
+        (
+            self.url.host_str().unwrap_or_default(),
+            self.url.port_or_known_default().unwrap_or_default(),
+        )
     }
 
     fn address(&self) -> String {
@@ -77,7 +97,11 @@ impl Remote {
     }
 
     pub(super) fn check_allowed(&self, settings: &Settings) -> Result<()> {
-        let allowlist = [REINDEX_ALLOWLIST.get(settings), REINDEX_WHITELIST.get(settings)].concat();
+        let allowlist = [
+            REINDEX_ALLOWLIST.get(settings),
+            REINDEX_WHITELIST.get(settings),
+        ]
+        .concat();
         http::require_allowed(&self.url, &allowlist, REINDEX_ALLOWLIST.key)
     }
 }
@@ -92,9 +116,15 @@ impl fmt::Display for Remote {
         if self.url.path() != "/" {
             write!(out, " pathPrefix={}", self.url.path())?;
         }
-        self.search.get("query").map_or(Ok(()), |query| write!(out, " query={query}"))?;
-        self.username.as_ref().map_or(Ok(()), |username| write!(out, " username={username}"))?;
-        self.password.as_ref().map_or(Ok(()), |_| out.write_str(" password=<<>>"))
+        self.search
+            .get("query")
+            .map_or(Ok(()), |query| write!(out, " query={query}"))?;
+        self.username
+            .as_ref()
+            .map_or(Ok(()), |username| write!(out, " username={username}"))?;
+        self.password
+            .as_ref()
+            .map_or(Ok(()), |_| out.write_str(" password=<<>>"))
     }
 }
 
@@ -110,20 +140,44 @@ mod tests {
 
     #[test]
     fn a_host_needs_a_scheme_and_a_port_and_has_no_credentials() {
-        for host in ["old:9200", "http://old", "ftp://old:21", "http://old:9200?x", "http://a:secret@old:9200", "http://old\\x:9200"] {
-            assert!(!Remote::at(host).unwrap_err().to_string().contains("secret"), "{host}");
+        for host in [
+            "old:9200",
+            "http://old",
+            "ftp://old:21",
+            "http://old:9200?x",
+            "http://a:secret@old:9200",
+            "http://old\\x:9200",
+        ] {
+            assert!(
+                !Remote::at(host).unwrap_err().to_string().contains("secret"),
+                "{host}"
+            );
         }
-        assert_eq!(Remote::at("https://OLD:443/es").unwrap().to_string(), "scheme=https host=old port=443 pathPrefix=/es");
+        assert_eq!(
+            Remote::at("https://OLD:443/es").unwrap().to_string(),
+            "scheme=https host=old port=443 pathPrefix=/es"
+        );
     }
 
     #[test]
     fn only_hosts_of_the_allowlist_are_allowed() {
         let mut settings = Settings::new();
-        let is_allowed = |host: &str, settings: &Settings| Remote::at(host).unwrap().check_allowed(settings).is_ok();
+        let is_allowed = |host: &str, settings: &Settings| {
+            Remote::at(host).unwrap().check_allowed(settings).is_ok()
+        };
         assert!(!is_allowed("http://old:9200", &settings));
         settings.set(REINDEX_WHITELIST.key, "old:9200,*.example:*");
-        for (host, allowed) in [("old:9200", true), ("old:9201", false), ("a.example:80", true), ("other:1/.example:1", false)] {
-            assert_eq!(is_allowed(&format!("http://{host}"), &settings), allowed, "{host}");
+        for (host, allowed) in [
+            ("old:9200", true),
+            ("old:9201", false),
+            ("a.example:80", true),
+            ("other:1/.example:1", false),
+        ] {
+            assert_eq!(
+                is_allowed(&format!("http://{host}"), &settings),
+                allowed,
+                "{host}"
+            );
         }
     }
 }

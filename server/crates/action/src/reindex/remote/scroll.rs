@@ -18,7 +18,8 @@ use tandem_common::{Action, Error, ErrorClass, Result, blocking};
 /// How long a task waits for the server to free a scroll.
 const CLOSE_WAIT: Duration = Duration::from_secs(5);
 
-/// How often a server that has never answered is asked, if it breaks the connection. It may speak another protocol.
+/// How often a server that has never answered is asked, if it breaks the connection. It may speak
+/// another protocol.
 const GREETINGS_MAX: u32 = 3;
 
 /// A scroll on a remote server.
@@ -39,13 +40,16 @@ pub(in crate::reindex) struct RemoteScroll {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Dialect {
-    /// Elasticsearch 1: a scroll id is the whole body, routing is a field, and there is no `_doc` order.
+    /// Elasticsearch 1: a scroll id is the whole body, routing is a field, and there is no `_doc`
+    /// order.
     Elasticsearch1,
     /// Elasticsearch from 2 on, and OpenSearch.
     Current,
-    /// Elasticsearch from 9.2 on, which leaves vectors out of `_source` unless it is asked for them.
+    /// Elasticsearch from 9.2 on, which leaves vectors out of `_source` unless it is asked for
+    /// them.
     WithoutVectors,
-    /// A server that does not show its version. It is asked for vectors, and counts as [`Self::Current`] if it refuses that.
+    /// A server that does not show its version. It is asked for vectors, and counts as
+    /// [`Self::Current`] if it refuses that.
     Unknown,
 }
 
@@ -96,7 +100,16 @@ impl RemoteScroll {
         let client = Client::new(services, remote).await?;
         let indices = search.indices.names.join(",");
         let notices_loss = max_docs.is_none() && !body.contains_key("terminate_after");
-        Ok(Self { client, indices, body, dialect: None, scroll_id: None, outstanding: 0, notices_loss, greetings: 0 })
+        Ok(Self {
+            client,
+            indices,
+            body,
+            dialect: None,
+            scroll_id: None,
+            outstanding: 0,
+            notices_loss,
+            greetings: 0,
+        })
     }
 
     /// Whether to send a request again after this error of the server or the network.
@@ -105,31 +118,71 @@ impl RemoteScroll {
         let is_safe = self.scroll_id.is_none() || self.notices_loss;
         match error {
             Error::Connect { .. } => self.dialect.is_some(),
-            Error::Io { .. } => is_safe && (self.dialect.is_some() || self.greetings < GREETINGS_MAX),
-            _ => is_safe && matches!(error.class(), ErrorClass::Unanswered | ErrorClass::Unavailable),
+            Error::Io { .. } => {
+                is_safe && (self.dialect.is_some() || self.greetings < GREETINGS_MAX)
+            }
+            _ => {
+                is_safe
+                    && matches!(
+                        error.class(),
+                        ErrorClass::Unanswered | ErrorClass::Unavailable
+                    )
+            }
         }
     }
 
-    pub(in crate::reindex) async fn next(&mut self, services: &Services, keep_alive: Duration) -> Result<Page> {
+    pub(in crate::reindex) async fn next(
+        &mut self,
+        services: &Services,
+        keep_alive: Duration,
+    ) -> Result<Page> {
         let mut permit = services.enter(Action(super::super::permissions::SCROLL));
         if self.dialect.is_none() {
             self.greetings += 1;
-            self.dialect = Some(match self.client.send(self.client.request(Method::GET, &[""], None), Some(&mut permit)).await {
-                Ok(root) => dialect(&serde_json::from_slice(&root).unwrap_or_default()),
-                // A user may be allowed only to search. Only recent servers have roles.
-                Err(error) if error.class() == ErrorClass::Forbidden => Dialect::Unknown,
-                Err(error) => return Err(error),
-            });
+            self.dialect = Some(
+                match self
+                    .client
+                    .send(
+                        self.client.request(Method::GET, &[""], None),
+                        Some(&mut permit),
+                    )
+                    .await
+                {
+                    Ok(root) => dialect(&serde_json::from_slice(&root).unwrap_or_default()),
+                    // A user may be allowed only to search. Only recent servers have roles.
+                    Err(error) if error.class() == ErrorClass::Forbidden => Dialect::Unknown,
+                    Err(error) => return Err(error),
+                },
+            );
         }
-        let body = match self.client.send(self.page_request(keep_alive), Some(&mut permit)).await {
-            Err(error) if error.class() == ErrorClass::Invalid && self.dialect == Some(Dialect::Unknown) && self.scroll_id.is_none() => {
+        let body = match self
+            .client
+            .send(self.page_request(keep_alive), Some(&mut permit))
+            .await
+        {
+            Err(error)
+                if error.class() == ErrorClass::Invalid
+                    && self.dialect == Some(Dialect::Unknown)
+                    && self.scroll_id.is_none() =>
+            {
                 self.dialect = Some(Dialect::Current);
-                self.client.send(self.page_request(keep_alive), Some(&mut permit)).await?
+                self.client
+                    .send(self.page_request(keep_alive), Some(&mut permit))
+                    .await?
             }
             sent => sent?,
         };
-        let response = blocking::run(move || serde_json::from_slice::<Response>(&body).map_err(|_| not_a_search_response())).await?;
-        let total = response.hits.total.get("value").unwrap_or(&response.hits.total).as_u64().unwrap_or(0);
+        let response = blocking::run(move || {
+            serde_json::from_slice::<Response>(&body).map_err(|_| not_a_search_response())
+        })
+        .await?;
+        let total = response
+            .hits
+            .total
+            .get("value")
+            .unwrap_or(&response.hits.total)
+            .as_u64()
+            .unwrap_or(0);
         if self.scroll_id.is_none() && !self.body.contains_key("terminate_after") {
             self.outstanding = total;
         }
@@ -141,18 +194,32 @@ impl RemoteScroll {
             return Err(not_a_search_response());
         }
         if hits.is_empty() && self.outstanding > 0 && failures.is_empty() && !response.timed_out {
-            let reason = format!("the remote scroll ended with [{}] documents missing", self.outstanding);
+            let reason = format!(
+                "the remote scroll ended with [{}] documents missing",
+                self.outstanding
+            );
             return Err(Error::IllegalState { reason });
         }
-        Ok(Page { documents: hits.into_iter().map(found).collect(), total, timed_out: response.timed_out, failures })
+        Ok(Page {
+            documents: hits.into_iter().map(found).collect(),
+            total,
+            timed_out: response.timed_out,
+            failures,
+        })
     }
 
     fn page_request(&self, keep_alive: Duration) -> RequestBuilder {
         let query = format!("scroll={}s", keep_alive.as_secs().saturating_add(1));
         let is_old = self.dialect == Some(Dialect::Elasticsearch1);
         if let Some(id) = &self.scroll_id {
-            let request = self.client.request(Method::POST, &["_search", "scroll"], Some(&query));
-            return if is_old { request.body(id.clone()) } else { with_json(request, &json!({"scroll_id": id})) };
+            let request = self
+                .client
+                .request(Method::POST, &["_search", "scroll"], Some(&query));
+            return if is_old {
+                request.body(id.clone())
+            } else {
+                with_json(request, &json!({"scroll_id": id}))
+            };
         }
         let mut body = self.body.clone();
         // Unless it is asked for the whole source, OpenSearch may leave the vectors out.
@@ -162,10 +229,17 @@ impl RemoteScroll {
         } else {
             body.entry("sort").or_insert_with(|| json!(["_doc"]));
         }
-        if matches!(self.dialect, Some(Dialect::WithoutVectors | Dialect::Unknown)) {
+        if matches!(
+            self.dialect,
+            Some(Dialect::WithoutVectors | Dialect::Unknown)
+        ) {
             ask_for_vectors(body.entry("_source").or_insert(true.into()));
         }
-        with_json(self.client.request(Method::POST, &[&self.indices, "_search"], Some(&query)), &body.into())
+        with_json(
+            self.client
+                .request(Method::POST, &[&self.indices, "_search"], Some(&query)),
+            &body.into(),
+        )
     }
 
     fn failures(&self, shards: &Value) -> Vec<ShardFailure> {
@@ -174,26 +248,52 @@ impl RemoteScroll {
             let text = |value: &Value| value.as_str().map(|text| self.client.without_secrets(text));
             let name = text(&reason["type"]).unwrap_or_else(|| "exception".to_owned());
             ShardFailure {
-                shard: failure["shard"].as_u64().and_then(|shard| u32::try_from(shard).ok()).unwrap_or(0),
+                shard: failure["shard"]
+                    .as_u64()
+                    .and_then(|shard| u32::try_from(shard).ok())
+                    .unwrap_or(0),
                 index: text(&failure["index"]).unwrap_or_else(|| self.indices.clone()),
                 node: text(&failure["node"]),
-                reason: Box::new(Error::named(&name, 500, text(reason).or_else(|| text(&reason["reason"])).unwrap_or_default())),
+                reason: Box::new(Error::named(
+                    &name,
+                    500,
+                    text(reason)
+                        .or_else(|| text(&reason["reason"]))
+                        .unwrap_or_default(),
+                )),
             }
         };
-        let mut failures: Vec<ShardFailure> = shards["failures"].as_array().into_iter().flatten().map(failure).collect();
+        let mut failures: Vec<ShardFailure> = shards["failures"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .map(failure)
+            .collect();
         // A shard with no available copy has no entry in the failures.
         if failures.is_empty() && shards["successful"].as_u64() < shards["total"].as_u64() {
-            failures.push(failure(&json!({"reason": "not all shards of the remote index answered"})));
+            failures.push(failure(
+                &json!({"reason": "not all shards of the remote index answered"}),
+            ));
         }
         failures
     }
 
     pub(in crate::reindex) async fn close(&self) -> Result<()> {
-        let Some(id) = &self.scroll_id else { return Ok(()) };
-        let request = self.client.request(Method::DELETE, &["_search", "scroll"], None);
+        let Some(id) = &self.scroll_id else {
+            return Ok(());
+        };
+        let request = self
+            .client
+            .request(Method::DELETE, &["_search", "scroll"], None);
         let is_old = self.dialect == Some(Dialect::Elasticsearch1);
-        let request = if is_old { request.body(id.clone()) } else { with_json(request, &json!({"scroll_id": [id]})) };
-        clock::timeout(CLOSE_WAIT, self.client.send(request, None)).await.transpose()?;
+        let request = if is_old {
+            request.body(id.clone())
+        } else {
+            with_json(request, &json!({"scroll_id": [id]}))
+        };
+        clock::timeout(CLOSE_WAIT, self.client.send(request, None))
+            .await
+            .transpose()?;
         Ok(())
     }
 }
@@ -201,24 +301,36 @@ impl RemoteScroll {
 fn ask_for_vectors(source: &mut Value) {
     match source {
         Value::Object(filter) => drop(filter.entry("exclude_vectors").or_insert(false.into())),
-        Value::String(_) | Value::Array(_) => *source = json!({"includes": source.take(), "exclude_vectors": false}),
+        Value::String(_) | Value::Array(_) => {
+            *source = json!({"includes": source.take(), "exclude_vectors": false})
+        }
         Value::Bool(true) => *source = json!({"exclude_vectors": false}),
         _ => {}
     }
 }
 
 fn with_json(request: RequestBuilder, body: &Value) -> RequestBuilder {
-    request.header("content-type", "application/json").body(body.to_string())
+    request
+        .header("content-type", "application/json")
+        .body(body.to_string())
 }
 
 fn not_a_search_response() -> Error {
-    Error::named("exception", 500, "Error parsing the response, remote is likely not an OpenSearch instance")
+    Error::named(
+        "exception",
+        500,
+        "Error parsing the response, remote is likely not an OpenSearch instance",
+    )
 }
 
 /// Reads the response to `GET /`.
 fn dialect(root: &Value) -> Dialect {
     let version = &root["version"];
-    let mut numbers = version["number"].as_str().unwrap_or_default().split('.').map(|number| number.parse::<u32>().ok());
+    let mut numbers = version["number"]
+        .as_str()
+        .unwrap_or_default()
+        .split('.')
+        .map(|number| number.parse::<u32>().ok());
     match (numbers.next().flatten(), numbers.next().flatten()) {
         _ if !version["distribution"].is_null() => Dialect::Current,
         // Its version number is a constant.
@@ -231,9 +343,22 @@ fn dialect(root: &Value) -> Dialect {
 
 fn found(hit: Hit) -> Found {
     let field = |name: &str| hit.fields[name].as_str().map(str::to_owned);
-    let routing = hit.routing.clone().or_else(|| field("_routing")).or_else(|| field("_parent"));
-    let source = hit.source.map(|source| Bytes::copy_from_slice(source.get().as_bytes()));
-    Found { index: hit.index, id: hit.id, routing, version: hit.version, position: None, source }
+    let routing = hit
+        .routing
+        .clone()
+        .or_else(|| field("_routing"))
+        .or_else(|| field("_parent"));
+    let source = hit
+        .source
+        .map(|source| Bytes::copy_from_slice(source.get().as_bytes()));
+    Found {
+        index: hit.index,
+        id: hit.id,
+        routing,
+        version: hit.version,
+        position: None,
+        source,
+    }
 }
 
 #[cfg(test)]
@@ -242,8 +367,14 @@ mod tests {
 
     #[test]
     fn opensearch_1_is_not_elasticsearch_1() {
-        assert_eq!(dialect(&json!({"version": {"number": "1.7.6"}})), Dialect::Elasticsearch1);
-        assert_eq!(dialect(&json!({"version": {"number": "1.3.0", "distribution": "opensearch"}})), Dialect::Current);
+        assert_eq!(
+            dialect(&json!({"version": {"number": "1.7.6"}})),
+            Dialect::Elasticsearch1
+        );
+        assert_eq!(
+            dialect(&json!({"version": {"number": "1.3.0", "distribution": "opensearch"}})),
+            Dialect::Current
+        );
         assert_eq!(dialect(&Value::Null), Dialect::Current);
     }
 }

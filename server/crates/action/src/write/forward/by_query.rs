@@ -1,4 +1,5 @@
-//! Takes the report of a delete or update by query to the cluster that gets its writes, since that one writes the archive.
+//! Takes the report of a delete or update by query to the cluster that gets its writes, since that
+//! one writes the archive.
 //!
 //! It travels as a write without items.
 
@@ -29,11 +30,21 @@ pub(crate) async fn report_by_query(
     let target = match destination {
         Destination::Leader(target) => target,
         // A block may be lifted before the write arrives.
-        Destination::Here | Destination::Refused(_) => return recorder::commit(services, index.uuid.clone(), report.clone()).await,
+        Destination::Here | Destination::Refused(_) => {
+            return recorder::commit(services, index.uuid.clone(), report.clone()).await;
+        }
     };
 
     let bulk = ShardBulk::new(Arc::clone(index), 0, RefreshPolicy::None);
-    let mut request = attempt::request_of(services, &context, &services.cluster.state(), &target, &bulk, None, &[])?;
+    let mut request = attempt::request_of(
+        services,
+        &context,
+        &services.cluster.state(),
+        &target,
+        &bulk,
+        None,
+        &[],
+    )?;
     request.by_query = String::from_utf8_lossy(&json::to_bytes(report)?).into_owned();
 
     let remote = attempt::connect(services, &context, &target.alias).await?;
@@ -43,20 +54,38 @@ pub(crate) async fn report_by_query(
 
 /// Records the report of a follower, which must be allowed to make the writes.
 #[tandem_common::boxed]
-pub(super) async fn accept(services: &Services, context: &Context, index: &IndexMetadata, text: &str) -> Result<()> {
+pub(super) async fn accept(
+    services: &Services,
+    context: &Context,
+    index: &IndexMetadata,
+    text: &str,
+) -> Result<()> {
     if text.len() > REPORT_BYTES_MAX {
-        return Err(Error::illegal_argument(format!("the report of a by-query task has more than [{REPORT_BYTES_MAX}] bytes")));
+        return Err(Error::illegal_argument(format!(
+            "the report of a by-query task has more than [{REPORT_BYTES_MAX}] bytes"
+        )));
     }
 
-    let report: ByQueryReport = serde_json::from_str(text).map_err(|error| Error::illegal_argument(error.to_string()))?;
-    let action = if report.deletes { "indices:data/write/delete" } else { "indices:data/write/index" };
+    let report: ByQueryReport =
+        serde_json::from_str(text).map_err(|error| Error::illegal_argument(error.to_string()))?;
+    let action = if report.deletes {
+        "indices:data/write/delete"
+    } else {
+        "indices:data/write/index"
+    };
     access::require_index(&services.access, context, &[action], &index.name)?;
 
     if report.stage == ByQueryStage::Starting {
-        let action = Action(if report.deletes { "indices:data/write/delete/byquery" } else { "indices:data/write/update/byquery" });
+        let action = Action(if report.deletes {
+            "indices:data/write/delete/byquery"
+        } else {
+            "indices:data/write/update/byquery"
+        });
         let change = AuditedChange::from_peer(&services.cluster.state(), context, action);
         change.trail().add_indices([&index.name]);
-        change.trail().add_subject("user", report.task.user.as_deref().unwrap_or_default());
+        change
+            .trail()
+            .add_subject("user", report.task.user.as_deref().unwrap_or_default());
         change.end(ChangeOutcome::Started);
     }
 

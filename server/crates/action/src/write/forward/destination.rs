@@ -2,7 +2,10 @@
 
 use tandem_common::settings::catalogue::BLOCKS_READ_ONLY_ALLOW_DELETE;
 use tandem_common::{Error, IndexUuid, Result};
-use tandem_state::{ClusterState, DISK_BLOCK, DiskLevel, IndexMetadata, IndexState, REPLICATION_BLOCK, ShardDelta, resolve};
+use tandem_state::{
+    ClusterState, DISK_BLOCK, DiskLevel, IndexMetadata, IndexState, REPLICATION_BLOCK, ShardDelta,
+    resolve,
+};
 
 /// The maximum number of clusters that a write passes through, including the first and the leader.
 const PATH_MAX: usize = 4;
@@ -32,7 +35,8 @@ pub(super) struct Target {
     pub(super) is_delayed: bool,
     /// The follower receives operations.
     pub(super) is_running: bool,
-    /// The follower shard may be in a bootstrap or a delta resync, neither of which transfers operation ids.
+    /// The follower shard may be in a bootstrap or a delta resync, neither of which transfers
+    /// operation ids.
     pub(super) is_copying: bool,
 }
 
@@ -40,13 +44,18 @@ impl Destination {
     /// Looks up the index by its UUID.
     pub(super) fn of(state: &ClusterState, index: &IndexMetadata, shard: u32) -> Self {
         let Some(index) = state.index_by_uuid(&index.uuid) else {
-            return Self::Refused(Error::IndexNotFound { index: index.name.clone() });
+            return Self::Refused(Error::IndexNotFound {
+                index: index.name.clone(),
+            });
         };
         if let Err(error) = state.refuse_altered(&index.uuid) {
             return Self::Refused(error);
         }
         if index.state == IndexState::Close {
-            return Self::Refused(Error::IndexClosed { index: index.name.clone(), uuid: index.uuid.clone() });
+            return Self::Refused(Error::IndexClosed {
+                index: index.name.clone(),
+                uuid: index.uuid.clone(),
+            });
         }
 
         let target = Target::of(state, index, shard);
@@ -57,7 +66,8 @@ impl Destination {
     }
 }
 
-/// Refuses a client's write to an index that is blocked. A forwarded write is stored in the leader, so a full disk here does not stop it.
+/// Refuses a client's write to an index that is blocked. A forwarded write is stored in the leader,
+/// so a full disk here does not stop it.
 pub(in crate::write) fn refuse_blocked(state: &ClusterState, index: &IndexMetadata) -> Result<()> {
     let mut blocks = state.write_blocks(index);
     if blocks.iter().any(|block| block.id == REPLICATION_BLOCK) && super::applies(state, index) {
@@ -69,15 +79,27 @@ pub(in crate::write) fn refuse_blocked(state: &ClusterState, index: &IndexMetada
 impl Target {
     /// Whether `index` still follows this leader.
     pub(super) fn is_followed(&self, state: &ClusterState, index: &IndexMetadata) -> bool {
-        let entry =
-            state.index_by_uuid(&index.uuid).and_then(|index| state.replications.get(&index.name).filter(|entry| entry.follows(index)));
-        entry.is_some_and(|entry| entry.leader_alias == self.alias && entry.leader_uuid == self.uuid)
+        let entry = state.index_by_uuid(&index.uuid).and_then(|index| {
+            state
+                .replications
+                .get(&index.name)
+                .filter(|entry| entry.follows(index))
+        });
+        entry
+            .is_some_and(|entry| entry.leader_alias == self.alias && entry.leader_uuid == self.uuid)
     }
 
     fn of(state: &ClusterState, index: &IndexMetadata, shard: u32) -> Option<Self> {
-        let entry = state.replications.get(&index.name).filter(|entry| entry.follows(index))?;
-        let group = state.group_of_follower(&index.name).filter(|group| group.options.forward_writes)?;
-        let is_started = state.primary(&index.uuid, shard).is_some_and(|copy| copy.is_started());
+        let entry = state
+            .replications
+            .get(&index.name)
+            .filter(|entry| entry.follows(index))?;
+        let group = state
+            .group_of_follower(&index.name)
+            .filter(|group| group.options.forward_writes)?;
+        let is_started = state
+            .primary(&index.uuid, shard)
+            .is_some_and(|copy| copy.is_started());
 
         Some(Self {
             alias: entry.leader_alias.clone(),
@@ -87,15 +109,24 @@ impl Target {
             promotions: group.promotions,
             is_delayed: group.is_delayed(),
             is_running: entry.is_running() && !lacks_disk_space(state, index, shard),
-            is_copying: !is_started || entry.deltas.get(&shard).and_then(ShardDelta::wanted).is_some(),
+            is_copying: !is_started
+                || entry
+                    .deltas
+                    .get(&shard)
+                    .and_then(ShardDelta::wanted)
+                    .is_some(),
         })
     }
 }
 
-/// Whether a full disk keeps a follower shard from taking operations, or from being allocated. A refresh would wait for it in vain.
+/// Whether a full disk keeps a follower shard from taking operations, or from being allocated. A
+/// refresh would wait for it in vain.
 fn lacks_disk_space(state: &ClusterState, index: &IndexMetadata, shard: u32) -> bool {
     let is_full = match state.primary_node(&index.uuid, shard) {
-        Some(node) => state.disks.get(node).is_some_and(|disk| disk.level >= DiskLevel::Flood),
+        Some(node) => state
+            .disks
+            .get(node)
+            .is_some_and(|disk| disk.level >= DiskLevel::Flood),
         None => !state.disks.is_empty(),
     };
     is_full || BLOCKS_READ_ONLY_ALLOW_DELETE.get(&index.settings)
@@ -104,12 +135,13 @@ fn lacks_disk_space(state: &ClusterState, index: &IndexMetadata, shard: u32) -> 
 /// Returns the path of a write that the cluster `own` forwards to `next`.
 ///
 /// # Errors
-/// A 503 if the write has already passed `next`, which happens while two clusters each consider the other the leader. A 400 if the path is
-/// too long.
+/// A 503 if the write has already passed `next`, which happens while two clusters each consider the
+/// other the leader. A 400 if the path is too long.
 pub(super) fn extended(path: &[String], own: &str, next: &str) -> Result<Vec<String>> {
     if path.iter().any(|passed| passed == next || passed == own) {
         return Err(Error::UnavailableShards {
-            reason: "the write was forwarded in a circle, and no cluster on it leads the index".into(),
+            reason: "the write was forwarded in a circle, and no cluster on it leads the index"
+                .into(),
         });
     }
     if path.len() + 2 > PATH_MAX {
@@ -137,7 +169,9 @@ mod tests {
         ];
         for (path, own, next, expected) in table {
             let path: Vec<String> = path.split_whitespace().map(str::to_owned).collect();
-            let outcome = extended(&path, own, next).map(|path| path.len()).map_err(|error| error.status());
+            let outcome = extended(&path, own, next)
+                .map(|path| path.len())
+                .map_err(|error| error.status());
             assert_eq!(outcome, expected, "{path:?} {own} {next}");
         }
     }

@@ -1,5 +1,6 @@
-//! What a node of a pair knows about the leader, while its own cluster does not lead or it has lost that. It is kept in memory, and comes
-//! straight from the other cluster and the witness, so it needs neither a disk nor a cluster manager.
+//! What a node of a pair knows about the leader, while its own cluster does not lead or it has lost
+//! that. It is kept in memory, and comes straight from the other cluster and the witness, so it
+//! needs neither a disk nor a cluster manager.
 
 use parking_lot::{Mutex, MutexGuard};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -8,15 +9,18 @@ use tandem_cluster::ClusterService;
 use tandem_common::env::clock::{self, Instant};
 use tandem_state::DiskFault;
 
-/// How long a response of the other cluster is valid, counted from its request. It is below the `alone_after` that `protect` sets.
+/// How long a response of the other cluster is valid, counted from its request. It is below the
+/// `alone_after` that `protect` sets.
 const ANSWER_LIFETIME: Duration = Duration::from_millis(4_500);
-/// A renewal proves that a silent leader lives only if it came this long after the silence began. An earlier one may have been in flight.
+/// A renewal proves that a silent leader lives only if it came this long after the silence began.
+/// An earlier one may have been in flight.
 const IN_FLIGHT_MARGIN: Duration = Duration::from_millis(500);
 /// How long the witness may take to see such a renewal. A leader renews at least once a second.
 const VERDICT_TIMEOUT: Duration = Duration::from_millis(2_500);
 /// How long a healthy former leader takes to follow its successor.
 const REJOIN_TIME: Duration = Duration::from_secs(3);
-/// How long a report that other nodes of this cluster are serving is valid. It is requested twice a second.
+/// How long a report that other nodes of this cluster are serving is valid. It is requested twice a
+/// second.
 const OTHERS_SERVE_FOR: Duration = Duration::from_millis(1_500);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -31,7 +35,8 @@ pub enum LeaderStatus {
     NotLeading,
     /// It has just gone silent, and the witness may yet confirm that it leads.
     Suspect,
-    /// It is unreachable, and a voter confirms that it leads: the witness, or this cluster, which it still reaches.
+    /// It is unreachable, and a voter confirms that it leads: the witness, or this cluster, which
+    /// it still reaches.
     Partitioned,
     /// It is unreachable, and nobody confirms that it leads.
     Lost,
@@ -74,15 +79,19 @@ pub struct Silence {
     pub lacks_witness: bool,
     /// What the witness has said since.
     pub lease: Option<WitnessedLease>,
-    /// What the cluster manager of this cluster has said since. Behind a one-way link it still gets the renewals.
+    /// What the cluster manager of this cluster has said since. Behind a one-way link it still gets
+    /// the renewals.
     pub own_lease: Option<WitnessedLease>,
 }
 
 impl Silence {
-    /// Returns the renewals that show that the other cluster has led since it fell silent, and still does.
+    /// Returns the renewals that show that the other cluster has led since it fell silent, and
+    /// still does.
     fn proofs(self, now: Instant) -> impl Iterator<Item = WitnessedLease> {
         let leases = [self.lease, self.own_lease].into_iter().flatten();
-        leases.filter(move |lease| lease.renewed > self.began + IN_FLIGHT_MARGIN && now < lease.overdue)
+        leases.filter(move |lease| {
+            lease.renewed > self.began + IN_FLIGHT_MARGIN && now < lease.overdue
+        })
     }
 }
 
@@ -119,25 +128,37 @@ impl LeaderEvidence {
 
     /// Whether the latest report says that this cluster has every acknowledged write. Pure.
     pub fn is_in_sync(&self, now: Instant) -> bool {
-        let leases = self.silence.into_iter().flat_map(|silence| [silence.lease, silence.own_lease]).flatten();
+        let leases = self
+            .silence
+            .into_iter()
+            .flat_map(|silence| [silence.lease, silence.own_lease])
+            .flatten();
         match leases.max_by_key(|lease| lease.renewed) {
             Some(lease) => lease.is_in_sync,
-            None => self.recent_answer(now).is_some_and(|answer| answer.is_in_sync),
+            None => self
+                .recent_answer(now)
+                .is_some_and(|answer| answer.is_in_sync),
         }
     }
 
-    /// Whether a node of the other cluster that is in touch with its cluster manager has just said that it leads. Pure.
+    /// Whether a node of the other cluster that is in touch with its cluster manager has just said
+    /// that it leads. Pure.
     pub fn hears_leader(&self, now: Instant) -> bool {
-        self.silence.is_none() && self.recent_answer(now).is_some_and(|answer| answer.is_leading && answer.has_manager)
+        self.silence.is_none()
+            && self
+                .recent_answer(now)
+                .is_some_and(|answer| answer.is_leading && answer.has_manager)
     }
 
     /// Whether other nodes of this node's own cluster are known to lead. Pure.
     pub fn do_others_serve(&self, now: Instant) -> bool {
-        self.others_served.is_some_and(|served| now < served + OTHERS_SERVE_FOR)
+        self.others_served
+            .is_some_and(|served| now < served + OTHERS_SERVE_FOR)
     }
 
     fn recent_answer(&self, now: Instant) -> Option<PeerAnswer> {
-        self.answer.filter(|answer| now < answer.asked + ANSWER_LIFETIME)
+        self.answer
+            .filter(|answer| now < answer.asked + ANSWER_LIFETIME)
     }
 }
 
@@ -159,7 +180,8 @@ impl LeaderWatch {
         self.has_handed_over.store(true, Ordering::Relaxed);
     }
 
-    /// Whether this node exits before it can lead or follow again, so that holding a refused request only delays its client.
+    /// Whether this node exits before it can lead or follow again, so that holding a refused
+    /// request only delays its client.
     pub fn has_handed_over(&self) -> bool {
         self.has_handed_over.load(Ordering::Relaxed)
     }
@@ -169,15 +191,31 @@ impl LeaderWatch {
         self.evidence().status(clock::now())
     }
 
-    /// Whether the other cluster has led for so long that a cluster which does not follow it yet should not hold requests for that.
+    /// Whether the other cluster has led for so long that a cluster which does not follow it yet
+    /// should not hold requests for that.
     pub fn is_rejoin_overdue(&self, cluster: &ClusterService) -> bool {
         let now = clock::now();
-        let allowed = if cluster.disk_fault().is_some_and(DiskFault::is_outage) { Duration::ZERO } else { REJOIN_TIME };
-        self.evidence().recent_answer(now).and_then(|answer| answer.leading_since).is_some_and(|since| now >= since + allowed)
+        let allowed = if cluster.disk_fault().is_some_and(DiskFault::is_outage) {
+            Duration::ZERO
+        } else {
+            REJOIN_TIME
+        };
+        self.evidence()
+            .recent_answer(now)
+            .and_then(|answer| answer.leading_since)
+            .is_some_and(|since| now >= since + allowed)
     }
 
     fn partition_reason(&self) -> &'static str {
-        let is_witnessed = |silence: Silence| Silence { own_lease: None, ..silence }.proofs(clock::now()).next().is_some();
+        let is_witnessed = |silence: Silence| {
+            Silence {
+                own_lease: None,
+                ..silence
+            }
+            .proofs(clock::now())
+            .next()
+            .is_some()
+        };
         if self.evidence().silence.is_some_and(is_witnessed) {
             "it is unreachable from here, and the witness confirms that it still leads"
         } else {
@@ -185,17 +223,25 @@ impl LeaderWatch {
         }
     }
 
-    /// Runs a call to the leader, which has a timeout of its own. A leader that answers may take all of that.
+    /// Runs a call to the leader, which has a timeout of its own. A leader that answers may take
+    /// all of that.
     ///
     /// # Errors
-    /// The reason why the call was given up: the leader is partitioned from this node, or is in doubt and `hold_until` has passed.
-    pub async fn guard<T>(&self, hold_until: Instant, call: impl Future<Output = T>) -> Result<T, &'static str> {
+    /// The reason why the call was given up: the leader is partitioned from this node, or is in
+    /// doubt and `hold_until` has passed.
+    pub async fn guard<T>(
+        &self,
+        hold_until: Instant,
+        call: impl Future<Output = T>,
+    ) -> Result<T, &'static str> {
         let mut call = std::pin::pin!(call);
         let mut was_in_doubt = false;
         loop {
             match self.status() {
                 LeaderStatus::Partitioned => return Err(self.partition_reason()),
-                LeaderStatus::NotLeading | LeaderStatus::Suspect | LeaderStatus::Lost => was_in_doubt = true,
+                LeaderStatus::NotLeading | LeaderStatus::Suspect | LeaderStatus::Lost => {
+                    was_in_doubt = true
+                }
                 LeaderStatus::Leading => was_in_doubt = false,
                 LeaderStatus::Unknown => {}
             }
@@ -225,10 +271,28 @@ mod tests {
             (900, 1_000, LeaderStatus::Partitioned),
             (900, 4_000, LeaderStatus::Lost),
         ] {
-            let lease = Some(WitnessedLease { renewed: at(renewed), overdue: at(renewed + 2_250), is_in_sync: true });
+            let lease = Some(WitnessedLease {
+                renewed: at(renewed),
+                overdue: at(renewed + 2_250),
+                is_in_sync: true,
+            });
             for (lease, own_lease) in [(lease, None), (None, lease)] {
-                let silence = Some(Silence { began, noticed: began, lacks_witness: false, lease, own_lease });
-                assert_eq!(LeaderEvidence { silence, ..LeaderEvidence::default() }.status(at(now)), expected, "{renewed} {now}");
+                let silence = Some(Silence {
+                    began,
+                    noticed: began,
+                    lacks_witness: false,
+                    lease,
+                    own_lease,
+                });
+                assert_eq!(
+                    LeaderEvidence {
+                        silence,
+                        ..LeaderEvidence::default()
+                    }
+                    .status(at(now)),
+                    expected,
+                    "{renewed} {now}"
+                );
             }
         }
     }

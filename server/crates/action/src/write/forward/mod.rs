@@ -1,8 +1,10 @@
-//! Forwarded writes: a follower cluster forwards document writes to the leader of their group, and returns the leader's response.
+//! Forwarded writes: a follower cluster forwards document writes to the leader of their group, and
+//! returns the leader's response.
 //!
-//! The cluster that the client calls checks permissions, runs ingest pipelines and assigns the operation ids. Only that cluster retries. A
-//! retry reuses the ids and goes to the current leader, which may by then be the local cluster. The ids are replicated with the operations,
-//! so a new leader recognizes a write that it already received from the old one.
+//! The cluster that the client calls checks permissions, runs ingest pipelines and assigns the
+//! operation ids. Only that cluster retries. A retry reuses the ids and goes to the current leader,
+//! which may by then be the local cluster. The ids are replicated with the operations, so a new
+//! leader recognizes a write that it already received from the old one.
 
 mod attempt;
 mod by_query;
@@ -38,44 +40,73 @@ use tandem_security::forwarded::OUTDATED_USER;
 use tandem_state::lead::is_lead_block;
 use tandem_state::{ClusterState, IndexMetadata, REPLICATION_BLOCK};
 
-/// The initial backoff, the maximum backoff and the maximum jitter of retries. A newer cluster state ends a backoff early.
+/// The initial backoff, the maximum backoff and the maximum jitter of retries. A newer cluster
+/// state ends a backoff early.
 const PAUSE_MIN: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
 const PAUSE_SPREAD: Duration = Duration::from_millis(20);
-/// No retry begins later than this, whatever the request's timeout: a shard remembers an operation id for 90 seconds.
+/// No retry begins later than this, whatever the request's timeout: a shard remembers an operation
+/// id for 90 seconds.
 const RETRIES_MAX: Duration = Duration::from_secs(80);
-/// A retry here counts for this many attempts, so that it fences all the retries that the leader has made of the attempt before.
+/// A retry here counts for this many attempts, so that it fences all the retries that the leader
+/// has made of the attempt before.
 const ATTEMPTS_OF_A_LEADER: u64 = 1 << 32;
-/// How long a write to a regular index waits for the leader lease. Long enough for a switchover, short enough that a partitioned cluster
-/// fails fast.
+/// How long a write to a regular index waits for the leader lease. Long enough for a switchover,
+/// short enough that a partitioned cluster fails fast.
 const LEADER_LEASE_WAIT: Duration = Duration::from_secs(2);
-/// How long a request waits for a leader in a group with `forward_requests`. The official clients repeat a 503 three times without a pause,
-/// so it must not come early. opensearch-py gives up after ten seconds and does not repeat that, so it must not come late either.
+/// How long a request waits for a leader in a group with `forward_requests`. The official clients
+/// repeat a 503 three times without a pause, so it must not come early. opensearch-py gives up
+/// after ten seconds and does not repeat that, so it must not come late either.
 pub const CLIENT_PATIENCE: Duration = Duration::from_secs(8);
 
-/// Returns how long a write to `name` waits for a leader, if its group has `forward_requests`. A `timeout` of its own comes first.
+/// Returns how long a write to `name` waits for a leader, if its group has `forward_requests`. A
+/// `timeout` of its own comes first.
 fn client_patience(state: &ClusterState, context: &Context, name: &str) -> Option<Duration> {
-    let patience = if context.timeout == DEFAULT_TIMEOUT && !context.is_unattended { CLIENT_PATIENCE } else { RETRIES_MAX };
-    state.relaying_group().is_some_and(|group| group.covers_name(name)).then_some(patience)
+    let patience = if context.timeout == DEFAULT_TIMEOUT && !context.is_unattended {
+        CLIENT_PATIENCE
+    } else {
+        RETRIES_MAX
+    };
+    state
+        .relaying_group()
+        .is_some_and(|group| group.covers_name(name))
+        .then_some(patience)
 }
 
-/// Returns until when a client's write to `name` is held for a leader that is in doubt, counted from the arrival of its request.
+/// Returns until when a client's write to `name` is held for a leader that is in doubt, counted
+/// from the arrival of its request.
 fn hold_until(services: &Services, context: &Context, name: &str) -> Option<clock::Instant> {
     if context.is_unattended {
         return None;
     }
     let patience = client_patience(&services.cluster.state(), context, name)?;
-    Some(clock::now() + patience.saturating_sub(context.timeout.saturating_sub(context.remaining())))
+    Some(
+        clock::now() + patience.saturating_sub(context.timeout.saturating_sub(context.remaining())),
+    )
 }
 
-/// Returns how much of the time that a bulk has spent on creating indices counts as held, so that its shards are not held once more.
+/// Returns how much of the time that a bulk has spent on creating indices counts as held, so that
+/// its shards are not held once more.
 pub(super) fn counted_hold(services: &Services, context: &Context) -> Duration {
-    let is_in_doubt = !matches!(services.leader_watch.status(), LeaderStatus::Unknown | LeaderStatus::Leading);
-    if is_in_doubt && context.timeout == DEFAULT_TIMEOUT { CLIENT_PATIENCE } else { Duration::ZERO }
+    let is_in_doubt = !matches!(
+        services.leader_watch.status(),
+        LeaderStatus::Unknown | LeaderStatus::Leading
+    );
+    if is_in_doubt && context.timeout == DEFAULT_TIMEOUT {
+        CLIENT_PATIENCE
+    } else {
+        Duration::ZERO
+    }
 }
 
-/// Runs a step of a write to `name` that needs the leader. Fails with the reason if the client should try its other address instead.
-async fn guarded<T>(services: &Services, context: &Context, name: &str, step: impl Future<Output = T>) -> Result<T, &'static str> {
+/// Runs a step of a write to `name` that needs the leader. Fails with the reason if the client
+/// should try its other address instead.
+async fn guarded<T>(
+    services: &Services,
+    context: &Context,
+    name: &str,
+    step: impl Future<Output = T>,
+) -> Result<T, &'static str> {
     let step = Box::pin(step);
     match hold_until(services, context, name) {
         Some(until) => services.leader_watch.guard(until, step).await,
@@ -87,18 +118,22 @@ async fn guarded<T>(services: &Services, context: &Context, name: &str, step: im
 fn is_given_up(services: &Services, context: &Context, name: &str, pause: Duration) -> bool {
     match services.leader_watch.status() {
         LeaderStatus::Unknown | LeaderStatus::Leading => false,
-        status => {
-            hold_until(services, context, name).is_some_and(|until| status == LeaderStatus::Partitioned || clock::now() + pause >= until)
-        }
+        status => hold_until(services, context, name).is_some_and(|until| {
+            status == LeaderStatus::Partitioned || clock::now() + pause >= until
+        }),
     }
 }
 
 /// Whether the index belongs to a group with `forward_writes`, on either side.
 pub(super) fn applies(state: &ClusterState, index: &IndexMetadata) -> bool {
-    !state.groups.is_empty() && state.group_of(index).is_some_and(|group| group.options.forward_writes)
+    !state.groups.is_empty()
+        && state
+            .group_of(index)
+            .is_some_and(|group| group.options.forward_writes)
 }
 
-/// Writes the items of one shard in the cluster that leads its index. Returns one outcome for each, in any order.
+/// Writes the items of one shard in the cluster that leads its index. Returns one outcome for each,
+/// in any order.
 #[tandem_common::boxed]
 pub(super) async fn execute(
     services: &Services,
@@ -110,7 +145,10 @@ pub(super) async fn execute(
     let began = clock::now();
     let at_arrival = services.cluster.state();
     let mut waiting: BTreeMap<usize, (ShardItem, EarlierAttempts)> =
-        std::mem::take(&mut bulk.items).into_iter().map(|(position, item)| (position, (item, EarlierAttempts::default()))).collect();
+        std::mem::take(&mut bulk.items)
+            .into_iter()
+            .map(|(position, item)| (position, (item, EarlierAttempts::default())))
+            .collect();
     let mut done: Vec<Outcome> = Vec::with_capacity(waiting.len());
     let mut backoff = Backoff::new(PAUSE_MIN, PAUSE_MAX, PAUSE_SPREAD);
     let mut was_forwarded = false;
@@ -125,14 +163,17 @@ pub(super) async fn execute(
             was_forwarded = true;
             may_lack_ids |= target.is_copying;
             waiting.retain(|position, (_, earlier)| {
-                let Err(refusal) = unknown.check(&state, *position) else { return true };
+                let Err(refusal) = unknown.check(&state, *position) else {
+                    return true;
+                };
                 done.push((*position, Err(earlier.error().unwrap_or(refusal))));
                 false
             });
         }
 
         if is_here && may_lack_ids {
-            // A write that arrived by bootstrap or delta resync has no operation id here, so a retry would apply it twice.
+            // A write that arrived by bootstrap or delta resync has no operation id here, so a
+            // retry would apply it twice.
             for (position, (_, earlier)) in &waiting {
                 done.extend(earlier.error().map(|error| (*position, Err(error))));
             }
@@ -144,7 +185,10 @@ pub(super) async fn execute(
             return done;
         }
 
-        let items = waiting.iter().map(|(position, (item, _))| (*position, item.clone())).collect();
+        let items = waiting
+            .iter()
+            .map(|(position, (item, _))| (*position, item.clone()))
+            .collect();
         let Attempt { outcomes, was_sent } = tokio::select! {
             biased;
             error = stranded(services, &bulk.index.name), if is_here && !context.is_unattended => {
@@ -157,7 +201,11 @@ pub(super) async fn execute(
         };
 
         let patience =
-            client_patience(&state, context, &bulk.index.name).unwrap_or(if was_forwarded { RETRIES_MAX } else { LEADER_LEASE_WAIT });
+            client_patience(&state, context, &bulk.index.name).unwrap_or(if was_forwarded {
+                RETRIES_MAX
+            } else {
+                LEADER_LEASE_WAIT
+            });
         let pause = backoff.step();
         let has_time = context.remaining() > pause
             && clock::now().saturating_duration_since(began) < patience
@@ -165,15 +213,31 @@ pub(super) async fn execute(
             && !is_given_up(services, context, &bulk.index.name, pause);
 
         for (position, outcome) in outcomes {
-            let Some((item, mut earlier)) = waiting.remove(&position) else { continue };
+            let Some((item, mut earlier)) = waiting.remove(&position) else {
+                continue;
+            };
             match outcome {
-                Err(error) if error.is(ErrorKind::IndexAltered) => done.push((position, Err(earlier.settle(error, false)))),
-                // A retry here would go to the same retired index. The client's retry goes to the index that has the name now.
-                Err(Error::IndexClosed { uuid, .. }) if services.cluster.state().retired.contains_key(&uuid) => {
-                    let reason = format!("[{}] was retired while the write was under way", bulk.index.name);
-                    done.push((position, Err(earlier.settle(Error::UnavailableShards { reason }, false))));
+                Err(error) if error.is(ErrorKind::IndexAltered) => {
+                    done.push((position, Err(earlier.settle(error, false))))
                 }
-                Err(error) if has_time && should_retry(retries::last_refusal(&error), is_here, was_forwarded) => {
+                // A retry here would go to the same retired index. The client's retry goes to the
+                // index that has the name now.
+                Err(Error::IndexClosed { uuid, .. })
+                    if services.cluster.state().retired.contains_key(&uuid) =>
+                {
+                    let reason = format!(
+                        "[{}] was retired while the write was under way",
+                        bulk.index.name
+                    );
+                    done.push((
+                        position,
+                        Err(earlier.settle(Error::UnavailableShards { reason }, false)),
+                    ));
+                }
+                Err(error)
+                    if has_time
+                        && should_retry(retries::last_refusal(&error), is_here, was_forwarded) =>
+                {
                     if was_sent {
                         earlier.note(error);
                     }
@@ -191,13 +255,21 @@ pub(super) async fn execute(
         if was_sent {
             bulk.count_attempts(ATTEMPTS_OF_A_LEADER);
         }
-        planted!(ForwardedUnderNewId, bulk.first_operation_id = operation_id());
-        clock::timeout(pause, route::newer_than(services.cluster.watch(), state.version)).await;
+        planted!(
+            ForwardedUnderNewId,
+            bulk.first_operation_id = operation_id()
+        );
+        clock::timeout(
+            pause,
+            route::newer_than(services.cluster.watch(), state.version),
+        )
+        .await;
     }
 }
 
-/// Resolves to a 503 once this cluster is a former leader that is too unhealthy to follow its successor. The write would otherwise wait for
-/// a lost shard or a stalled disk, while the client's other address could accept it.
+/// Resolves to a 503 once this cluster is a former leader that is too unhealthy to follow its
+/// successor. The write would otherwise wait for a lost shard or a stalled disk, while the client's
+/// other address could accept it.
 async fn stranded(services: &Services, name: &str) -> Error {
     let mut has_waited = false;
     loop {
@@ -205,7 +277,9 @@ async fn stranded(services: &Services, name: &str) -> Error {
             && let Err(error) = services.cluster.check_still_holds_lead(name)
         {
             return if has_waited {
-                Error::UnavailableShards { reason: format!("the write may have been applied, but {error}") }
+                Error::UnavailableShards {
+                    reason: format!("the write may have been applied, but {error}"),
+                }
             } else {
                 error
             };
@@ -216,11 +290,14 @@ async fn stranded(services: &Services, name: &str) -> Error {
     }
 }
 
-/// Whether another attempt may succeed. A write that was never forwarded is retried only while leadership is changing.
+/// Whether another attempt may succeed. A write that was never forwarded is retried only while
+/// leadership is changing.
 fn should_retry(error: &Error, is_here: bool, was_forwarded: bool) -> bool {
     if error.type_name() == OUTDATED_USER {
         return false;
     }
     let became_follower = matches!(error, Error::ClusterBlock { blocks, .. } if blocks.iter().any(|block| block.id == REPLICATION_BLOCK));
-    is_lead_block(error) || (is_here && became_follower) || (was_forwarded && matches!(error.status(), 503 | 504))
+    is_lead_block(error)
+        || (is_here && became_follower)
+        || (was_forwarded && matches!(error.status(), 503 | 504))
 }

@@ -1,5 +1,5 @@
-//! Executes one shard's items of a bulk request: parse, update the mapping, sequence, wait for durability and
-//! for followers, refresh.
+//! Executes one shard's items of a bulk request: parse, update the mapping, sequence, wait for
+//! durability and for followers, refresh.
 //!
 //! Items apply in order. They are written in [runs](super::runs), and most bulks are a single run.
 
@@ -37,7 +37,8 @@ pub(super) struct ShardBulk {
     pub(super) fixed_mapping: bool,
     /// The results of updates go through the pipelines of the index.
     pub(super) pipes_updates: bool,
-    /// How many shard bulks the request has, this one included. The coordinating node holds all their responses at once.
+    /// How many shard bulks the request has, this one included. The coordinating node holds all
+    /// their responses at once.
     pub(super) shard_bulks: u32,
     /// (position in the request, document).
     pub(super) items: Vec<(usize, ShardItem)>,
@@ -57,13 +58,23 @@ impl ShardItem {
     /// Converts an item that is no update.
     pub(super) fn into_operation(self, operation_id: u64) -> Result<WriteOperation> {
         let kind = match self.action {
-            DocumentAction::Index { source } | DocumentAction::Create { source } if self.generated => WriteKind::IndexNew { source },
+            DocumentAction::Index { source } | DocumentAction::Create { source }
+                if self.generated =>
+            {
+                WriteKind::IndexNew { source }
+            }
             DocumentAction::Index { source } => WriteKind::Index { source },
             DocumentAction::Create { source } => WriteKind::Create { source },
             DocumentAction::Delete => WriteKind::Delete,
             DocumentAction::Update(_) => return Err(Error::internal("an update was not planned")),
         };
-        Ok(WriteOperation { id: self.id, routing: self.routing, kind, condition: self.condition, operation_id })
+        Ok(WriteOperation {
+            id: self.id,
+            routing: self.routing,
+            kind,
+            condition: self.condition,
+            operation_id,
+        })
     }
 }
 
@@ -94,20 +105,47 @@ impl ShardBulk {
 }
 
 /// Writes the items on the local primary. Returns one outcome per item, in any order.
-pub(super) async fn execute(services: &Services, context: &Context, mut bulk: ShardBulk, wait_for: Option<&str>) -> Vec<Outcome> {
+pub(super) async fn execute(
+    services: &Services,
+    context: &Context,
+    mut bulk: ShardBulk,
+    wait_for: Option<&str>,
+) -> Vec<Outcome> {
     let positions: Vec<usize> = bulk.items.iter().map(|(position, _)| *position).collect();
-    let attempt = Attempt { batch: bulk.first_operation_id, number: bulk.attempt };
+    let attempt = Attempt {
+        batch: bulk.first_operation_id,
+        number: bulk.attempt,
+    };
     let refuse = |error: Error| {
-        let error = if attempt.is_retry() { retries::before_recall(error) } else { error };
-        positions.iter().map(|position| (*position, Err(error.clone()))).collect()
+        let error = if attempt.is_retry() {
+            retries::before_recall(error)
+        } else {
+            error
+        };
+        positions
+            .iter()
+            .map(|position| (*position, Err(error.clone())))
+            .collect()
     };
 
-    if bulk.index.is_staged() && !bulk.items.iter().all(|(_, item)| matches!(item.condition, Condition::Copied(_))) {
-        // The sender has seen the switch of an online reindex before this node. A synchronous follower must not confirm this write without
-        // the switch.
-        let switched = |state: &ClusterState| state.index_by_uuid(&bulk.index.uuid).filter(|index| !index.is_staged()).cloned();
+    if bulk.index.is_staged()
+        && !bulk
+            .items
+            .iter()
+            .all(|(_, item)| matches!(item.condition, Condition::Copied(_)))
+    {
+        // The sender has seen the switch of an online reindex before this node. A synchronous
+        // follower must not confirm this write without the switch.
+        let switched = |state: &ClusterState| {
+            state
+                .index_by_uuid(&bulk.index.uuid)
+                .filter(|index| !index.is_staged())
+                .cloned()
+        };
         let Some(index) = services.cluster.wait_for(context, switched).await else {
-            return refuse(Error::ShardNotReady { reason: "this node has not seen the switch of the index yet".to_owned() });
+            return refuse(Error::ShardNotReady {
+                reason: "this node has not seen the switch of the index yet".to_owned(),
+            });
         };
         bulk.index = index;
     }
@@ -120,19 +158,28 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
     if let Err(error) = services.cluster.wait_for_lease(context).await {
         return refuse(error);
     }
-    if let Err(error) = services.cluster.wait_for_lead(context, &bulk.index.name).await {
+    if let Err(error) = services
+        .cluster
+        .wait_for_lead(context, &bulk.index.name)
+        .await
+    {
         return refuse(error);
     }
 
     if let Err(error) = wait_for_active_copies(&services.cluster, context, &bulk, wait_for).await {
         return refuse(error);
     }
-    let shard = match services.indices.primary_for_writes(context, &bulk.index, bulk.shard).await {
+    let shard = match services
+        .indices
+        .primary_for_writes(context, &bulk.index, bulk.shard)
+        .await
+    {
         Ok(shard) => shard,
         Err(error) => return refuse(error),
     };
 
-    // Refuse now if a required follower is disconnected, while the client can still be told that nothing was written.
+    // Refuse now if a required follower is disconnected, while the client can still be told that
+    // nothing was written.
     let followers = FollowerWait::of_write(services, context, &shard);
     if let Some(followers) = &followers
         && let Err(error) = followers.admit().await
@@ -140,8 +187,8 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
         return refuse(error);
     }
 
-    // A write block may have been added since the request was routed. The permit is held until the outcomes are known.
-    // A retry still answers the items that were applied before the block.
+    // A write block may have been added since the request was routed. The permit is held until the
+    // outcomes are known. A retry still answers the items that were applied before the block.
     let permit = block::admit_write(&services.cluster, context, &shard).await;
     if let Err(error) = &permit
         && !attempt.is_retry()
@@ -174,7 +221,8 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
         outcomes: Vec::with_capacity(bulk.items.len()),
     };
 
-    // An item that an earlier attempt has applied gets its original result, and is not written again.
+    // An item that an earlier attempt has applied gets its original result, and is not written
+    // again.
     let mut items = bulk.items;
     if !attempt.is_first() {
         items = match Box::pin(writer.settle_earlier_attempts(items)).await {
@@ -200,7 +248,9 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
         queue.end_run(unsettled);
 
         // Later runs must not overtake an item that the coordinating node will send again.
-        let mut errors = writer.outcomes[settled_before..].iter().filter_map(|(_, outcome)| outcome.as_ref().err());
+        let mut errors = writer.outcomes[settled_before..]
+            .iter()
+            .filter_map(|(_, outcome)| outcome.as_ref().err());
         let transient_error = errors.find(|error| should_retry(error)).cloned();
         if let Some(error) = transient_error {
             for position in queue.abandon() {
@@ -240,8 +290,8 @@ struct Writer<'a> {
     repeated_ids: HashSet<String>,
     /// The highest operation that this or an earlier attempt has written. A refresh must reach it.
     highest_written: SeqNo,
-    /// The highest operation that an outcome depends on: the write itself, an earlier one with the same operation id, or the one that
-    /// caused a conflict or a noop.
+    /// The highest operation that an outcome depends on: the write itself, an earlier one with the
+    /// same operation id, or the one that caused a conflict or a noop.
     highest_dependency: SeqNo,
     /// The sources that updates return. The response holds them a second time.
     shown_bytes: u64,
@@ -251,8 +301,18 @@ struct Writer<'a> {
 
 impl Writer<'_> {
     /// Answers the items that an earlier attempt has settled. Returns the others.
-    async fn settle_earlier_attempts(&mut self, items: Vec<(usize, ShardItem)>) -> Result<Vec<(usize, ShardItem)>> {
-        let recalled = retries::recall(&self.shard, self.attempt, self.first_operation_id, items, self.context.deadline).await?;
+    async fn settle_earlier_attempts(
+        &mut self,
+        items: Vec<(usize, ShardItem)>,
+    ) -> Result<Vec<(usize, ShardItem)>> {
+        let recalled = retries::recall(
+            &self.shard,
+            self.attempt,
+            self.first_operation_id,
+            items,
+            self.context.deadline,
+        )
+        .await?;
         self.may_acknowledge()?;
 
         let mut open = Vec::new();

@@ -15,11 +15,20 @@ impl Writer<'_> {
         result: tandem_shard::WriteResult,
         shown: Option<ShownSource>,
     ) -> Result<WriteResponse> {
-        let found =
-            FoundDocument { version: result.version, seq_no: result.seq_no, primary_term: result.op_term, routing: None, source: None };
+        let found = FoundDocument {
+            version: result.version,
+            seq_no: result.seq_no,
+            primary_term: result.op_term,
+            routing: None,
+            source: None,
+        };
         let get = match shown {
-            Some(_) if result.outcome == WriteOutcome::Deleted => Some(self.get_response(&id, &found, None)),
-            Some(ShownSource { filter, source }) => Some(self.get_response(&id, &found, Some(filter.apply(&source)?))),
+            Some(_) if result.outcome == WriteOutcome::Deleted => {
+                Some(self.get_response(&id, &found, None))
+            }
+            Some(ShownSource { filter, source }) => {
+                Some(self.get_response(&id, &found, Some(filter.apply(&source)?)))
+            }
             None => None,
         };
 
@@ -42,7 +51,12 @@ impl Writer<'_> {
         })
     }
 
-    pub(super) fn response_of_noop(&self, item: &ShardItem, found: FoundDocument, shown: Option<bytes::Bytes>) -> WriteResponse {
+    pub(super) fn response_of_noop(
+        &self,
+        item: &ShardItem,
+        found: FoundDocument,
+        shown: Option<bytes::Bytes>,
+    ) -> WriteResponse {
         self.shard.count_noop_update();
         let get = shown.map(|source| self.get_response(&item.id, &found, Some(source)));
 
@@ -61,11 +75,23 @@ impl Writer<'_> {
     }
 
     fn shards_header(&self) -> ShardsHeader {
-        ShardsHeader { total: self.total_copies, successful: 1 + self.shard.copies_in_sync().len() as u32, ..ShardsHeader::default() }
+        ShardsHeader {
+            total: self.total_copies,
+            successful: 1 + self.shard.copies_in_sync().len() as u32,
+            ..ShardsHeader::default()
+        }
     }
 
-    fn get_response(&self, id: &str, found: &FoundDocument, source: Option<bytes::Bytes>) -> Box<GetResponse> {
-        let found = FoundDocument { source, ..found.clone() };
+    fn get_response(
+        &self,
+        id: &str,
+        found: &FoundDocument,
+        source: Option<bytes::Bytes>,
+    ) -> Box<GetResponse> {
+        let found = FoundDocument {
+            source,
+            ..found.clone()
+        };
         Box::new(GetResponse {
             index: self.index.name.clone(),
             id: id.to_owned(),

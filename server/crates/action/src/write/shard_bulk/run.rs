@@ -1,5 +1,5 @@
-//! Writes one [run](crate::write::runs) of a shard bulk: plans its updates, sequences its writes, and settles each item or leaves it to
-//! the next run.
+//! Writes one [run](crate::write::runs) of a shard bulk: plans its updates, sequences its writes,
+//! and settles each item or leaves it to the next run.
 
 use super::Writer;
 use super::acknowledge::reveals_documents;
@@ -67,28 +67,51 @@ impl RunProgress {
 }
 
 impl Writer<'_> {
-    /// Writes one run. Returns the updates to retry after a version conflict, and the items after the break of a chain.
+    /// Writes one run. Returns the updates to retry after a version conflict, and the items after
+    /// the break of a chain.
     pub(super) async fn write_run(&mut self, run: Run) -> Vec<PendingItem> {
         let may_break = run.chains.iter().any(|chain| chain.len() > 1);
         let mut ready = Vec::with_capacity(run.plain.len() + run.chains.len());
-        for PendingItem { position, item, conflicts } in run.plain {
+        for PendingItem {
+            position,
+            item,
+            conflicts,
+        } in run.plain
+        {
             // If a chain breaks, the items after it return to the queue, so a copy of each is kept.
-            let pending = may_break.then(|| Box::new(PendingItem { position, item: item.clone(), conflicts }));
+            let pending = may_break.then(|| {
+                Box::new(PendingItem {
+                    position,
+                    item: item.clone(),
+                    conflicts,
+                })
+            });
             match item.into_operation(self.operation_id(position)) {
-                Ok(operation) => ready.push(Ready { operation, in_flight: InFlight { position, pending, shown: None } }),
+                Ok(operation) => ready.push(Ready {
+                    operation,
+                    in_flight: InFlight {
+                        position,
+                        pending,
+                        shown: None,
+                    },
+                }),
                 Err(error) => self.outcomes.push((position, Err(error))),
             }
         }
 
         let mut progress = RunProgress::default();
-        let unwritten =
-            if run.chains.is_empty() { Vec::new() } else { Box::pin(self.plan_chains(run.chains, &mut ready, &mut progress)).await };
+        let unwritten = if run.chains.is_empty() {
+            Vec::new()
+        } else {
+            Box::pin(self.plan_chains(run.chains, &mut ready, &mut progress)).await
+        };
 
         // Sequenced in the order of the request.
         ready.sort_by_key(|ready| ready.in_flight.position);
         self.write(ready, &mut progress).await;
 
-        // Noops and errors are settled after the write, because they may depend on the result of an earlier item of their chain.
+        // Noops and errors are settled after the write, because they may depend on the result of an
+        // earlier item of their chain.
         for link in unwritten {
             self.settle_unwritten(link, &mut progress);
         }
@@ -101,57 +124,111 @@ impl Writer<'_> {
     }
 
     /// Adds the writes of the chains to `ready`, and returns their other items.
-    async fn plan_chains(&mut self, chains: Vec<Vec<PendingItem>>, ready: &mut Vec<Ready>, progress: &mut RunProgress) -> Vec<Link> {
+    async fn plan_chains(
+        &mut self,
+        chains: Vec<Vec<PendingItem>>,
+        ready: &mut Vec<Ready>,
+        progress: &mut RunProgress,
+    ) -> Vec<Link> {
         let planner = ChainPlanner {
             index: Arc::clone(&self.index),
             shard: self.shard_number,
             scripts: UpdateScripts::new(self.services.cluster.state(), self.context.deadline),
             chained_bytes: AtomicUsize::new(0),
         };
-        let links = planner.plan(&self.shard, chains, self.context.deadline).await;
-        progress.expected = links.iter().filter_map(|link| link.predecessor).map(|write| (write.position, write.version)).collect();
+        let links = planner
+            .plan(&self.shard, chains, self.context.deadline)
+            .await;
+        progress.expected = links
+            .iter()
+            .filter_map(|link| link.predecessor)
+            .map(|write| (write.position, write.version))
+            .collect();
 
         let settled_before = self.outcomes.len();
         let mut unwritten = Vec::new();
-        for Link { pending, predecessor, planned } in links {
+        for Link {
+            pending,
+            predecessor,
+            planned,
+        } in links
+        {
             let planned = match planned {
                 Some(Ok(planned)) => Some(self.require_room_to_show(&planned).map(|()| planned)),
                 other => other,
             };
-            let Some(Ok(Planned::Write { mut kind, condition, routing, mut shown })) = planned else {
+            let Some(Ok(Planned::Write {
+                mut kind,
+                condition,
+                routing,
+                mut shown,
+            })) = planned
+            else {
                 if planned.is_none() {
                     progress.end_before(pending.position);
                 }
                 progress.end_after_unexpected(pending.position);
-                unwritten.push(Link { pending, predecessor, planned });
+                unwritten.push(Link {
+                    pending,
+                    predecessor,
+                    planned,
+                });
                 continue;
             };
 
             let position = pending.position;
             let id = pending.item.id.clone();
-            let is_piped = self.pipes_updates && matches!(pending.item.action, DocumentAction::Update(_));
-            if is_piped && let WriteKind::Index { source } | WriteKind::Create { source } = &mut kind {
-                match pipelines::of_update(self.services, &self.index, &id, routing.clone(), source.clone()).await {
+            let is_piped =
+                self.pipes_updates && matches!(pending.item.action, DocumentAction::Update(_));
+            if is_piped
+                && let WriteKind::Index { source } | WriteKind::Create { source } = &mut kind
+            {
+                match pipelines::of_update(
+                    self.services,
+                    &self.index,
+                    &id,
+                    routing.clone(),
+                    source.clone(),
+                )
+                .await
+                {
                     Ok(Some(piped)) => {
                         if let Some(shown) = &mut shown {
-                            self.shown_bytes = self.shown_bytes + piped.len() as u64 - shown.source.len() as u64;
+                            self.shown_bytes =
+                                self.shown_bytes + piped.len() as u64 - shown.source.len() as u64;
                             shown.source.clone_from(&piped);
                         }
                         *source = piped;
                     }
                     other => {
-                        let outcome = other.map(|_| WriteResponse::dropped(&self.index.name, Some(&id), ANY_VERSION));
+                        let outcome = other.map(|_| {
+                            WriteResponse::dropped(&self.index.name, Some(&id), ANY_VERSION)
+                        });
                         self.outcomes.push((position, outcome));
                         continue;
                     }
                 }
             }
 
-            let operation = WriteOperation { id, routing, kind, condition, operation_id: self.operation_id(position) };
-            ready.push(Ready { operation, in_flight: InFlight { position, pending: Some(Box::new(pending)), shown: shown.map(Box::new) } });
+            let operation = WriteOperation {
+                id,
+                routing,
+                kind,
+                condition,
+                operation_id: self.operation_id(position),
+            };
+            ready.push(Ready {
+                operation,
+                in_flight: InFlight {
+                    position,
+                    pending: Some(Box::new(pending)),
+                    shown: shown.map(Box::new),
+                },
+            });
         }
 
-        // A noop or an error depends on the documents that were read, so a synchronous follower must confirm those too.
+        // A noop or an error depends on the documents that were read, so a synchronous follower
+        // must confirm those too.
         if !unwritten.is_empty() || self.outcomes.len() > settled_before {
             self.highest_dependency = self.highest_dependency.max(self.shard.max_seq_no());
         }
@@ -159,13 +236,23 @@ impl Writer<'_> {
     }
 
     /// Records the noop or the error of an item of a chain, unless the run ended before it.
-    fn settle_unwritten(&mut self, Link { pending, predecessor, planned }: Link, progress: &mut RunProgress) {
+    fn settle_unwritten(
+        &mut self,
+        Link {
+            pending,
+            predecessor,
+            planned,
+        }: Link,
+        progress: &mut RunProgress,
+    ) {
         let is_included = progress.includes(pending.position);
         let outcome = match (planned, &progress.failure) {
-            // Later items of the chain may have been written, so this one cannot be applied after them.
+            // Later items of the chain may have been written, so this one cannot be applied after
+            // them.
             (_, Some(error)) if is_included && predecessor.is_some() => Err(error.clone()),
             (Some(Ok(Planned::Noop { mut found, shown })), _) if is_included => {
-                let written = predecessor.and_then(|predecessor| progress.accepted.get(&predecessor.position));
+                let written = predecessor
+                    .and_then(|predecessor| progress.accepted.get(&predecessor.position));
                 if let Some(written) = written.filter(|written| written.version == found.version) {
                     found.seq_no = written.seq_no;
                     found.primary_term = written.op_term;
@@ -174,7 +261,11 @@ impl Writer<'_> {
             }
             (Some(Err(error)), _) if is_included => Err(error),
             (planned, _) => {
-                if let Some(Ok(Planned::Noop { shown: Some(source), .. })) = planned {
+                if let Some(Ok(Planned::Noop {
+                    shown: Some(source),
+                    ..
+                })) = planned
+                {
                     self.shown_bytes -= source.len() as u64;
                 }
                 progress.unsettled.push(pending);
@@ -185,15 +276,29 @@ impl Writer<'_> {
         self.outcomes.push((pending.position, outcome));
     }
 
-    /// Refuses an update whose source would not fit into the response, while that is still possible.
+    /// Refuses an update whose source would not fit into the response, while that is still
+    /// possible.
     fn require_room_to_show(&mut self, planned: &Planned) -> Result<()> {
-        let (Planned::Noop { shown: Some(source), .. } | Planned::Write { shown: Some(ShownSource { source, .. }), .. }) = planned else {
+        let (Planned::Noop {
+            shown: Some(source),
+            ..
+        }
+        | Planned::Write {
+            shown: Some(ShownSource { source, .. }),
+            ..
+        }) = planned
+        else {
             return Ok(());
         };
         let bytes = self.shown_bytes + source.len() as u64;
 
-        // The other shard bulks may return as much, and the response copies it all. Only this one's sources are on this account for sure.
-        let copies = if self.shown_bytes == 0 { 1 } else { 2 * u64::from(self.shard_bulks) - 1 };
+        // The other shard bulks may return as much, and the response copies it all. Only this one's
+        // sources are on this account for sure.
+        let copies = if self.shown_bytes == 0 {
+            1
+        } else {
+            2 * u64::from(self.shard_bulks) - 1
+        };
         budget::require(copies.saturating_mul(bytes))?;
         self.shown_bytes = bytes;
         Ok(())
@@ -201,10 +306,15 @@ impl Writer<'_> {
 
     /// Writes the items and records their outcomes.
     async fn write(&mut self, ready: Vec<Ready>, progress: &mut RunProgress) {
-        // Items beyond the end of the run are not written. They stay in `items`, to return to the queue below.
+        // Items beyond the end of the run are not written. They stay in `items`, to return to the
+        // queue below.
         let mut items = Vec::with_capacity(ready.len());
         let mut operations = Vec::with_capacity(ready.len());
-        for Ready { operation, in_flight } in ready {
+        for Ready {
+            operation,
+            in_flight,
+        } in ready
+        {
             if progress.includes(in_flight.position) {
                 operations.push(operation);
             }
@@ -222,10 +332,15 @@ impl Writer<'_> {
             fixed_mapping: self.fixed_mapping,
         };
 
-        let predecessors: BTreeSet<u64> = progress.expected.keys().map(|position| self.operation_id(*position)).collect();
+        let predecessors: BTreeSet<u64> = progress
+            .expected
+            .keys()
+            .map(|position| self.operation_id(*position))
+            .collect();
         let parsed = parser.parse_all(operations, predecessors).await;
 
-        // `ids` gets an entry for each item that the run includes, `sequenced` only for those that go to the shard.
+        // `ids` gets an entry for each item that the run includes, `sequenced` only for those that
+        // go to the shard.
         let mut sequenced = Vec::with_capacity(parsed.len());
         let mut ids: Vec<Result<String>> = Vec::with_capacity(parsed.len());
         let mut transient_error: Option<Error> = None;
@@ -233,7 +348,8 @@ impl Writer<'_> {
             match parsed {
                 _ if !progress.includes(item.position) => break,
                 Ok(parsed) => {
-                    // The item that will be sent again may be an earlier one of this document, which would then undo this one.
+                    // The item that will be sent again may be an earlier one of this document,
+                    // which would then undo this one.
                     if let Some(error) = &transient_error
                         && self.repeated_ids.contains(parsed.id())
                     {
@@ -243,7 +359,8 @@ impl Writer<'_> {
                     }
 
                     ids.push(Ok(parsed.id().to_owned()));
-                    sequenced.push(parsed.expecting(progress.expected.get(&item.position).copied()));
+                    sequenced
+                        .push(parsed.expecting(progress.expected.get(&item.position).copied()));
                 }
                 Err(error) => {
                     if should_retry(&error) {
@@ -257,23 +374,32 @@ impl Writer<'_> {
 
         let mut results = Vec::new();
         if !sequenced.is_empty() {
-            let written = self.shard.write_as(self.attempt, sequenced, self.context.deadline).await;
+            let written = self
+                .shard
+                .write_as(self.attempt, sequenced, self.context.deadline)
+                .await;
             if let Some(slow) = slow {
                 slow.end();
             }
-            // Check the node lease and the in-sync copies again after the write, before acknowledging it.
+            // Check the node lease and the in-sync copies again after the write, before
+            // acknowledging it.
             match written.and_then(|written| self.may_acknowledge().map(|()| written)) {
                 Ok(written) => results = written,
                 Err(error) => progress.failure = Some(error),
             }
         }
 
-        // The results are in the order of the items that were sequenced, and end early if a chain broke.
+        // The results are in the order of the items that were sequenced, and end early if a chain
+        // broke.
         let mut ids = ids.into_iter();
         let mut results = results.into_iter();
         for item in items {
             let position = item.position;
-            let id = if progress.includes(position) { ids.next() } else { None };
+            let id = if progress.includes(position) {
+                ids.next()
+            } else {
+                None
+            };
             match (id, &progress.failure) {
                 (None, _) => self.requeue(item, progress),
                 (Some(Err(error)), _) => self.outcomes.push((position, Err(error))),
@@ -298,12 +424,22 @@ impl Writer<'_> {
         self.shown_bytes -= item.shown.map_or(0, |shown| shown.source.len() as u64);
         match item.pending {
             Some(pending) => progress.unsettled.push(*pending),
-            None => self.outcomes.push((item.position, Err(Error::internal("a run without chains ended early")))),
+            None => self.outcomes.push((
+                item.position,
+                Err(Error::internal("a run without chains ended early")),
+            )),
         }
     }
 
-    /// Records the result of a write. If it has not got the expected version, the plans that depend on it are void.
-    fn settle_accepted(&mut self, item: InFlight, id: String, result: tandem_shard::WriteResult, progress: &mut RunProgress) {
+    /// Records the result of a write. If it has not got the expected version, the plans that depend
+    /// on it are void.
+    fn settle_accepted(
+        &mut self,
+        item: InFlight,
+        id: String,
+        result: tandem_shard::WriteResult,
+        progress: &mut RunProgress,
+    ) {
         self.highest_written = self.highest_written.max(result.seq_no);
         if progress.expected.get(&item.position) == Some(&result.version) {
             progress.accepted.insert(item.position, result);

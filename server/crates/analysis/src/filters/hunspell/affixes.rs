@@ -1,4 +1,5 @@
-//! The `.aff` file of a Hunspell dictionary. Directives that only matter for compounds and suggestions are skipped.
+//! The `.aff` file of a Hunspell dictionary. Directives that only matter for compounds and
+//! suggestions are skipped.
 
 use crate::charset::lowercase;
 use std::collections::{HashMap, HashSet};
@@ -15,7 +16,8 @@ enum Notation {
     Number,
 }
 
-/// One letter of a condition: a class such as `[^aeiou]`, of which `.` and a plain letter are special cases.
+/// One letter of a condition: a class such as `[^aeiou]`, of which `.` and a plain letter are
+/// special cases.
 struct Class {
     letters: Box<str>,
     is_negated: bool,
@@ -37,7 +39,11 @@ pub(super) struct Affix {
 impl Affix {
     /// Whether the letters of a root, from the outside in, meet the condition.
     pub(super) fn fits(&self, mut letters: impl Iterator<Item = char>) -> bool {
-        self.condition.iter().all(|class| letters.next().is_some_and(|letter| class.letters.contains(letter) != class.is_negated))
+        self.condition.iter().all(|class| {
+            letters
+                .next()
+                .is_some_and(|letter| class.letters.contains(letter) != class.is_negated)
+        })
     }
 
     pub(super) fn continues_with(&self, flag: Option<Flag>) -> bool {
@@ -64,8 +70,15 @@ impl Conversions {
     pub(super) fn apply(&self, mut text: &str) -> String {
         let mut out = String::with_capacity(text.len());
         while let Some(first) = text.chars().next() {
-            let found = self.0.iter().filter(|(from, _)| text.starts_with(from.as_str())).max_by_key(|(from, _)| from.len());
-            let (length, to) = found.map_or((first.len_utf8(), &text[..first.len_utf8()]), |(from, to)| (from.len(), to.as_str()));
+            let found = self
+                .0
+                .iter()
+                .filter(|(from, _)| text.starts_with(from.as_str()))
+                .max_by_key(|(from, _)| from.len());
+            let (length, to) = found.map_or(
+                (first.len_utf8(), &text[..first.len_utf8()]),
+                |(from, to)| (from.len(), to.as_str()),
+            );
             out.push_str(to);
             text = &text[length..];
         }
@@ -103,26 +116,45 @@ pub(super) struct Affixes {
 
 impl Affixes {
     pub(super) fn parse(text: &str, ignore_case: bool) -> Result<Affixes, String> {
-        let lines = text.lines().map(|line| line.split_ascii_whitespace().collect::<Vec<_>>());
-        let lines: Vec<Vec<&str>> = lines.filter(|line| line.first().is_some_and(|first| !first.starts_with('#'))).collect();
+        let lines = text
+            .lines()
+            .map(|line| line.split_ascii_whitespace().collect::<Vec<_>>());
+        let lines: Vec<Vec<&str>> = lines
+            .filter(|line| line.first().is_some_and(|first| !first.starts_with('#')))
+            .collect();
         // The notation also holds for the lines above it.
-        let notation = match lines.iter().find(|line| line[0] == "FLAG").and_then(|line| line.get(1).copied()) {
+        let notation = match lines
+            .iter()
+            .find(|line| line[0] == "FLAG")
+            .and_then(|line| line.get(1).copied())
+        {
             None | Some("UTF-8") => Notation::Letter,
             Some("long") => Notation::TwoLetters,
             Some("num") => Notation::Number,
             Some(other) => return Err(format!("unknown flag type [{other}]")),
         };
-        let mut affixes = Affixes { ignore_case, notation, ..Affixes::default() };
+        let mut affixes = Affixes {
+            ignore_case,
+            notation,
+            ..Affixes::default()
+        };
         let mut rest = lines.as_slice();
         while let Some((line, below)) = rest.split_first() {
             let count = match line[..] {
-                ["PFX" | "SFX", _, _, count, ..] | ["AF" | "AM" | "ICONV" | "OCONV", count, ..] => count.parse().ok(),
+                ["PFX" | "SFX", _, _, count, ..] | ["AF" | "AM" | "ICONV" | "OCONV", count, ..] => {
+                    count.parse().ok()
+                }
                 _ => Some(0),
             };
             let malformed = || format!("the table [{}] is malformed", line.join(" "));
-            let (table, after) = count.and_then(|count| below.split_at_checked(count)).ok_or_else(malformed)?;
+            let (table, after) = count
+                .and_then(|count| below.split_at_checked(count))
+                .ok_or_else(malformed)?;
             affixes.directive(line);
-            table.iter().try_for_each(|row| affixes.row(line, row)).ok_or_else(malformed)?;
+            table
+                .iter()
+                .try_for_each(|row| affixes.row(line, row))
+                .ok_or_else(malformed)?;
             rest = after;
         }
         Ok(affixes)
@@ -155,7 +187,12 @@ impl Affixes {
             ["OCONV", from, to, ..] => self.output.0.push((from.to_owned(), to.to_owned())),
             [kind @ ("PFX" | "SFX"), flag, strip, added, ..] => {
                 let (added, continuation) = added.rsplit_once('/').unwrap_or((added, ""));
-                let mut condition = classes(row.get(4).copied().filter(|condition| *condition != ".").unwrap_or_default());
+                let mut condition = classes(
+                    row.get(4)
+                        .copied()
+                        .filter(|condition| *condition != ".")
+                        .unwrap_or_default(),
+                );
                 if kind == "SFX" {
                     condition.reverse();
                 }
@@ -167,7 +204,11 @@ impl Affixes {
                     condition: condition.into(),
                 };
                 let added = self.cleaned(if added == "0" { "" } else { added });
-                let side = if kind == "SFX" { &mut self.suffixes } else { &mut self.prefixes };
+                let side = if kind == "SFX" {
+                    &mut self.suffixes
+                } else {
+                    &mut self.prefixes
+                };
                 side.second_stage.extend(affix.continuation.iter().copied());
                 side.longest = side.longest.max(added.len());
                 side.rules.entry(added.into()).or_default().push(affix);
@@ -179,15 +220,27 @@ impl Affixes {
 
     /// Reads what follows the slash of a root or an affix.
     pub(super) fn flags(&self, text: &str) -> Box<[Flag]> {
-        if self.flag_aliases.is_empty() { self.written_flags(text) } else { alias(&self.flag_aliases, text).cloned().unwrap_or_default() }
+        if self.flag_aliases.is_empty() {
+            self.written_flags(text)
+        } else {
+            alias(&self.flag_aliases, text).cloned().unwrap_or_default()
+        }
     }
 
     fn written_flags(&self, text: &str) -> Box<[Flag]> {
         let letters = text.chars().map(Flag::from);
         match self.notation {
             Notation::Letter => letters.collect(),
-            Notation::TwoLetters => letters.clone().zip(letters.skip(1)).step_by(2).map(|(high, low)| (high << 16) | low).collect(),
-            Notation::Number => text.split(',').filter_map(|number| number.parse().ok()).collect(),
+            Notation::TwoLetters => letters
+                .clone()
+                .zip(letters.skip(1))
+                .step_by(2)
+                .map(|(high, low)| (high << 16) | low)
+                .collect(),
+            Notation::Number => text
+                .split(',')
+                .filter_map(|number| number.parse().ok())
+                .collect(),
         }
     }
 
@@ -198,16 +251,27 @@ impl Affixes {
         if !self.input.0.is_empty() {
             word = self.input.apply(&word);
         }
-        if self.ignore_case { word.chars().map(|letter| self.folded(letter)).collect() } else { word }
+        if self.ignore_case {
+            word.chars().map(|letter| self.folded(letter)).collect()
+        } else {
+            word
+        }
     }
 
     pub(super) fn folded(&self, letter: char) -> char {
-        if self.is_turkic && letter == 'I' { 'ı' } else { lowercase(letter) }
+        if self.is_turkic && letter == 'I' {
+            'ı'
+        } else {
+            lowercase(letter)
+        }
     }
 
     /// Returns a word with all letters but the first in lowercase.
     pub(super) fn titled(&self, word: &str) -> String {
-        word.chars().take(1).chain(word.chars().skip(1).map(|letter| self.folded(letter))).collect()
+        word.chars()
+            .take(1)
+            .chain(word.chars().skip(1).map(|letter| self.folded(letter)))
+            .collect()
     }
 }
 
@@ -221,12 +285,24 @@ fn classes(condition: &str) -> Vec<Class> {
     let mut classes = Vec::new();
     while let Some(letter) = letters.next() {
         classes.push(match letter {
-            '.' => Class { letters: Box::default(), is_negated: true },
+            '.' => Class {
+                letters: Box::default(),
+                is_negated: true,
+            },
             '[' => {
-                let inner: String = letters.by_ref().take_while(|letter| *letter != ']').collect();
-                Class { letters: inner.strip_prefix('^').unwrap_or(&inner).into(), is_negated: inner.starts_with('^') }
+                let inner: String = letters
+                    .by_ref()
+                    .take_while(|letter| *letter != ']')
+                    .collect();
+                Class {
+                    letters: inner.strip_prefix('^').unwrap_or(&inner).into(),
+                    is_negated: inner.starts_with('^'),
+                }
             }
-            letter => Class { letters: letter.to_string().into(), is_negated: false },
+            letter => Class {
+                letters: letter.to_string().into(),
+                is_negated: false,
+            },
         });
     }
     classes

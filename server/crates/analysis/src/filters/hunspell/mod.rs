@@ -1,6 +1,7 @@
 //! `hunspell`: stems words with the dictionary in `hunspell/<locale>` of the configuration folder.
 //!
-//! Hunspell libraries check spelling and keep the roots that they find to themselves, so the affix rules are applied here.
+//! Hunspell libraries check spelling and keep the roots that they find to themselves, so the affix
+//! rules are applied here.
 
 mod affixes;
 mod dictionary;
@@ -16,7 +17,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::{Error, Result, log};
 
-/// The dictionaries by locale. They are large, so all shards share them until the process ends, as in OpenSearch.
+/// The dictionaries by locale. They are large, so all shards share them until the process ends, as
+/// in OpenSearch.
 static LOADED: Mutex<BTreeMap<String, Arc<Dictionary>>> = Mutex::new(BTreeMap::new());
 
 /// The longest token that is stemmed, in bytes. Longer ones are not natural words.
@@ -32,8 +34,13 @@ pub(super) struct Hunspell {
 
 impl Hunspell {
     pub(super) fn read(section: &Section<'_>) -> Result<Self> {
-        let Some(locale) = ["locale", "language", "lang"].into_iter().find_map(|key| section.text(key)) else {
-            return Err(Error::illegal_argument("missing [locale | language | lang] configuration for hunspell token filter"));
+        let Some(locale) = ["locale", "language", "lang"]
+            .into_iter()
+            .find_map(|key| section.text(key))
+        else {
+            return Err(Error::illegal_argument(
+                "missing [locale | language | lang] configuration for hunspell token filter",
+            ));
         };
         Ok(Hunspell {
             dictionary: shared(locale)?,
@@ -50,7 +57,9 @@ fn shared(locale: &str) -> Result<Arc<Dictionary>> {
     }
     let invalid = |why: String| {
         log::warn!(locale, why, "a hunspell dictionary cannot be loaded");
-        Error::IllegalState { reason: format!("Failed to load hunspell dictionary for locale: {locale}") }
+        Error::IllegalState {
+            reason: format!("Failed to load hunspell dictionary for locale: {locale}"),
+        }
     };
     let dictionary = Arc::new(load(locale).map_err(|unusable| unusable.into_error(invalid))?);
     loaded.insert(locale.to_owned(), Arc::clone(&dictionary));
@@ -66,19 +75,33 @@ fn load(locale: &str) -> Result<Dictionary, Unusable> {
     let mut names = list_folder(&folder)?;
     names.sort();
     let files = |endings: &[&str]| -> Result<Vec<Vec<u8>>, Unusable> {
-        let wanted = names.iter().filter(|name| endings.iter().any(|ending| name.ends_with(ending)));
-        wanted.map(|name| read_bytes(&format!("{folder}/{name}"))).collect()
+        let wanted = names
+            .iter()
+            .filter(|name| endings.iter().any(|ending| name.ends_with(ending)));
+        wanted
+            .map(|name| read_bytes(&format!("{folder}/{name}")))
+            .collect()
     };
-    let [affixes]: [Vec<u8>; 1] = files(&[".aff"])?.try_into().map_err(|_| "there must be exactly one .aff file".to_owned())?;
-    let ignore_case = files(&["settings.yml", "settings.json"])?.iter().any(|settings| ignores_case(&String::from_utf8_lossy(settings)));
-    Ok(Dictionary::parse(&affixes, &files(&[".dic"])?, ignore_case)?)
+    let [affixes]: [Vec<u8>; 1] = files(&[".aff"])?
+        .try_into()
+        .map_err(|_| "there must be exactly one .aff file".to_owned())?;
+    let ignore_case = files(&["settings.yml", "settings.json"])?
+        .iter()
+        .any(|settings| ignores_case(&String::from_utf8_lossy(settings)));
+    Ok(Dictionary::parse(
+        &affixes,
+        &files(&[".dic"])?,
+        ignore_case,
+    )?)
 }
 
 /// Reads the only setting of a dictionary, which looks alike in YAML and JSON.
 fn ignores_case(settings: &str) -> bool {
     let plain = |line: &str| line.replace([' ', '\t', '"', '\'', '{', '}'], "");
     let lines = settings.lines().filter_map(|line| line.split('#').next());
-    lines.flat_map(|line| line.split(',')).any(|entry| plain(entry) == "ignore_case:true")
+    lines
+        .flat_map(|line| line.split(','))
+        .any(|entry| plain(entry) == "ignore_case:true")
 }
 
 impl ExpanderFactory for Hunspell {
@@ -89,15 +112,30 @@ impl ExpanderFactory for Hunspell {
 
 impl Expander for &Hunspell {
     fn push(&mut self, word: Word, out: &mut Queue) {
-        let mut stems = if word.keyword || word.text.len() > STEMMED_BYTES_MAX { Vec::new() } else { self.dictionary.stems(&word.text) };
+        let mut stems = if word.keyword || word.text.len() > STEMMED_BYTES_MAX {
+            Vec::new()
+        } else {
+            self.dictionary.stems(&word.text)
+        };
         if self.longest_only {
-            stems = stems.into_iter().max_by(|a, b| (utf16_length(a), a).cmp(&(utf16_length(b), b))).into_iter().collect();
+            stems = stems
+                .into_iter()
+                .max_by(|a, b| (utf16_length(a), a).cmp(&(utf16_length(b), b)))
+                .into_iter()
+                .collect();
         }
         if stems.is_empty() {
             return out.push_back(word);
         }
-        for (at, stem) in stems.iter().enumerate().filter(|(at, stem)| !self.dedup || !stems[..*at].contains(stem)) {
-            out.push_back(Word { increment: if at == 0 { word.increment } else { 0 }, ..word.with_text(stem) });
+        for (at, stem) in stems
+            .iter()
+            .enumerate()
+            .filter(|(at, stem)| !self.dedup || !stems[..*at].contains(stem))
+        {
+            out.push_back(Word {
+                increment: if at == 0 { word.increment } else { 0 },
+                ..word.with_text(stem)
+            });
         }
     }
 }
@@ -140,11 +178,23 @@ mod tests {
         for (affixes, words) in [
             (&b"SFX A Y 1\nSFX A 0 s ."[..], &b"1\nCaf\xe9/BA"[..]),
             (b"FLAG long\nSFX Aa Y 1\nSFX Aa 0 s .", b"1\nCaf\xe9/BbAa"),
-            (b"SET UTF-8\nFLAG num\nAF 1\nAF 7,12\nSFX 12 Y 1\nSFX 12 0 s .", "1\nCafé/1".as_bytes()),
+            (
+                b"SET UTF-8\nFLAG num\nAF 1\nAF 7,12\nSFX 12 Y 1\nSFX 12 0 s .",
+                "1\nCafé/1".as_bytes(),
+            ),
         ] {
-            assert_eq!(Dictionary::parse(affixes, &[words.into()], true).unwrap().stems("cafés"), ["café"]);
+            assert_eq!(
+                Dictionary::parse(affixes, &[words.into()], true)
+                    .unwrap()
+                    .stems("cafés"),
+                ["café"]
+            );
         }
         assert!(Dictionary::parse(b"SFX A Y 2\nSFX A 0 s .", &[], false).is_err());
-        assert!(ignores_case("ignore_case: true\n") && ignores_case(r#"{"ignore_case":"true"}"#) && !ignores_case("# ignore_case: true"));
+        assert!(
+            ignores_case("ignore_case: true\n")
+                && ignores_case(r#"{"ignore_case":"true"}"#)
+                && !ignores_case("# ignore_case: true")
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! The character foldings of Unicode's draft report 30, as far as Lucene applies them beyond `NFKC_Casefold`.
+//! The character foldings of Unicode's draft report 30, as far as Lucene applies them beyond
+//! `NFKC_Casefold`.
 
 use super::category;
 use icu_properties::CodePointSetData;
@@ -7,12 +8,15 @@ use std::collections::HashMap;
 use std::sync::LazyLock;
 use tandem_common::budget;
 
-/// Letters with strokes and hooks, dashes, quotes, dingbats and Han radicals. Each entry is a character, then what it becomes.
+/// Letters with strokes and hooks, dashes, quotes, dingbats and Han radicals. Each entry is a
+/// character, then what it becomes.
 static REPLACED: LazyLock<HashMap<char, &str>> = LazyLock::new(|| {
-    let entries = include_str!("folding.txt").split_ascii_whitespace().filter_map(|entry| {
-        let mut letters = entry.chars();
-        Some((letters.next()?, letters.as_str()))
-    });
+    let entries = include_str!("folding.txt")
+        .split_ascii_whitespace()
+        .filter_map(|entry| {
+            let mut letters = entry.chars();
+            Some((letters.next()?, letters.as_str()))
+        });
     budget::unstoppable(|| entries.chain([('\u{1680}', " ")]).collect())
 });
 
@@ -58,10 +62,14 @@ pub(super) fn folded(text: &str) -> String {
             out.push_str(replacement);
         } else if category(letter) == GeneralCategory::DecimalNumber {
             // Digits come in rows of ten, from zero on.
-            let before = ('\0'..letter).rev().take_while(|before| category(*before) == GeneralCategory::DecimalNumber);
+            let before = ('\0'..letter)
+                .rev()
+                .take_while(|before| category(*before) == GeneralCategory::DecimalNumber);
             out.extend(('0'..='9').nth(before.count() % 10));
         } else if !CodePointSetData::new::<Diacritic>().contains(letter)
-            && !REMOVED.iter().any(|(low, high)| (*low..=*high).contains(&code))
+            && !REMOVED
+                .iter()
+                .any(|(low, high)| (*low..=*high).contains(&code))
         {
             out.push(letter);
         }

@@ -1,11 +1,14 @@
-//! Splits Chinese and Japanese into the most likely words of ICU's dictionary. ICU4X has the dictionary, but takes the longest words.
+//! Splits Chinese and Japanese into the most likely words of ICU's dictionary. ICU4X has the
+//! dictionary, but takes the longest words.
 
 use super::normalizer::joins_previous;
 use super::script_of;
 use icu_collections::char16trie::Char16Trie;
 use icu_normalizer::ComposingNormalizerBorrowed;
 use icu_properties::props::Script;
-use icu_provider::prelude::{DataIdentifierBorrowed, DataMarkerAttributes, DataProvider, DataRequest, DataResponse};
+use icu_provider::prelude::{
+    DataIdentifierBorrowed, DataMarkerAttributes, DataProvider, DataRequest, DataResponse,
+};
 use icu_segmenter::provider::{Baked, DictionaryBreakData, SegmenterDictionaryAutoV2};
 use std::sync::LazyLock;
 use tandem_common::budget;
@@ -13,14 +16,21 @@ use tandem_common::budget;
 const WORD_LENGTH_MAX: usize = 20;
 /// The cost of a character that is no word.
 const UNKNOWN_COST: i32 = 255;
-/// The cost of a whole run of katakana by its length. Most are loan words that the dictionary lacks.
+/// The cost of a whole run of katakana by its length. Most are loan words that the dictionary
+/// lacks.
 const KATAKANA_COSTS: [i32; 9] = [8_192, 984, 408, 240, 204, 252, 300, 372, 480];
 
 /// The words with their costs.
 static WORDS: LazyLock<&Char16Trie<'static>> = LazyLock::new(|| {
-    let id = DataIdentifierBorrowed::for_marker_attributes(DataMarkerAttributes::from_str_or_panic("cjdict"));
-    let loaded: DataResponse<SegmenterDictionaryAutoV2> =
-        Baked.load(DataRequest { id, ..DataRequest::default() }).expect("it is compiled in");
+    let id = DataIdentifierBorrowed::for_marker_attributes(
+        DataMarkerAttributes::from_str_or_panic("cjdict"),
+    );
+    let loaded: DataResponse<SegmenterDictionaryAutoV2> = Baked
+        .load(DataRequest {
+            id,
+            ..DataRequest::default()
+        })
+        .expect("it is compiled in");
     match loaded.payload.get_static() {
         Some(DictionaryBreakData::Char16Trie(trie)) => trie,
         _ => unreachable!("the version of ICU4X is pinned"),
@@ -29,7 +39,10 @@ static WORDS: LazyLock<&Char16Trie<'static>> = LazyLock::new(|| {
 
 /// Whether the dictionary decides about the breaks around a character.
 pub(super) fn is_segmented(letter: char) -> bool {
-    matches!(script_of(letter), Some(Script::Han | Script::Hiragana | Script::Katakana)) || matches!(letter, 'ー' | 'ｰ' | 'ﾞ' | 'ﾟ')
+    matches!(
+        script_of(letter),
+        Some(Script::Han | Script::Hiragana | Script::Katakana)
+    ) || matches!(letter, 'ー' | 'ｰ' | 'ﾞ' | 'ﾟ')
 }
 
 fn is_katakana(letter: char) -> bool {
@@ -42,8 +55,18 @@ pub(super) fn word_ends(text: &str) -> Vec<usize> {
     let mut letters = Vec::new();
     let mut starts = Vec::new();
     let mut start = 0;
-    for end in text.char_indices().skip(1).filter(|(_, letter)| !joins_previous(*letter)).map(|(at, _)| at).chain([text.len()]) {
-        letters.extend(ComposingNormalizerBorrowed::new_nfkc().normalize(&text[start..end]).chars());
+    for end in text
+        .char_indices()
+        .skip(1)
+        .filter(|(_, letter)| !joins_previous(*letter))
+        .map(|(at, _)| at)
+        .chain([text.len()])
+    {
+        letters.extend(
+            ComposingNormalizerBorrowed::new_nfkc()
+                .normalize(&text[start..end])
+                .chars(),
+        );
         starts.resize(letters.len(), start);
         start = end;
     }
@@ -69,15 +92,30 @@ pub(super) fn word_ends(text: &str) -> Vec<usize> {
                 break;
             }
         }
-        if !letters[..at].last().is_some_and(|before| is_katakana(*before)) {
-            let length = letters[at..].iter().take(WORD_LENGTH_MAX).take_while(|letter| is_katakana(**letter)).count();
+        if !letters[..at]
+            .last()
+            .is_some_and(|before| is_katakana(*before))
+        {
+            let length = letters[at..]
+                .iter()
+                .take(WORD_LENGTH_MAX)
+                .take_while(|letter| is_katakana(**letter))
+                .count();
             if (1..WORD_LENGTH_MAX).contains(&length) {
-                offer(length, *KATAKANA_COSTS.get(length).unwrap_or(&KATAKANA_COSTS[0]));
+                offer(
+                    length,
+                    *KATAKANA_COSTS.get(length).unwrap_or(&KATAKANA_COSTS[0]),
+                );
             }
         }
     }
-    let positions = std::iter::successors(Some(letters.len()), |position| (*position > 0).then(|| best[*position].1));
-    let mut ends: Vec<usize> = positions.map(|position| starts[position]).filter(|end| *end > 0).collect();
+    let positions = std::iter::successors(Some(letters.len()), |position| {
+        (*position > 0).then(|| best[*position].1)
+    });
+    let mut ends: Vec<usize> = positions
+        .map(|position| starts[position])
+        .filter(|end| *end > 0)
+        .collect();
     ends.dedup();
     ends.reverse();
     ends

@@ -33,16 +33,28 @@ pub(in crate::plugins) struct Normalizer {
 }
 
 impl Normalizer {
-    pub(super) const FOLDING: Normalizer = Normalizer { form: Form::Folded, decomposes: false, only: None };
+    pub(super) const FOLDING: Normalizer = Normalizer {
+        form: Form::Folded,
+        decomposes: false,
+        only: None,
+    };
 
     pub(super) fn named(name: Option<&str>, mode: Option<&str>) -> Result<Self> {
         let form = match name.unwrap_or("nfkc_cf") {
             "nfc" => Form::Canonical,
             "nfkc" => Form::Compatible,
             "nfkc_cf" => Form::CaseFolded,
-            other => return Err(Error::illegal_argument(format!("Unknown normalization [{other}], expected one of [nfc, nfkc, nfkc_cf]"))),
+            other => {
+                return Err(Error::illegal_argument(format!(
+                    "Unknown normalization [{other}], expected one of [nfc, nfkc, nfkc_cf]"
+                )));
+            }
         };
-        Ok(Normalizer { form, decomposes: mode == Some("decompose"), only: None })
+        Ok(Normalizer {
+            form,
+            decomposes: mode == Some("decompose"),
+            only: None,
+        })
     }
 
     /// The token filter always composes, as in OpenSearch.
@@ -59,10 +71,20 @@ impl Normalizer {
     }
 
     fn limited(self, section: &Section<'_>) -> Result<Self> {
-        let Some(text) = section.text("unicode_set_filter").or_else(|| section.text("unicodeSetFilter")) else { return Ok(self) };
+        let Some(text) = section
+            .text("unicode_set_filter")
+            .or_else(|| section.text("unicodeSetFilter"))
+        else {
+            return Ok(self);
+        };
         match leading_set(&with_ranges(text.trim()))? {
-            (set, "") => Ok(Normalizer { only: Some(set), ..self }),
-            (_, rest) => Err(Error::illegal_argument(format!("Malformed Unicode set: [{rest}] follows its end"))),
+            (set, "") => Ok(Normalizer {
+                only: Some(set),
+                ..self
+            }),
+            (_, rest) => Err(Error::illegal_argument(format!(
+                "Malformed Unicode set: [{rest}] follows its end"
+            ))),
         }
     }
 
@@ -71,32 +93,49 @@ impl Normalizer {
             budget::spend(1 + run.len() / 8);
             let mapped = match self.form {
                 Form::Canonical => run.to_owned(),
-                Form::Compatible => DecomposingNormalizerBorrowed::new_nfkd().normalize(run).into_owned(),
+                Form::Compatible => DecomposingNormalizerBorrowed::new_nfkd()
+                    .normalize(run)
+                    .into_owned(),
                 Form::CaseFolded => case_folded(run),
-                Form::Folded => folding::folded(&DecomposingNormalizerBorrowed::new_nfd().normalize(&case_folded(run))),
+                Form::Folded => folding::folded(
+                    &DecomposingNormalizerBorrowed::new_nfd().normalize(&case_folded(run)),
+                ),
             };
             if mapped.is_ascii() {
                 mapped
             } else if self.decomposes {
-                DecomposingNormalizerBorrowed::new_nfd().normalize(&mapped).into_owned()
+                DecomposingNormalizerBorrowed::new_nfd()
+                    .normalize(&mapped)
+                    .into_owned()
             } else {
-                ComposingNormalizerBorrowed::new_nfc().normalize(&mapped).into_owned()
+                ComposingNormalizerBorrowed::new_nfc()
+                    .normalize(&mapped)
+                    .into_owned()
             }
         })
     }
 }
 
-/// Applies the mapping `NFKC_Casefold` to each character. ICU4X has its ingredients, but no table of it.
+/// Applies the mapping `NFKC_Casefold` to each character. ICU4X has its ingredients, but no table
+/// of it.
 fn case_folded(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for letter in text.chars() {
-        if letter.is_ascii() || !CodePointSetData::new::<ChangesWhenNfkcCasefolded>().contains(letter) {
+        if letter.is_ascii()
+            || !CodePointSetData::new::<ChangesWhenNfkcCasefolded>().contains(letter)
+        {
             out.push(letter.to_ascii_lowercase());
             continue;
         }
-        let step = |text: &str| CaseMapper::new().fold_string(&DecomposingNormalizerBorrowed::new_nfkd().normalize(text)).into_owned();
+        let step = |text: &str| {
+            CaseMapper::new()
+                .fold_string(&DecomposingNormalizerBorrowed::new_nfkd().normalize(text))
+                .into_owned()
+        };
         let mapped = step(&step(letter.encode_utf8(&mut [0; 4])));
-        out.extend(mapped.chars().filter(|letter| !CodePointSetData::new::<DefaultIgnorableCodePoint>().contains(*letter)));
+        out.extend(mapped.chars().filter(|letter| {
+            !CodePointSetData::new::<DefaultIgnorableCodePoint>().contains(*letter)
+        }));
     }
     out
 }
@@ -106,7 +145,10 @@ pub(super) fn joins_previous(letter: char) -> bool {
     if letter.is_ascii() {
         return false;
     }
-    let first = DecomposingNormalizerBorrowed::new_nfkd().normalize_iter(std::iter::once(letter)).next().unwrap_or(letter);
+    let first = DecomposingNormalizerBorrowed::new_nfkd()
+        .normalize_iter(std::iter::once(letter))
+        .next()
+        .unwrap_or(letter);
     is_mark(first) || matches!(first, '\u{1160}'..='\u{11FF}')
 }
 
@@ -137,7 +179,11 @@ impl CharFilter for Normalizer {
             return out.finish();
         }
         let mut start = 0;
-        let ends = text.char_indices().skip(1).filter(|(_, letter)| !joins_previous(*letter)).map(|(at, _)| at);
+        let ends = text
+            .char_indices()
+            .skip(1)
+            .filter(|(_, letter)| !joins_previous(*letter))
+            .map(|(at, _)| at);
         for end in ends.chain([text.len()]) {
             out.replace(&text[start..end], &self.normalized(&text[start..end]));
             start = end;

@@ -1,11 +1,15 @@
-//! Splits Thai, Lao, Khmer and Burmese as ICU does: it takes the word of the dictionary that two more words follow.
+//! Splits Thai, Lao, Khmer and Burmese as ICU does: it takes the word of the dictionary that two
+//! more words follow.
 
 use super::is_mark;
-use icu_provider::prelude::{DataIdentifierBorrowed, DataMarkerAttributes, DataProvider, DataRequest, DataResponse};
+use icu_provider::prelude::{
+    DataIdentifierBorrowed, DataMarkerAttributes, DataProvider, DataRequest, DataResponse,
+};
 use icu_segmenter::provider::{Baked, DictionaryBreakData, SegmenterDictionaryExtendedV2};
 use tandem_common::budget;
 
-/// A word shorter than this takes unknown letters after it to itself, unless as many of them begin some word.
+/// A word shorter than this takes unknown letters after it to itself, unless as many of them begin
+/// some word.
 const SHORT: usize = 3;
 /// The Thai marks of abbreviation and of repetition, which belong to the word before them.
 const THAI_SUFFIXES: [char; 2] = ['\u{E2F}', '\u{E46}'];
@@ -57,27 +61,56 @@ struct Splitter<'t> {
 /// Returns the byte offsets of the breaks inside a run of letters.
 pub(super) fn breaks(text: &str) -> Vec<usize> {
     let (offsets, letters): (Vec<usize>, Vec<char>) = text.char_indices().unzip();
-    let Some(language) = letters.first().and_then(|first| language_of(*first)).filter(|found| letters.len() >= found.length_min) else {
+    let Some(language) = letters
+        .first()
+        .and_then(|first| language_of(*first))
+        .filter(|found| letters.len() >= found.length_min)
+    else {
         return Vec::new();
     };
-    let id = DataIdentifierBorrowed::for_marker_attributes(DataMarkerAttributes::from_str_or_panic(language.dictionary));
-    let loaded: Option<DataResponse<SegmenterDictionaryExtendedV2>> = Baked.load(DataRequest { id, ..DataRequest::default() }).ok();
-    let words = loaded.and_then(|loaded| loaded.payload.get_static()).expect("the dictionaries are compiled in");
-    let splitter = Splitter { language, words, letters: &letters };
-    let ends = std::iter::successors(Some(0), |start| (*start < letters.len()).then(|| splitter.word_end(*start)));
-    ends.skip(1).filter_map(|end| offsets.get(end).copied()).collect()
+    let id = DataIdentifierBorrowed::for_marker_attributes(
+        DataMarkerAttributes::from_str_or_panic(language.dictionary),
+    );
+    let loaded: Option<DataResponse<SegmenterDictionaryExtendedV2>> = Baked
+        .load(DataRequest {
+            id,
+            ..DataRequest::default()
+        })
+        .ok();
+    let words = loaded
+        .and_then(|loaded| loaded.payload.get_static())
+        .expect("the dictionaries are compiled in");
+    let splitter = Splitter {
+        language,
+        words,
+        letters: &letters,
+    };
+    let ends = std::iter::successors(Some(0), |start| {
+        (*start < letters.len()).then(|| splitter.word_end(*start))
+    });
+    ends.skip(1)
+        .filter_map(|end| offsets.get(end).copied())
+        .collect()
 }
 
 impl Splitter<'_> {
-    /// Returns the ends of the words that begin at a place, the longest first, and how many letters were read to find them.
+    /// Returns the ends of the words that begin at a place, the longest first, and how many letters
+    /// were read to find them.
     fn candidates(&self, start: usize) -> (Vec<usize>, usize) {
-        let DictionaryBreakData::ZeroTrie { alphabet, trie } = self.words else { unreachable!("the version of ICU4X is pinned") };
+        let DictionaryBreakData::ZeroTrie { alphabet, trie } = self.words else {
+            unreachable!("the version of ICU4X is pinned")
+        };
         let mut cursor = trie.cursor();
         let mut ends = Vec::new();
         let mut read = 0;
         for letter in &self.letters[start..] {
             read += 1;
-            let Some(byte) = alphabet.position(*letter).and_then(|position| u8::try_from(position).ok()) else { break };
+            let Some(byte) = alphabet
+                .position(*letter)
+                .and_then(|position| u8::try_from(position).ok())
+            else {
+                break;
+            };
             cursor.step(byte);
             ends.extend(cursor.take_value().map(|_| start + read));
             if cursor.is_empty() {
@@ -103,7 +136,10 @@ impl Splitter<'_> {
                 if !seconds.is_empty() {
                     best = first;
                 }
-                if seconds.iter().any(|second| *second == self.letters.len() || self.has_word_at(*second)) {
+                if seconds
+                    .iter()
+                    .any(|second| *second == self.letters.len() || self.has_word_at(*second))
+                {
                     break;
                 }
             }
@@ -117,16 +153,33 @@ impl Splitter<'_> {
         if end < letters.len() && end - start < SHORT {
             let (following, read) = self.candidates(end);
             if following.is_empty() && (end == start || read < SHORT) {
-                let Language { may_begin, may_end, .. } = self.language;
-                let resumes = |at: &usize| may_end(letters[at - 1]) && may_begin(letters[*at]) && self.has_word_at(*at);
-                end = (end + 1..letters.len()).find(resumes).unwrap_or(letters.len());
+                let Language {
+                    may_begin, may_end, ..
+                } = self.language;
+                let resumes = |at: &usize| {
+                    may_end(letters[at - 1]) && may_begin(letters[*at]) && self.has_word_at(*at)
+                };
+                end = (end + 1..letters.len())
+                    .find(resumes)
+                    .unwrap_or(letters.len());
             }
         }
-        end += letters[end..].iter().take_while(|letter| is_mark(**letter)).count();
-        if letters.get(end).is_some_and(|next| THAI_SUFFIXES.contains(next)) && !self.has_word_at(end) {
+        end += letters[end..]
+            .iter()
+            .take_while(|letter| is_mark(**letter))
+            .count();
+        if letters
+            .get(end)
+            .is_some_and(|next| THAI_SUFFIXES.contains(next))
+            && !self.has_word_at(end)
+        {
             let [abbreviation, repetition] = THAI_SUFFIXES;
-            end += usize::from(letters[end] == abbreviation && !THAI_SUFFIXES.contains(&letters[end - 1]));
-            end += usize::from(letters.get(end) == Some(&repetition) && letters[end - 1] != repetition);
+            end += usize::from(
+                letters[end] == abbreviation && !THAI_SUFFIXES.contains(&letters[end - 1]),
+            );
+            end += usize::from(
+                letters.get(end) == Some(&repetition) && letters[end - 1] != repetition,
+            );
         }
         end
     }

@@ -1,4 +1,5 @@
-//! Parses ICU's ids of transforms, such as `Any-Latin; NFD; [:Nonspacing Mark:] Remove`, and finds ICU4X's names for them.
+//! Parses ICU's ids of transforms, such as `Any-Latin; NFD; [:Nonspacing Mark:] Remove`, and finds
+//! ICU4X's names for them.
 
 use super::transform::{Limited, Step, function, thai_to_latin};
 use super::{UnicodeSet, leading_set, with_ranges};
@@ -34,7 +35,13 @@ const IRREGULAR: [(&str, &str); 15] = [
 const NAMES: &str = "simplified:hans traditional:hant amharic:am azerbaijani:az belarusian:be bulgarian:bg burmese:my kazakh:kk kirghiz:ky \
     korean:ko macedonian:mk maldivian:dv mongolian:mn pashto:ps persian:fa russian:ru serbian:sr turkmen:tk ukrainian:uk uzbek:uz";
 /// The language whose romanization by the BGN an id with a script means.
-const BGN_LANGUAGES: [(&str, &str); 5] = [("arab", "ar"), ("armn", "hy"), ("geor", "ka"), ("grek", "el"), ("hebr", "he")];
+const BGN_LANGUAGES: [(&str, &str); 5] = [
+    ("arab", "ar"),
+    ("armn", "hy"),
+    ("geor", "ka"),
+    ("grek", "el"),
+    ("hebr", "he"),
+];
 /// The transforms that are not undone by swapping source and target.
 const INVERSES: [(&str, &str); 10] = [
     ("null", "null"),
@@ -73,7 +80,10 @@ pub(super) fn reverse(id: &str) -> Result<Chain> {
     let inverted = |Element { forward, reverse }| match reverse {
         Some(given) => given,
         None if forward.name.is_empty() => Half::default(),
-        None => Half { name: inverse(&forward.name), only: forward.only },
+        None => Half {
+            name: inverse(&forward.name),
+            only: forward.only,
+        },
     };
     chain(id, elements(id)?.into_iter().rev().map(inverted))
 }
@@ -87,7 +97,10 @@ fn chain(id: &str, halves: impl Iterator<Item = Half>) -> Result<Chain> {
     let mut steps = Vec::new();
     for Half { only, name } in halves {
         if !name.is_empty() {
-            steps.push((only, step(&name.to_lowercase()).ok_or_else(|| illegal(&name))?));
+            steps.push((
+                only,
+                step(&name.to_lowercase()).ok_or_else(|| illegal(&name))?,
+            ));
         } else if only.is_some() {
             if !steps.is_empty() || whole.is_some() {
                 return Err(illegal(id));
@@ -104,14 +117,19 @@ fn elements(id: &str) -> Result<Vec<Element>> {
     let mut rest = written_out.trim();
     while !rest.is_empty() {
         if elements.len() == STEPS_MAX {
-            return Err(Error::illegal_argument(format!("a transform may have at most [{STEPS_MAX}] parts")));
+            return Err(Error::illegal_argument(format!(
+                "a transform may have at most [{STEPS_MAX}] parts"
+            )));
         }
         let forward = half(&mut rest)?;
         let mut reverse = None;
         if let Some(inner) = rest.strip_prefix('(') {
             rest = inner;
             reverse = Some(half(&mut rest)?);
-            rest = rest.strip_prefix(')').ok_or_else(|| illegal(id))?.trim_start();
+            rest = rest
+                .strip_prefix(')')
+                .ok_or_else(|| illegal(id))?
+                .trim_start();
         }
         if !rest.is_empty() {
             rest = rest.strip_prefix(';').ok_or_else(|| illegal(id))?;
@@ -130,48 +148,77 @@ fn half(rest: &mut &str) -> Result<Half> {
     }
     let (name, after) = text.split_at(text.find([';', '(', ')']).unwrap_or(text.len()));
     *rest = after;
-    Ok(Half { only, name: name.trim().to_owned() })
+    Ok(Half {
+        only,
+        name: name.trim().to_owned(),
+    })
 }
 
 /// Splits `source-target/variant`.
 fn parts(name: &str) -> (&str, &str, Option<&str>) {
-    let (pair, variant) = name.split_once('/').map_or((name, None), |(pair, variant)| (pair, Some(variant.trim())));
+    let (pair, variant) = name
+        .split_once('/')
+        .map_or((name, None), |(pair, variant)| (pair, Some(variant.trim())));
     let (source, target) = pair.split_once('-').unwrap_or(("any", pair));
     (source.trim(), target.trim(), variant)
 }
 
 fn inverse(name: &str) -> String {
     let (source, target, variant) = parts(name);
-    match INVERSES.iter().find(|(known, _)| source.eq_ignore_ascii_case("any") && target.eq_ignore_ascii_case(known)) {
+    match INVERSES
+        .iter()
+        .find(|(known, _)| source.eq_ignore_ascii_case("any") && target.eq_ignore_ascii_case(known))
+    {
         Some((_, inverse)) => (*inverse).to_owned(),
-        None => format!("{target}-{source}{}", variant.map(|variant| format!("/{variant}")).unwrap_or_default()),
+        None => format!(
+            "{target}-{source}{}",
+            variant
+                .map(|variant| format!("/{variant}"))
+                .unwrap_or_default()
+        ),
     }
 }
 
 /// The four letters of a script, in lower case.
 pub(super) fn script_tag(script: Script) -> String {
-    PropertyNamesShort::<Script>::new().get(script).unwrap_or_default().to_lowercase()
+    PropertyNamesShort::<Script>::new()
+        .get(script)
+        .unwrap_or_default()
+        .to_lowercase()
 }
 
 /// Returns the tag of a script or language, or the name as it is.
 fn tag(name: &str) -> String {
-    let listed = NAMES.split(' ').filter_map(|entry| entry.split_once(':')).find(|(known, _)| *known == name);
+    let listed = NAMES
+        .split(' ')
+        .filter_map(|entry| entry.split_once(':'))
+        .find(|(known, _)| *known == name);
     let script = || {
         if name.len() <= 2 {
             return None;
         }
-        PropertyParser::<Script>::new().get_loose(name).map(script_tag)
+        PropertyParser::<Script>::new()
+            .get_loose(name)
+            .map(script_tag)
     };
-    listed.map(|(_, tag)| tag.to_owned()).or_else(script).unwrap_or_else(|| name.replace('_', "-"))
+    listed
+        .map(|(_, tag)| tag.to_owned())
+        .or_else(script)
+        .unwrap_or_else(|| name.replace('_', "-"))
 }
 
 fn rules(id: &str) -> Option<Step> {
     let id: Locale = id.parse().ok()?;
-    Transliterator::try_new(&id).is_ok().then_some(Step::Rules(id))
+    Transliterator::try_new(&id)
+        .is_ok()
+        .then_some(Step::Rules(id))
 }
 
 fn irregular(key: &str) -> Option<Step> {
-    IRREGULAR.iter().find(|(known, _)| *known == key).and_then(|(_, id)| rules(id))
+    IRREGULAR
+        .iter()
+        .find(|(known, _)| *known == key)
+        .and_then(|(_, id)| rules(id))
 }
 
 /// Returns the transform between two scripts, by their tags.
@@ -179,7 +226,8 @@ pub(super) fn between_scripts(source: &str, target: &str) -> Option<Step> {
     if (source, target) == ("thai", "latn") {
         return Some(Step::Function(thai_to_latin));
     }
-    irregular(&format!("{source}-{target}")).or_else(|| rules(&format!("und-{target}-t-und-{source}")))
+    irregular(&format!("{source}-{target}"))
+        .or_else(|| rules(&format!("und-{target}-t-und-{source}")))
 }
 
 fn step(name: &str) -> Option<Step> {
@@ -188,16 +236,25 @@ fn step(name: &str) -> Option<Step> {
     let target = tag(target);
     let Some(variant) = variant else {
         if source == "any" {
-            let is_script = || target == "latn" || rules(&format!("und-{target}-t-und-latn")).is_some();
+            let is_script =
+                || target == "latn" || rules(&format!("und-{target}-t-und-latn")).is_some();
             return function(&target)
                 .or_else(|| irregular(&format!("any-{target}")))
                 .or_else(|| is_script().then(|| Step::ToScript(target.clone())));
         }
-        let of_languages = [format!("{source}-t-d0-{target}"), format!("{target}-t-{source}"), format!("{source}-{target}-t-{source}")];
-        return between_scripts(&source, &target).or_else(|| of_languages.iter().find_map(|id| rules(id)));
+        let of_languages = [
+            format!("{source}-t-d0-{target}"),
+            format!("{target}-t-{source}"),
+            format!("{source}-{target}-t-{source}"),
+        ];
+        return between_scripts(&source, &target)
+            .or_else(|| of_languages.iter().find_map(|id| rules(id)));
     };
     let mechanism = variant.replace('_', "-");
-    let language = BGN_LANGUAGES.iter().find(|(script, _)| *script == source).map_or(source.as_str(), |(_, language)| language);
+    let language = BGN_LANGUAGES
+        .iter()
+        .find(|(script, _)| *script == source)
+        .map_or(source.as_str(), |(_, language)| language);
     let ids = [
         format!("und-{target}-t-und-{source}"),
         format!("{target}-t-{source}"),
@@ -206,5 +263,6 @@ fn step(name: &str) -> Option<Step> {
     ];
     let from_cyrillic = (target == "latn").then(|| format!("{language}-t-{language}-cyrl"));
     let mut ids = ids.into_iter().chain(from_cyrillic);
-    irregular(&format!("{source}-{target}/{variant}")).or_else(|| ids.find_map(|id| rules(&format!("{id}-m0-{mechanism}"))))
+    irregular(&format!("{source}-{target}/{variant}"))
+        .or_else(|| ids.find_map(|id| rules(&format!("{id}-m0-{mechanism}"))))
 }

@@ -19,7 +19,10 @@ pub(in crate::plugins) struct BaseForm;
 impl WordFilter for BaseForm {
     fn apply(&self, word: &mut Word) -> FilterOutcome {
         if !word.keyword
-            && let Some(base) = word.morpheme.as_ref().and_then(|morpheme| morpheme.base_form())
+            && let Some(base) = word
+                .morpheme
+                .as_ref()
+                .and_then(|morpheme| morpheme.base_form())
         {
             base.clone_into(&mut word.text);
         }
@@ -33,14 +36,24 @@ pub(in crate::plugins) struct PartOfSpeech(HashSet<String>);
 
 impl PartOfSpeech {
     pub(in crate::plugins) fn new(tags: Option<Vec<String>>) -> Self {
-        PartOfSpeech(tags.map_or_else(|| STOP_TAGS.split(' ').map(str::to_owned).collect(), HashSet::from_iter))
+        PartOfSpeech(tags.map_or_else(
+            || STOP_TAGS.split(' ').map(str::to_owned).collect(),
+            HashSet::from_iter,
+        ))
     }
 }
 
 impl WordFilter for PartOfSpeech {
     fn apply(&self, word: &mut Word) -> FilterOutcome {
-        let is_listed = word.morpheme.as_ref().is_some_and(|morpheme| self.0.contains(&morpheme.part_of_speech()));
-        if is_listed { FilterOutcome::Dropped } else { FilterOutcome::Kept }
+        let is_listed = word
+            .morpheme
+            .as_ref()
+            .is_some_and(|morpheme| self.0.contains(&morpheme.part_of_speech()));
+        if is_listed {
+            FilterOutcome::Dropped
+        } else {
+            FilterOutcome::Kept
+        }
     }
 }
 
@@ -56,7 +69,11 @@ impl WordFilter for ReadingForm {
     }
 
     fn apply(&self, word: &mut Word) -> FilterOutcome {
-        if let Some(reading) = word.morpheme.as_ref().and_then(|morpheme| morpheme.reading()) {
+        if let Some(reading) = word
+            .morpheme
+            .as_ref()
+            .and_then(|morpheme| morpheme.reading())
+        {
             reading.clone_into(&mut word.text);
         } else if word.text.contains(is_hiragana) {
             word.text = to_katakana(&word.text);
@@ -68,7 +85,8 @@ impl WordFilter for ReadingForm {
     }
 }
 
-/// `kuromoji_stemmer`: removes the final long sound of a katakana word that has at least this many characters.
+/// `kuromoji_stemmer`: removes the final long sound of a katakana word that has at least this many
+/// characters.
 #[derive(Debug)]
 pub(in crate::plugins) struct KatakanaStemmer(usize);
 
@@ -89,7 +107,11 @@ impl KatakanaStemmer {
 
 impl WordFilter for KatakanaStemmer {
     fn apply(&self, word: &mut Word) -> FilterOutcome {
-        if !word.keyword && word.text.ends_with('ー') && word.text.chars().all(is_katakana) && word.text.chars().count() >= self.0 {
+        if !word.keyword
+            && word.text.ends_with('ー')
+            && word.text.chars().all(is_katakana)
+            && word.text.chars().count() >= self.0
+        {
             word.text.pop();
         }
         FilterOutcome::Kept

@@ -46,20 +46,27 @@ pub(super) fn tokenizer(section: &Section<'_>) -> Result<Japanese> {
         discards_compounds: section.flag("discard_compound_token", false)?,
         ..plain_tokenizer(section)?
     };
-    let of_examples = tokenizer.cost_of_examples(section.text("nbest_examples").unwrap_or_default())?;
+    let of_examples =
+        tokenizer.cost_of_examples(section.text("nbest_examples").unwrap_or_default())?;
     tokenizer.n_best_cost = section.integer("nbest_cost", -1)?.max(of_examples);
     Ok(tokenizer)
 }
 
 fn with_narrow_letters(tokenizer: Japanese, filters: Vec<Filter>) -> Analyzer {
-    Analyzer { char_filters: vec![Arc::new(char_filters::Width)], ..Analyzer::new(Arc::new(tokenizer), filters) }
+    Analyzer {
+        char_filters: vec![Arc::new(char_filters::Width)],
+        ..Analyzer::new(Arc::new(tokenizer), filters)
+    }
 }
 
 pub(super) fn analyzer(section: &Section<'_>) -> Result<Analyzer> {
     let filters = vec![
         Filter::word(filters::BaseForm),
         Filter::word(filters::PartOfSpeech::new(None)),
-        Filter::word(Stop(WordSet::new(stop_words(section, "japanese")?, section.flag("stopwords_case", false)?))),
+        Filter::word(Stop(WordSet::new(
+            stop_words(section, "japanese")?,
+            section.flag("stopwords_case", false)?,
+        ))),
         Filter::word(filters::KatakanaStemmer::default()),
         Filter::word(Lowercase::Plain),
     ];
@@ -67,6 +74,15 @@ pub(super) fn analyzer(section: &Section<'_>) -> Result<Analyzer> {
 }
 
 pub(super) fn completion_analyzer(section: &Section<'_>) -> Result<Analyzer> {
-    let filters = vec![Filter::expand(completion::Completion::read(section)), Filter::word(Lowercase::Plain)];
-    Ok(with_narrow_letters(Japanese { mode: Mode::Normal, ..plain_tokenizer(section)? }, filters))
+    let filters = vec![
+        Filter::expand(completion::Completion::read(section)),
+        Filter::word(Lowercase::Plain),
+    ];
+    Ok(with_narrow_letters(
+        Japanese {
+            mode: Mode::Normal,
+            ..plain_tokenizer(section)?
+        },
+        filters,
+    ))
 }

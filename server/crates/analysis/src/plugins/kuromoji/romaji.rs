@@ -23,8 +23,14 @@ const KEYS: &str = "アa イi ウu エe オo カka キki クku ケke コko サsa
     ァxa ィxi ゥxu ェxe ォxo ヵxka ヶxke ッxtu ャxya ュxyu ョxyo テァtha/texa ティthi/texi テェthe/texe テャtha/texya テュthu/texyu テョtho/texyo";
 /// Stems, and the endings that each of them takes.
 const KEY_ROWS: [(&str, &str); 3] = [
-    ("キky ギgy シsy/sh ジzy/j チty/ch/cy ヂdy/zy/j ニny ヒhy ビby ピpy ミmy リry フfy/huxy/fuxy ヴvy/vuxy", "ャa ュu ョo"),
-    ("クkw/kux グgw/gux スsw/sux トtw/tox ドdw/dox", "ァa ィi ゥu ェe ォo"),
+    (
+        "キky ギgy シsy/sh ジzy/j チty/ch/cy ヂdy/zy/j ニny ヒhy ビby ピpy ミmy リry フfy/huxy/fuxy ヴvy/vuxy",
+        "ャa ュu ョo",
+    ),
+    (
+        "クkw/kux グgw/gux スsw/sux トtw/tox ドdw/dox",
+        "ァa ィi ゥu ェe ォo",
+    ),
     ("フhw/f/hux ヴv/vux", "ァa ィi ェe ォo"),
 ];
 /// The most spellings of one reading. Each ambiguous kana multiplies them.
@@ -33,15 +39,31 @@ const SPELLINGS_MAX: usize = 256;
 type Table = HashMap<String, Vec<String>>;
 
 fn entries(list: &str) -> impl Iterator<Item = (&str, &str)> {
-    list.split(' ').map(|entry| entry.split_at(entry.find(|letter| !is_katakana(letter) && letter != '゜').unwrap_or(entry.len())))
+    list.split(' ').map(|entry| {
+        entry.split_at(
+            entry
+                .find(|letter| !is_katakana(letter) && letter != '゜')
+                .unwrap_or(entry.len()),
+        )
+    })
 }
 
 fn table(singles: &str, rows: &[(&str, &str)]) -> Table {
-    let spelled = |stems: &str, ending: &str| stems.split('/').map(|stem| format!("{stem}{ending}")).collect::<Vec<_>>();
-    let mut table: Table = entries(singles).map(|(kana, letters)| (kana.to_owned(), spelled(letters, ""))).collect();
+    let spelled = |stems: &str, ending: &str| {
+        stems
+            .split('/')
+            .map(|stem| format!("{stem}{ending}"))
+            .collect::<Vec<_>>()
+    };
+    let mut table: Table = entries(singles)
+        .map(|(kana, letters)| (kana.to_owned(), spelled(letters, "")))
+        .collect();
     for (stems, endings) in rows {
         for (kana, stems) in entries(stems) {
-            table.extend(entries(endings).map(|(small, ending)| (format!("{kana}{small}"), spelled(stems, ending))));
+            table.extend(
+                entries(endings)
+                    .map(|(small, ending)| (format!("{kana}{small}"), spelled(stems, ending))),
+            );
         }
     }
     table
@@ -76,7 +98,8 @@ pub(super) fn to_katakana(text: &str) -> String {
 
 /// Writes katakana in Latin letters, and keeps other characters.
 pub(in crate::plugins) fn hepburn(mut text: &str) -> String {
-    static TABLE: LazyLock<Table> = LazyLock::new(|| table(HEPBURN, &[(HEPBURN_STEMS, HEPBURN_ENDINGS)]));
+    static TABLE: LazyLock<Table> =
+        LazyLock::new(|| table(HEPBURN, &[(HEPBURN_STEMS, HEPBURN_ENDINGS)]));
     let mut out = String::new();
     while let Some(letter) = text.chars().next() {
         if let Some((spellings, rest)) = longest(&TABLE, text) {
@@ -88,8 +111,17 @@ pub(in crate::plugins) fn hepburn(mut text: &str) -> String {
         let is_before = |row: &str| text.starts_with(|next| row.contains(next));
         match letter {
             'ッ' => {
-                let rows = [("カキクケコ", 'k'), ("サシスセソ", 's'), ("タチツテト", 't'), ("パピプペポ", 'p')];
-                out.extend(rows.into_iter().find(|(row, _)| is_before(row)).map(|(_, doubled)| doubled));
+                let rows = [
+                    ("カキクケコ", 'k'),
+                    ("サシスセソ", 's'),
+                    ("タチツテト", 't'),
+                    ("パピプペポ", 'p'),
+                ];
+                out.extend(
+                    rows.into_iter()
+                        .find(|(row, _)| is_before(row))
+                        .map(|(_, doubled)| doubled),
+                );
             }
             'ン' if is_before("バビブベボパピプペポマミムメモ") => out.push('m'),
             'ン' if is_before("ヤユヨアイウエオ") => out.push_str("n'"),
@@ -100,15 +132,28 @@ pub(in crate::plugins) fn hepburn(mut text: &str) -> String {
     out
 }
 
-/// Returns the ways to type a reading. From the first character on that is no kana, it is kept as it is.
+/// Returns the ways to type a reading. From the first character on that is no kana, it is kept as
+/// it is.
 pub(super) fn keystrokes(mut text: &str) -> Vec<String> {
     static TABLE: LazyLock<Table> = LazyLock::new(|| {
         let mut table = table(KEYS, &KEY_ROWS);
         // A small ッ is typed by doubling the consonant after it.
-        let doubles = |keys: &&String| keys.starts_with(|first| "kgszjtcdhfbpmyrwv".contains(first));
+        let doubles =
+            |keys: &&String| keys.starts_with(|first| "kgszjtcdhfbpmyrwv".contains(first));
         for (kana, keys) in table.clone() {
-            let count = if kana.starts_with(['ヂ', 'ヅ']) || ["シ", "チ", "ツ"].contains(&kana.as_str()) { 1 } else { keys.len() };
-            let doubled: Vec<String> = keys.iter().take(count).filter(doubles).map(|keys| format!("{}{keys}", &keys[..1])).collect();
+            let count = if kana.starts_with(['ヂ', 'ヅ'])
+                || ["シ", "チ", "ツ"].contains(&kana.as_str())
+            {
+                1
+            } else {
+                keys.len()
+            };
+            let doubled: Vec<String> = keys
+                .iter()
+                .take(count)
+                .filter(doubles)
+                .map(|keys| format!("{}{keys}", &keys[..1]))
+                .collect();
             if !doubled.is_empty() {
                 table.insert(format!("ッ{kana}"), doubled);
             }
@@ -119,15 +164,29 @@ pub(super) fn keystrokes(mut text: &str) -> Vec<String> {
     let mut spellings: Vec<String> = Vec::new();
     loop {
         // The consonant after a ッ may have been typed already.
-        let half_typed = text.strip_prefix('ッ').and_then(|rest| rest.split_at_checked(1)).filter(|(key, _)| "kgsztdhbpmyrw".contains(key));
+        let half_typed = text
+            .strip_prefix('ッ')
+            .and_then(|rest| rest.split_at_checked(1))
+            .filter(|(key, _)| "kgsztdhbpmyrw".contains(key));
         let doubled = half_typed.map(|(key, rest)| ([key.repeat(2)], rest));
-        let Some((keys, rest)) = doubled.as_ref().map(|(keys, rest)| (keys.as_slice(), *rest)).or_else(|| longest(&TABLE, text)) else {
-            return spellings.into_iter().map(|spelling| spelling + text).collect();
+        let Some((keys, rest)) = doubled
+            .as_ref()
+            .map(|(keys, rest)| (keys.as_slice(), *rest))
+            .or_else(|| longest(&TABLE, text))
+        else {
+            return spellings
+                .into_iter()
+                .map(|spelling| spelling + text)
+                .collect();
         };
         if spellings.is_empty() {
             spellings.push(String::new());
         }
-        let longer = keys.iter().flat_map(|key| spellings.iter().map(move |spelling| format!("{spelling}{key}")));
+        let longer = keys.iter().flat_map(|key| {
+            spellings
+                .iter()
+                .map(move |spelling| format!("{spelling}{key}"))
+        });
         (spellings, text) = (longer.take(SPELLINGS_MAX).collect(), rest);
     }
 }

@@ -17,26 +17,46 @@ pub(super) fn read(section: &Section<'_>) -> Result<UserWords<Parts>> {
 fn parse(lines: &[String]) -> Result<UserWords<Parts>> {
     let mut words = Vec::new();
     let mut seen = HashSet::new();
-    for (number, line) in lines.iter().enumerate().filter(|(_, line)| !line.starts_with('#') && !line.trim().is_empty()) {
+    for (number, line) in lines
+        .iter()
+        .enumerate()
+        .filter(|(_, line)| !line.starts_with('#') && !line.trim().is_empty())
+    {
         budget::spend(16);
-        let illegal = |why: String| Error::illegal_argument(format!("Illegal user dictionary entry {line} - {why}"));
+        let illegal = |why: String| {
+            Error::illegal_argument(format!("Illegal user dictionary entry {line} - {why}"))
+        };
         let columns = columns(line);
-        let [text, parts, readings, part_of_speech, ..] = columns.as_slice() else { return Err(illegal("it needs four columns".into())) };
+        let [text, parts, readings, part_of_speech, ..] = columns.as_slice() else {
+            return Err(illegal("it needs four columns".into()));
+        };
         if !seen.insert(text.clone()) {
-            return Err(Error::illegal_argument(format!("Found duplicate term [{text}] in user dictionary at line [{number}]")));
+            return Err(Error::illegal_argument(format!(
+                "Found duplicate term [{text}] in user dictionary at line [{number}]"
+            )));
         }
         let text: String = text.split_ascii_whitespace().collect();
-        let [parts, readings] = [parts, readings].map(|column| column.split_ascii_whitespace().collect::<Vec<_>>());
+        let [parts, readings] =
+            [parts, readings].map(|column| column.split_ascii_whitespace().collect::<Vec<_>>());
         if parts.len() != readings.len() {
             let parts = parts.len();
             let readings = readings.len();
-            return Err(illegal(format!("the number of segmentations ({parts}) does not match the number of readings ({readings})")));
+            return Err(illegal(format!(
+                "the number of segmentations ({parts}) does not match the number of readings ({readings})"
+            )));
         }
         if parts.concat() != text {
-            return Err(illegal(format!("the concatenated segmentation ({}) does not match the surface form ({text})", parts.concat())));
+            return Err(illegal(format!(
+                "the concatenated segmentation ({}) does not match the surface form ({text})",
+                parts.concat()
+            )));
         }
-        let entry =
-            |(part, reading): (&&str, &str)| (part.len(), Morpheme::japanese(part, format!("{part_of_speech},*,*,*,*,*,*,{reading}")));
+        let entry = |(part, reading): (&&str, &str)| {
+            (
+                part.len(),
+                Morpheme::japanese(part, format!("{part_of_speech},*,*,*,*,*,*,{reading}")),
+            )
+        };
         words.push((text, parts.iter().zip(readings).map(entry).collect()));
     }
     Ok(UserWords::new(words))
@@ -49,6 +69,12 @@ fn columns(line: &str) -> Vec<String> {
         is_quoted ^= letter == '"';
         letter == ',' && !is_quoted
     };
-    let unquoted = |column: &str| column.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).unwrap_or(column).replace("\"\"", "\"");
+    let unquoted = |column: &str| {
+        column
+            .strip_prefix('"')
+            .and_then(|rest| rest.strip_suffix('"'))
+            .unwrap_or(column)
+            .replace("\"\"", "\"")
+    };
     line.split(ends_column).map(unquoted).collect()
 }

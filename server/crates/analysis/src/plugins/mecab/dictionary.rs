@@ -1,4 +1,5 @@
-//! Reads a dictionary as `mecab-dict-index` compiles it, which is the form that Debian and PyPI distribute.
+//! Reads a dictionary as `mecab-dict-index` compiles it, which is the form that Debian and PyPI
+//! distribute.
 
 use crate::word_files::Unusable;
 use std::path::Path;
@@ -42,11 +43,19 @@ pub(in crate::plugins) struct Class {
 }
 
 fn u16_at(bytes: &[u8], at: usize) -> Option<u16> {
-    bytes.get(at..)?.first_chunk().copied().map(u16::from_le_bytes)
+    bytes
+        .get(at..)?
+        .first_chunk()
+        .copied()
+        .map(u16::from_le_bytes)
 }
 
 fn u32_at(bytes: &[u8], at: usize) -> Option<u32> {
-    bytes.get(at..)?.first_chunk().copied().map(u32::from_le_bytes)
+    bytes
+        .get(at..)?
+        .first_chunk()
+        .copied()
+        .map(u32::from_le_bytes)
 }
 
 fn text_at(bytes: &[u8], at: usize) -> &str {
@@ -74,7 +83,12 @@ impl Lexicon {
         }
         let entries_at = HEADER_BYTES + number(6) as usize;
         let features_at = entries_at + number(7) as usize;
-        Ok(Lexicon { bytes, entries_at, features_at, origin })
+        Ok(Lexicon {
+            bytes,
+            entries_at,
+            features_at,
+            origin,
+        })
     }
 
     /// The base and the check of a unit of the trie.
@@ -85,17 +99,28 @@ impl Lexicon {
 
     /// Visits the entries of all words that `text` begins with, with their lengths in bytes.
     fn prefixes(&self, text: &str, mut visit: impl FnMut(usize, Entry)) {
-        let Some((mut base, _)) = self.unit(0) else { return };
+        let Some((mut base, _)) = self.unit(0) else {
+            return;
+        };
         for (byte, length) in text.bytes().zip(1..) {
-            let Some((next, _)) = self.unit(base as usize + usize::from(byte) + 1).filter(|(_, check)| *check == base) else { return };
+            let Some((next, _)) = self
+                .unit(base as usize + usize::from(byte) + 1)
+                .filter(|(_, check)| *check == base)
+            else {
+                return;
+            };
             base = next;
-            let leaf = self.unit(base as usize).filter(|(value, check)| *check == base && value.cast_signed() < 0);
+            let leaf = self
+                .unit(base as usize)
+                .filter(|(value, check)| *check == base && value.cast_signed() < 0);
             if let Some((value, _)) = leaf
                 && text.is_char_boundary(length)
             {
                 let first = (!value >> 8) as usize;
                 let count = (!value & 0xFF) as usize;
-                (first..first + count).filter_map(|number| self.entry(number)).for_each(|entry| visit(length, entry));
+                (first..first + count)
+                    .filter_map(|number| self.entry(number))
+                    .for_each(|entry| visit(length, entry));
             }
         }
     }
@@ -104,7 +129,13 @@ impl Lexicon {
         let bytes = self.bytes.get(self.entries_at + ENTRY_BYTES * number..)?;
         let cost = u16_at(bytes, 6)?.cast_signed().into();
         let id = u32_at(bytes, 8)? as usize;
-        Some(Entry { left: u16_at(bytes, 0)?, right: u16_at(bytes, 2)?, cost, origin: self.origin, id })
+        Some(Entry {
+            left: u16_at(bytes, 0)?,
+            right: u16_at(bytes, 2)?,
+            cost,
+            origin: self.origin,
+            id,
+        })
     }
 }
 
@@ -135,9 +166,12 @@ impl Dictionary {
         let unknown = Lexicon::new(read("unk.dic")?, Origin::Unknown)?;
         let connections = read("matrix.bin")?;
         let characters = read("char.bin")?;
-        let [right_ids, left_ids] = [0, 2].map(|at| usize::from(u16_at(&connections, at).unwrap_or(0)));
+        let [right_ids, left_ids] =
+            [0, 2].map(|at| usize::from(u16_at(&connections, at).unwrap_or(0)));
         let class_count = u32_at(&characters, 0).unwrap_or(0) as usize;
-        if connections.len() != 4 + 2 * right_ids * left_ids || characters.len() != 4 + NAME_BYTES * class_count + 4 * 0xFFFF {
+        if connections.len() != 4 + 2 * right_ids * left_ids
+            || characters.len() != 4 + NAME_BYTES * class_count + 4 * 0xFFFF
+        {
             return Err("[matrix.bin] or [char.bin] is damaged".to_owned().into());
         }
         let mut classes = Vec::new();
@@ -153,7 +187,14 @@ impl Dictionary {
             }
             classes.push((name.to_owned(), entries));
         }
-        Ok(Dictionary { known, unknown, connections, right_ids, characters, classes })
+        Ok(Dictionary {
+            known,
+            unknown,
+            connections,
+            right_ids,
+            characters,
+            classes,
+        })
     }
 
     /// Visits the entries of all words that `text` begins with, with their lengths in bytes.
@@ -164,30 +205,50 @@ impl Dictionary {
     /// The cost of a word with the context `left` after one with the context `right`.
     pub(in crate::plugins) fn connection(&self, right: u16, left: u16) -> i32 {
         let at = 4 + 2 * (usize::from(right) + self.right_ids * usize::from(left));
-        u16_at(&self.connections, at).unwrap_or(0).cast_signed().into()
+        u16_at(&self.connections, at)
+            .unwrap_or(0)
+            .cast_signed()
+            .into()
     }
 
     pub(in crate::plugins) fn features(&self, entry: Entry) -> &str {
-        let lexicon = if entry.origin == Origin::Known { &self.known } else { &self.unknown };
+        let lexicon = if entry.origin == Origin::Known {
+            &self.known
+        } else {
+            &self.unknown
+        };
         text_at(&lexicon.bytes, lexicon.features_at + entry.id)
     }
 
     pub(in crate::plugins) fn class(&self, letter: char) -> Class {
-        // Lucene takes the katakana middle dot for a symbol. What the table lacks has the default class, like U+0000.
+        // Lucene takes the katakana middle dot for a symbol. What the table lacks has the default
+        // class, like U+0000.
         let code = match letter {
             '・' => u32::from('、'),
             '\u{FFFF}'.. => 0,
             other => other.into(),
         };
-        let bits = u32_at(&self.characters, 4 + NAME_BYTES * self.classes.len() + 4 * code as usize).unwrap_or(0);
-        Class { number: ((bits >> 18) & 0xFF) as usize, groups: (bits >> 30) & 1 == 1, invokes: bits >> 31 == 1 }
+        let bits = u32_at(
+            &self.characters,
+            4 + NAME_BYTES * self.classes.len() + 4 * code as usize,
+        )
+        .unwrap_or(0);
+        Class {
+            number: ((bits >> 18) & 0xFF) as usize,
+            groups: (bits >> 30) & 1 == 1,
+            invokes: bits >> 31 == 1,
+        }
     }
 
     pub(in crate::plugins) fn is_kanji(&self, letter: char) -> bool {
-        self.classes.get(self.class(letter).number).is_some_and(|(name, _)| name.starts_with("KANJI"))
+        self.classes
+            .get(self.class(letter).number)
+            .is_some_and(|(name, _)| name.starts_with("KANJI"))
     }
 
     pub(in crate::plugins) fn unknown_entries(&self, class: Class) -> &[Entry] {
-        self.classes.get(class.number).map_or(&[], |(_, entries)| entries)
+        self.classes
+            .get(class.number)
+            .map_or(&[], |(_, entries)| entries)
     }
 }

@@ -10,17 +10,25 @@ pub(in crate::plugins) const USER_COST: i32 = -100_000;
 const WORD_BYTES_MAX: usize = 4_096;
 
 /// Parses the lines of `user_dictionary` or `user_dictionary_rules`.
-pub(in crate::plugins) fn parse_user_rules<T>(section: &Section<'_>, parse: fn(&[String]) -> Result<T>) -> Result<T> {
+pub(in crate::plugins) fn parse_user_rules<T>(
+    section: &Section<'_>,
+    parse: fn(&[String]) -> Result<T>,
+) -> Result<T> {
     let parse_short = |lines: &[String]| {
         if lines.iter().any(|line| line.len() > WORD_BYTES_MAX) {
-            return Err(Error::illegal_argument(format!("an entry of a user dictionary may have at most [{WORD_BYTES_MAX}] bytes")));
+            return Err(Error::illegal_argument(format!(
+                "an entry of a user dictionary may have at most [{WORD_BYTES_MAX}] bytes"
+            )));
         }
         parse(lines)
     };
-    match (section.text("user_dictionary"), section.list("user_dictionary_rules")) {
-        (Some(_), Some(_)) => {
-            Err(Error::illegal_argument("It is not allowed to use [user_dictionary] in conjunction with [user_dictionary_rules]"))
-        }
+    match (
+        section.text("user_dictionary"),
+        section.list("user_dictionary_rules"),
+    ) {
+        (Some(_), Some(_)) => Err(Error::illegal_argument(
+            "It is not allowed to use [user_dictionary] in conjunction with [user_dictionary_rules]",
+        )),
         (Some(path), None) => parse_lines("user_dictionary", path, |_| true, parse_short),
         (None, rules) => parse_short(&rules.unwrap_or_default()),
     }
@@ -51,9 +59,12 @@ impl<T> UserWords<T> {
         for (at, byte) in text.bytes().enumerate() {
             budget::tick();
             let lower = alike.partition_point(|(word, _)| word.as_bytes().get(at) < Some(&byte));
-            alike = &alike[lower..alike.partition_point(|(word, _)| word.as_bytes().get(at) <= Some(&byte))];
+            alike = &alike
+                [lower..alike.partition_point(|(word, _)| word.as_bytes().get(at) <= Some(&byte))];
             first += lower;
-            let Some((shortest, _)) = alike.first() else { break };
+            let Some((shortest, _)) = alike.first() else {
+                break;
+            };
             if shortest.len() == at + 1 {
                 found.push((at + 1, first));
             }

@@ -17,7 +17,12 @@ use tokenizer::{Decompound, Korean};
 static DICTIONARY: Loaded<Dictionary> = Loaded::new();
 
 pub(super) fn tokenizer(section: &Section<'_>) -> Result<Korean> {
-    let decompound = match section.text("decompound_mode").unwrap_or("discard").to_uppercase().as_str() {
+    let decompound = match section
+        .text("decompound_mode")
+        .unwrap_or("discard")
+        .to_uppercase()
+        .as_str()
+    {
         "NONE" => Decompound::None,
         "DISCARD" => Decompound::Discard,
         "MIXED" => Decompound::Mixed,
@@ -32,12 +37,24 @@ pub(super) fn tokenizer(section: &Section<'_>) -> Result<Korean> {
 }
 
 pub(super) fn analyzer(section: &Section<'_>) -> Result<Analyzer> {
-    let filters = vec![Filter::word(PartOfSpeech::read(section)?), Filter::word(ReadingForm), Filter::word(Lowercase::Plain)];
-    Ok(Analyzer::new(Arc::new(Korean { discards_punctuation: true, ..tokenizer(section)? }), filters))
+    let filters = vec![
+        Filter::word(PartOfSpeech::read(section)?),
+        Filter::word(ReadingForm),
+        Filter::word(Lowercase::Plain),
+    ];
+    Ok(Analyzer::new(
+        Arc::new(Korean {
+            discards_punctuation: true,
+            ..tokenizer(section)?
+        }),
+        filters,
+    ))
 }
 
 fn no_constant(class: &str, name: &str) -> Error {
-    Error::illegal_argument(format!("No enum constant org.apache.lucene.analysis.ko.{class}.{name}"))
+    Error::illegal_argument(format!(
+        "No enum constant org.apache.lucene.analysis.ko.{class}.{name}"
+    ))
 }
 
 /// `nori_part_of_speech`: drops the tokens whose first part has one of these tags.
@@ -46,7 +63,9 @@ pub(super) struct PartOfSpeech(Vec<&'static str>);
 
 impl PartOfSpeech {
     pub(super) fn read(section: &Section<'_>) -> Result<Self> {
-        match section.parse_words("stoptags", |names| Self::stopping(names.iter().map(String::as_str)))? {
+        match section.parse_words("stoptags", |names| {
+            Self::stopping(names.iter().map(String::as_str))
+        })? {
             Some(filter) => Ok(filter),
             None => Self::stopping(tags::STOPPED.split(' ')),
         }
@@ -59,7 +78,12 @@ impl PartOfSpeech {
             if named.is_empty() {
                 return Err(no_constant("POS.Tag", &name.to_uppercase()));
             }
-            stopped.extend(named.into_iter().filter(|tag| !stopped.contains(tag)).collect::<Vec<_>>());
+            stopped.extend(
+                named
+                    .into_iter()
+                    .filter(|tag| !stopped.contains(tag))
+                    .collect::<Vec<_>>(),
+            );
         }
         Ok(PartOfSpeech(stopped))
     }
@@ -67,8 +91,15 @@ impl PartOfSpeech {
 
 impl WordFilter for PartOfSpeech {
     fn apply(&self, word: &mut Word) -> FilterOutcome {
-        let is_listed = word.morpheme.as_ref().is_some_and(|morpheme| self.0.contains(&morpheme.first_tag()));
-        if is_listed { FilterOutcome::Dropped } else { FilterOutcome::Kept }
+        let is_listed = word
+            .morpheme
+            .as_ref()
+            .is_some_and(|morpheme| self.0.contains(&morpheme.first_tag()));
+        if is_listed {
+            FilterOutcome::Dropped
+        } else {
+            FilterOutcome::Kept
+        }
     }
 }
 
@@ -78,7 +109,11 @@ pub(super) struct ReadingForm;
 
 impl WordFilter for ReadingForm {
     fn apply(&self, word: &mut Word) -> FilterOutcome {
-        if let Some(reading) = word.morpheme.as_ref().and_then(|morpheme| morpheme.reading()) {
+        if let Some(reading) = word
+            .morpheme
+            .as_ref()
+            .and_then(|morpheme| morpheme.reading())
+        {
             reading.clone_into(&mut word.text);
         }
         FilterOutcome::Kept

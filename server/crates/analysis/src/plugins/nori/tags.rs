@@ -39,16 +39,27 @@ const TAGS: [(&str, &str); 31] = [
 ];
 const UNKNOWN: &str = "UNKNOWN UNA NA VSV";
 
-/// The tags that a name in `stoptags` means. `E` and `J` mean all endings and all particles, as they did before Lucene 10.
+/// The tags that a name in `stoptags` means. `E` and `J` mean all endings and all particles, as
+/// they did before Lucene 10.
 pub(super) fn named(name: &str) -> Vec<&'static str> {
-    let all = TAGS.iter().map(|(tags, _)| *tags).chain([UNKNOWN]).flat_map(|tags| tags.split(' '));
-    all.filter(|tag| *tag == name || (matches!(name, "E" | "J") && tag.starts_with(name))).collect()
+    let all = TAGS
+        .iter()
+        .map(|(tags, _)| *tags)
+        .chain([UNKNOWN])
+        .flat_map(|tags| tags.split(' '));
+    all.filter(|tag| *tag == name || (matches!(name, "E" | "J") && tag.starts_with(name)))
+        .collect()
 }
 
 /// A tag with its description.
 pub(in crate::plugins) fn described(tag: &str) -> String {
-    let found = TAGS.iter().find(|(tags, _)| tags.split(' ').any(|known| known == tag));
-    format!("{tag}({})", found.map_or("Unknown", |(_, description)| description))
+    let found = TAGS
+        .iter()
+        .find(|(tags, _)| tags.split(' ').any(|known| known == tag));
+    format!(
+        "{tag}({})",
+        found.map_or("Unknown", |(_, description)| description)
+    )
 }
 
 /// Whether words with this tag are written without a space before them.

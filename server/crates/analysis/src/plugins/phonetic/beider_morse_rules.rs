@@ -47,8 +47,19 @@ fn rows(folder: &Path, name: &str) -> Result<Vec<Vec<String>>, Unusable> {
             is_comment = !line.ends_with("*/");
             continue;
         }
-        let unquoted = |word: &str| word.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).unwrap_or(word).to_owned();
-        let words: Vec<String> = line.split("//").next().unwrap_or_default().split_ascii_whitespace().map(unquoted).collect();
+        let unquoted = |word: &str| {
+            word.strip_prefix('"')
+                .and_then(|rest| rest.strip_suffix('"'))
+                .unwrap_or(word)
+                .to_owned()
+        };
+        let words: Vec<String> = line
+            .split("//")
+            .next()
+            .unwrap_or_default()
+            .split_ascii_whitespace()
+            .map(unquoted)
+            .collect();
         if !words.is_empty() {
             rows.push(words);
         }
@@ -82,11 +93,17 @@ impl Reader<'_> {
     }
 
     fn phonemes(&mut self, text: &str) -> Vec<Phoneme> {
-        let mut all: Vec<&str> = text.strip_prefix('(').and_then(|rest| rest.strip_suffix(')')).unwrap_or(text).split('|').collect();
+        let mut all: Vec<&str> = text
+            .strip_prefix('(')
+            .and_then(|rest| rest.strip_suffix(')'))
+            .unwrap_or(text)
+            .split('|')
+            .collect();
         if all.len() > 1 && all[0].is_empty() {
             all.push("");
         }
-        let phoneme = |one: &str| match one.strip_suffix(']').and_then(|rest| rest.split_once('[')) {
+        let phoneme = |one: &str| match one.strip_suffix(']').and_then(|rest| rest.split_once('['))
+        {
             Some((sound, languages)) => (sound.to_owned(), self.languages(languages)),
             None => (one.to_owned(), ANY),
         };
@@ -98,12 +115,26 @@ impl Reader<'_> {
         let mut rules = Rules::new();
         for row in rows(self.folder, name)? {
             match row.as_slice() {
-                [include, other] if include == "#include" && includes_left > 0 => rules.extend(self.file(other, includes_left - 1)?),
+                [include, other] if include == "#include" && includes_left > 0 => {
+                    rules.extend(self.file(other, includes_left - 1)?)
+                }
                 [letters, left, right, phonemes] if !letters.is_empty() => {
-                    let left = (!left.is_empty()).then(|| self.regex(format!("{left}$"))).transpose()?;
-                    let right = (!right.is_empty()).then(|| self.regex(format!("^{right}"))).transpose()?;
-                    let rule = Rule { letters: letters.clone(), left, right, phonemes: self.phonemes(phonemes) };
-                    rules.entry(letters.chars().next().unwrap_or_default()).or_default().push(rule);
+                    let left = (!left.is_empty())
+                        .then(|| self.regex(format!("{left}$")))
+                        .transpose()?;
+                    let right = (!right.is_empty())
+                        .then(|| self.regex(format!("^{right}")))
+                        .transpose()?;
+                    let rule = Rule {
+                        letters: letters.clone(),
+                        left,
+                        right,
+                        phonemes: self.phonemes(phonemes),
+                    };
+                    rules
+                        .entry(letters.chars().next().unwrap_or_default())
+                        .or_default()
+                        .push(rule);
                 }
                 _ => return Err(format!("[{name}.txt] has the line [{}]", row.join(" ")).into()),
             }
@@ -116,15 +147,34 @@ impl NameRules {
     /// Reads the files whose names begin with `kind`: `gen`, `ash` or `sep`.
     pub(super) fn load(folder: &Path, kind: &str) -> Result<Self, Unusable> {
         let names: Vec<String> = rows(folder, &format!("{kind}_languages"))?.concat();
-        let rules = NameRules { names: names.clone(), listed: names.len(), ..NameRules::default() };
-        let mut reader = Reader { folder, rules, compiled: HashMap::new() };
+        let rules = NameRules {
+            names: names.clone(),
+            listed: names.len(),
+            ..NameRules::default()
+        };
+        let mut reader = Reader {
+            folder,
+            rules,
+            compiled: HashMap::new(),
+        };
         for row in rows(folder, &format!("{kind}_lang"))? {
-            let [pattern, languages, accepts] = row.as_slice() else { return Err(format!("[{kind}_lang.txt] is malformed").into()) };
+            let [pattern, languages, accepts] = row.as_slice() else {
+                return Err(format!("[{kind}_lang.txt] is malformed").into());
+            };
             let pattern = reader.regex(pattern.clone())?;
             let languages = reader.languages(languages);
-            reader.rules.hints.push((pattern, if accepts == "true" { languages } else { !languages }));
+            reader.rules.hints.push((
+                pattern,
+                if accepts == "true" {
+                    languages
+                } else {
+                    !languages
+                },
+            ));
         }
-        let of_languages = names.iter().flat_map(|name| ["rules", "approx", "exact"].map(|stage| format!("{stage}_{name}")));
+        let of_languages = names
+            .iter()
+            .flat_map(|name| ["rules", "approx", "exact"].map(|stage| format!("{stage}_{name}")));
         for file in of_languages.chain(["approx_common", "exact_common"].map(str::to_owned)) {
             let rules = reader.file(&format!("{kind}_{file}"), 4)?;
             reader.rules.files.insert(file, rules);
@@ -133,7 +183,12 @@ impl NameRules {
     }
 
     pub(super) fn set<'n>(&self, names: impl Iterator<Item = &'n str>) -> Languages {
-        let bits = names.filter_map(|name| self.names.iter().zip(0..Languages::BITS).find(|(known, _)| *known == name));
+        let bits = names.filter_map(|name| {
+            self.names
+                .iter()
+                .zip(0..Languages::BITS)
+                .find(|(known, _)| *known == name)
+        });
         bits.fold(0, |set, (_, bit)| set | (1 << bit))
     }
 
@@ -147,6 +202,8 @@ impl NameRules {
         if !languages.is_power_of_two() {
             return "any";
         }
-        self.names.get(languages.trailing_zeros() as usize).map_or("any", String::as_str)
+        self.names
+            .get(languages.trailing_zeros() as usize)
+            .map_or("any", String::as_str)
     }
 }

@@ -1,8 +1,10 @@
-//! `koelnerphonetik` and `haasephonetik`: the Cologne code of each spelling of a German name, with `_` between them.
+//! `koelnerphonetik` and `haasephonetik`: the Cologne code of each spelling of a German name, with
+//! `_` between them.
 
 use crate::charset::{is_letter, is_punctuation};
 
-/// The most codes of one token. They double with each variation, and grow with the square of the words.
+/// The most codes of one token. They double with each variation, and grow with the square of the
+/// words.
 const CODES_MAX: usize = 256;
 
 /// A variant of the encoding.
@@ -13,8 +15,17 @@ pub(super) struct Koelner {
     vowel: &'static str,
 }
 
-pub(super) const POSTEL: Koelner =
-    Koelner { variations: &[("AUN", "OWN"), ("OWN", "AUN"), ("RB", "RW"), ("RW", "RB"), ("WSK", "RSK"), ("RSK", "WSK")], vowel: "0" };
+pub(super) const POSTEL: Koelner = Koelner {
+    variations: &[
+        ("AUN", "OWN"),
+        ("OWN", "AUN"),
+        ("RB", "RW"),
+        ("RW", "RB"),
+        ("WSK", "RSK"),
+        ("RSK", "WSK"),
+    ],
+    vowel: "0",
+};
 
 /// `^` and `$` tie letters to the start and the end.
 pub(super) const HAASE: Koelner = Koelner {
@@ -37,33 +48,59 @@ pub(super) const HAASE: Koelner = Koelner {
 
 impl Koelner {
     pub(super) fn encode(&self, text: &str) -> String {
-        let whole: String = text.chars().filter(|letter| is_letter(*letter) || letter.is_numeric()).collect();
-        let separates = |letter: char| letter.is_whitespace() || letter.is_control() || is_punctuation(letter);
+        let whole: String = text
+            .chars()
+            .filter(|letter| is_letter(*letter) || letter.is_numeric())
+            .collect();
+        let separates =
+            |letter: char| letter.is_whitespace() || letter.is_control() || is_punctuation(letter);
         let words: Vec<&str> = text.trim_end_matches(separates).split(separates).collect();
         let count = words.len();
-        let rows = (0..count).flat_map(|first| (first + 1..=count).map(move |end| first..end)).filter(|row| row.len() < count);
+        let rows = (0..count)
+            .flat_map(|first| (first + 1..=count).map(move |end| first..end))
+            .filter(|row| row.len() < count);
         let names = std::iter::once(whole).chain(rows.map(|row| words[row].concat()));
         let spellings = names.flat_map(|name| self.spellings(&name)).take(CODES_MAX);
-        spellings.map(|spelling| self.code(&spelling)).collect::<Vec<_>>().join("_")
+        spellings
+            .map(|spelling| self.code(&spelling))
+            .collect::<Vec<_>>()
+            .join("_")
     }
 
     fn spellings(&self, name: &str) -> Vec<String> {
         let mut spellings = vec![String::new()];
         let mut at = 0;
         while let Some(rest) = name.get(at..).filter(|rest| !rest.is_empty()) {
-            let find = |letters: &str| match (letters.strip_prefix('^'), letters.strip_suffix('$')) {
+            let find = |letters: &str| match (letters.strip_prefix('^'), letters.strip_suffix('$'))
+            {
                 (Some(first), _) => (at == 0 && rest.starts_with(first)).then_some(0),
                 (_, Some(last)) => rest.strip_suffix(last).map(str::len),
                 _ => rest.find(letters),
             };
-            let found = self.variations.iter().find_map(|(letters, other)| Some((find(letters)?, *letters, *other)));
-            let found = if spellings.len() < CODES_MAX { found } else { None };
+            let found = self
+                .variations
+                .iter()
+                .find_map(|(letters, other)| Some((find(letters)?, *letters, *other)));
+            let found = if spellings.len() < CODES_MAX {
+                found
+            } else {
+                None
+            };
             let Some((position, letters, other)) = found else {
-                return spellings.into_iter().map(|spelling| spelling + rest).collect();
+                return spellings
+                    .into_iter()
+                    .map(|spelling| spelling + rest)
+                    .collect();
             };
             let before = &rest[..position];
-            spellings =
-                [letters, other].iter().flat_map(|way| spellings.iter().map(move |start| format!("{start}{before}{way}"))).collect();
+            spellings = [letters, other]
+                .iter()
+                .flat_map(|way| {
+                    spellings
+                        .iter()
+                        .map(move |start| format!("{start}{before}{way}"))
+                })
+                .collect();
             // OpenSearch counts `^` as a letter, and so loses the one after the match.
             at = name.ceil_char_boundary(at + position + letters.len());
         }
@@ -71,20 +108,38 @@ impl Koelner {
     }
 
     fn code(&self, spelling: &str) -> String {
-        let mut letters: Vec<char> = spelling.to_uppercase().replace('Ä', "AE").replace('Ö', "OE").replace('Ü', "UE").chars().collect();
+        let mut letters: Vec<char> = spelling
+            .to_uppercase()
+            .replace('Ä', "AE")
+            .replace('Ö', "OE")
+            .replace('Ü', "UE")
+            .chars()
+            .collect();
         letters.dedup();
         let mut code = String::new();
         for (at, letter) in letters.iter().enumerate() {
             let is_before = |set: &str| letters.get(at + 1).is_some_and(|next| set.contains(*next));
-            let is_after = |set: &str| letters[..at].last().is_some_and(|before| set.contains(*before));
+            let is_after = |set: &str| {
+                letters[..at]
+                    .last()
+                    .is_some_and(|before| set.contains(*before))
+            };
             let digits = match letter {
-                'A' | 'E' | 'I' | 'J' | 'Y' | 'O' | 'U' if at == 0 || (at == 1 && is_after("H")) => self.vowel,
+                'A' | 'E' | 'I' | 'J' | 'Y' | 'O' | 'U'
+                    if at == 0 || (at == 1 && is_after("H")) =>
+                {
+                    self.vowel
+                }
                 'P' if is_before("H") => "3",
                 'B' | 'P' => "1",
                 'D' | 'T' if is_before("CSZ") => "8",
                 'D' | 'T' => "2",
                 'F' | 'V' | 'W' => "3",
-                'C' if !code.ends_with('8') && is_before(if at == 0 { "AHKLOQRUX" } else { "AHKOQUX" }) => "4",
+                'C' if !code.ends_with('8')
+                    && is_before(if at == 0 { "AHKLOQRUX" } else { "AHKOQUX" }) =>
+                {
+                    "4"
+                }
                 'G' | 'K' | 'Q' => "4",
                 'X' if !is_after("CKQ") => "48",
                 'L' => "5",

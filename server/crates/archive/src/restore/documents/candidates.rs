@@ -1,4 +1,5 @@
-//! Decides from the operations of a shard which deleted documents come back, and where their sources are. Pure.
+//! Decides from the operations of a shard which deleted documents come back, and where their
+//! sources are. Pure.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use tandem_common::SeqNo;
@@ -8,7 +9,8 @@ use tandem_shard::{LoggedKind, LoggedOperation};
 pub(super) struct Candidate {
     digest: [u64; 2],
     deleted: SeqNo,
-    /// The last write before the delete; [`SeqNo::NONE`] if that is in the restore point; [`TOUCHED`] if it does not come back.
+    /// The last write before the delete; [`SeqNo::NONE`] if that is in the restore point;
+    /// [`TOUCHED`] if it does not come back.
     written: SeqNo,
 }
 
@@ -28,7 +30,11 @@ pub(super) struct Candidates(Vec<Candidate>);
 
 impl Candidate {
     pub(super) fn new(delete: &LoggedOperation) -> Self {
-        Self { digest: digest(&delete.id), deleted: delete.seq_no, written: SeqNo::NONE }
+        Self {
+            digest: digest(&delete.id),
+            deleted: delete.seq_no,
+            written: SeqNo::NONE,
+        }
     }
 }
 
@@ -40,16 +46,24 @@ impl Candidates {
         Self(all)
     }
 
-    /// Takes an operation into account. It must be given all since the restore point, in their order.
+    /// Takes an operation into account. It must be given all since the restore point, in their
+    /// order.
     pub(super) fn observe(&mut self, operation: &LoggedOperation) {
-        let Some(position) = self.position(&operation.id) else { return };
+        let Some(position) = self.position(&operation.id) else {
+            return;
+        };
         let candidate = &mut self.0[position];
         if candidate.written == TOUCHED || operation.seq_no == candidate.deleted {
             return;
         }
         // After an earlier delete, the id was written or deleted since.
-        let is_earlier_write = operation.seq_no < candidate.deleted && operation.kind != LoggedKind::Delete;
-        candidate.written = if is_earlier_write { operation.seq_no } else { TOUCHED };
+        let is_earlier_write =
+            operation.seq_no < candidate.deleted && operation.kind != LoggedKind::Delete;
+        candidate.written = if is_earlier_write {
+            operation.seq_no
+        } else {
+            TOUCHED
+        };
     }
 
     /// Says where the source is, for exactly one operation of each document that comes back.
@@ -58,17 +72,21 @@ impl Candidates {
         if candidate.written == operation.seq_no {
             return Some(SourceLocation::Operation);
         }
-        (candidate.written == SeqNo::NONE && candidate.deleted == operation.seq_no).then_some(SourceLocation::RestorePoint)
+        (candidate.written == SeqNo::NONE && candidate.deleted == operation.seq_no)
+            .then_some(SourceLocation::RestorePoint)
     }
 
     /// Whether no operation has touched the id since its deletion.
     pub(super) fn is_untouched(&self, id: &str) -> bool {
-        self.position(id).is_some_and(|position| self.0[position].written != TOUCHED)
+        self.position(id)
+            .is_some_and(|position| self.0[position].written != TOUCHED)
     }
 
     /// Whether a document may have to come from the shard at the restore point.
     pub(super) fn needs_restore_point(&self) -> bool {
-        self.0.iter().any(|candidate| candidate.written == SeqNo::NONE)
+        self.0
+            .iter()
+            .any(|candidate| candidate.written == SeqNo::NONE)
     }
 
     pub(super) fn count(&self) -> u64 {
@@ -76,11 +94,16 @@ impl Candidates {
     }
 
     pub(super) fn count_untouched(&self) -> u64 {
-        self.0.iter().filter(|candidate| candidate.written != TOUCHED).count() as u64
+        self.0
+            .iter()
+            .filter(|candidate| candidate.written != TOUCHED)
+            .count() as u64
     }
 
     fn position(&self, id: &str) -> Option<usize> {
-        self.0.binary_search_by_key(&digest(id), |candidate| candidate.digest).ok()
+        self.0
+            .binary_search_by_key(&digest(id), |candidate| candidate.digest)
+            .ok()
     }
 }
 
@@ -119,13 +142,33 @@ mod tests {
                 id: "a".to_owned(),
                 routing: None,
                 fresh: false,
-                kind: if letter == 'w' { LoggedKind::Index { source: "{}".into() } } else { LoggedKind::Delete },
+                kind: if letter == 'w' {
+                    LoggedKind::Index {
+                        source: "{}".into(),
+                    }
+                } else {
+                    LoggedKind::Delete
+                },
             };
             let operations: Vec<_> = history.char_indices().map(operation).collect();
-            let mut candidates = Candidates::new(history.match_indices('D').map(|(at, _)| Candidate::new(&operations[at])).collect());
-            operations.iter().for_each(|operation| candidates.observe(operation));
-            let found: Vec<_> = operations.iter().filter_map(|one| Some((one.seq_no.0, candidates.source_for(one)?))).collect();
-            assert_eq!(candidates.count_untouched(), expected.len() as u64, "{history}");
+            let mut candidates = Candidates::new(
+                history
+                    .match_indices('D')
+                    .map(|(at, _)| Candidate::new(&operations[at]))
+                    .collect(),
+            );
+            operations
+                .iter()
+                .for_each(|operation| candidates.observe(operation));
+            let found: Vec<_> = operations
+                .iter()
+                .filter_map(|one| Some((one.seq_no.0, candidates.source_for(one)?)))
+                .collect();
+            assert_eq!(
+                candidates.count_untouched(),
+                expected.len() as u64,
+                "{history}"
+            );
             assert_eq!(found, expected, "{history}");
         }
     }

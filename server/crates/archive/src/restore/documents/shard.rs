@@ -1,7 +1,8 @@
 //! Restores the deleted documents of one shard, on the node of its primary.
 //!
-//! It takes a bounded number of deletes at a time, and reads all operations since the restore point to see which of their ids were touched
-//! again. It goes on reading before each batch, and the primary refuses a document whose id has had an even later operation.
+//! It takes a bounded number of deletes at a time, and reads all operations since the restore point
+//! to see which of their ids were touched again. It goes on reading before each batch, and the
+//! primary refuses a document whose id has had an even later operation.
 
 use super::candidates::{Candidate, Candidates, SourceLocation};
 use super::elsewhere::{self, LaterWrites};
@@ -18,7 +19,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::write::replay::{self, ConditionalWrite, ReplayRequest};
 use tandem_common::env::{clock, memory};
-use tandem_common::{Context, Error, ErrorClass, HistoryId, IndexUuid, Result, SeqNo, Subject, blocking};
+use tandem_common::{
+    Context, Error, ErrorClass, HistoryId, IndexUuid, Result, SeqNo, Subject, blocking,
+};
 use tandem_following::CcrServices;
 use tandem_indices::ShardKey;
 use tandem_indices::recovery::progress::RecoveryProgress;
@@ -27,8 +30,9 @@ use tandem_state::IndexMetadata;
 use tandem_state::archive::KeyText;
 use tokio::sync::Mutex;
 
-/// The deletes that are decided at a time may take this part of the node's memory. Each further pass reads all operations again, with the
-/// documents that earlier passes have restored, so a large shard needs few passes.
+/// The deletes that are decided at a time may take this part of the node's memory. Each further
+/// pass reads all operations again, with the documents that earlier passes have restored, so a
+/// large shard needs few passes.
 const MEMORY_PART: u64 = 16;
 /// A batch of writes ends at one of these bounds.
 const BATCH_DOCUMENTS_MAX: usize = 1_000;
@@ -36,9 +40,11 @@ const BATCH_BYTES_MAX: usize = 4 << 20;
 /// How long a batch may take, with its retries while the node rejects writes.
 const BATCH_TIMEOUT: Duration = Duration::from_secs(600);
 const REJECTED_PAUSE: Duration = Duration::from_millis(500);
-/// The free space must be this many times the size of the base, for the replayed operations and their merges.
+/// The free space must be this many times the size of the base, for the replayed operations and
+/// their merges.
 const SPACE_FACTOR: u64 = 2;
-/// The same for the packs above the base, which are compressed, and become both a translog and segments.
+/// The same for the packs above the base, which are compressed, and become both a translog and
+/// segments.
 const LOG_SPACE_FACTOR: u64 = 8;
 const SCRATCH: &str = "archive-documents";
 
@@ -54,7 +60,8 @@ pub struct ShardOrder {
     pub(super) before: MarkId,
     /// The UUID that the index has there.
     pub(super) archived_index: IndexUuid,
-    /// The history of the shard and its last operation, at that restore point and after the request.
+    /// The history of the shard and its last operation, at that restore point and after the
+    /// request.
     pub(super) start: (HistoryId, SeqNo),
     pub(super) end: (HistoryId, SeqNo),
     /// The key for timelines that the cluster's own does not open.
@@ -120,29 +127,61 @@ struct ShardRestore<'a> {
 }
 
 impl<'a> ShardRestore<'a> {
-    async fn open(services: &'a CcrServices, order: &'a ShardOrder, scratch: &'a ScratchFolder) -> Result<ShardRestore<'a>> {
+    async fn open(
+        services: &'a CcrServices,
+        order: &'a ShardOrder,
+        scratch: &'a ScratchFolder,
+    ) -> Result<ShardRestore<'a>> {
         let state = services.cluster.state();
         let primary = services.primary_here(&order.shard.0, order.shard.1).await?;
         let repository = services.repositories.get(&state, &order.repository).await?;
-        let given = order.key.as_ref().map(|text| Key::parse(&text.0)).transpose()?;
+        let given = order
+            .key
+            .as_ref()
+            .map(|text| Key::parse(&text.0))
+            .transpose()?;
 
         let mut timelines = Vec::new();
         for timeline in &order.timelines {
-            let store = TimelineStore { repository: Arc::clone(&repository), timeline: timeline.clone() };
+            let store = TimelineStore {
+                repository: Arc::clone(&repository),
+                timeline: timeline.clone(),
+            };
             let key = match decryption_key(&store, &state, None).await {
                 Err(_) if given.is_some() => decryption_key(&store, &state, given.clone()).await?,
                 own => own?,
             };
-            let first_mark = if timelines.is_empty() { order.before.number + 1 } else { 0 };
-            timelines.push(SourceTimeline { store, key, first_mark });
+            let first_mark = if timelines.is_empty() {
+                order.before.number + 1
+            } else {
+                0
+            };
+            timelines.push(SourceTimeline {
+                store,
+                key,
+                first_mark,
+            });
         }
-        let first = timelines.first().ok_or_else(|| Error::internal("a restore of documents has no timeline"))?;
+        let first = timelines
+            .first()
+            .ok_or_else(|| Error::internal("a restore of documents has no timeline"))?;
         let store = first.store.clone();
         let key = first.key.clone();
 
         let observed = order.start.1;
         let reader = OperationReader::open(Arc::clone(&primary), timelines, observed).await?;
-        Ok(Self { services, order, scratch, primary, reader, store, key, rebuilt: None, observed, counts: DocumentCounts::default() })
+        Ok(Self {
+            services,
+            order,
+            scratch,
+            primary,
+            reader,
+            store,
+            key,
+            rebuilt: None,
+            observed,
+            counts: DocumentCounts::default(),
+        })
     }
 
     #[tandem_common::boxed]
@@ -175,7 +214,8 @@ impl<'a> ShardRestore<'a> {
         Ok(())
     }
 
-    /// Returns the last operation of the request that the live shard has. Deletes that a failover has lost need no undoing.
+    /// Returns the last operation of the request that the live shard has. Deletes that a failover
+    /// has lost need no undoing.
     fn last_surviving_operation(&self) -> Result<SeqNo> {
         let lineage = self.primary.history().lineage;
         let shared_until = |history: &HistoryId| {
@@ -183,7 +223,8 @@ impl<'a> ShardRestore<'a> {
                 return Ok(SeqNo(i64::MAX));
             }
             let fork = lineage.forks.iter().find(|fork| fork.parent == *history);
-            fork.map(|fork| fork.fork).ok_or_else(|| super::replaced(&self.primary.shard_id().index))
+            fork.map(|fork| fork.fork)
+                .ok_or_else(|| super::replaced(&self.primary.shard_id().index))
         };
         let ShardOrder { start, end, .. } = self.order;
         if shared_until(&start.0)? < start.1 {
@@ -192,7 +233,8 @@ impl<'a> ShardRestore<'a> {
         Ok(end.1.min(shared_until(&end.0)?))
     }
 
-    /// Collects the deletes above `after`, and returns them with the last operation that it has looked at.
+    /// Collects the deletes above `after`, and returns them with the last operation that it has
+    /// looked at.
     #[tandem_common::boxed]
     async fn next_candidates(&mut self, after: SeqNo, end: SeqNo) -> Result<(Candidates, SeqNo)> {
         let candidates_max = (memory::total() / MEMORY_PART) as usize / size_of::<Candidate>();
@@ -209,10 +251,14 @@ impl<'a> ShardRestore<'a> {
                 }
             }
         }
-        Ok((blocking::run(move || Ok(Candidates::new(deletes))).await?, last))
+        Ok((
+            blocking::run(move || Ok(Candidates::new(deletes))).await?,
+            last,
+        ))
     }
 
-    /// Shows the candidates all that the primary has acknowledged. That may take long, so it repeats until little was left.
+    /// Shows the candidates all that the primary has acknowledged. That may take long, so it
+    /// repeats until little was left.
     #[tandem_common::boxed]
     async fn catch_up(&mut self, candidates: &mut Candidates) -> Result<()> {
         let mut earlier_reads = usize::MAX;
@@ -230,7 +276,10 @@ impl<'a> ShardRestore<'a> {
                 return Ok(());
             }
             if reads >= earlier_reads {
-                return Err(refusal(format!("{} takes writes faster than they can be read; try again later", self.primary.shard_id())));
+                return Err(refusal(format!(
+                    "{} takes writes faster than they can be read; try again later",
+                    self.primary.shard_id()
+                )));
             }
             earlier_reads = reads;
         }
@@ -245,8 +294,12 @@ impl<'a> ShardRestore<'a> {
         while next <= last {
             for operation in self.reader.read(next).await? {
                 next = operation.seq_no.next();
-                let Some(location) = candidates.source_for(&operation) else { continue };
-                let Some(write) = self.document(operation, location).await? else { continue };
+                let Some(location) = candidates.source_for(&operation) else {
+                    continue;
+                };
+                let Some(write) = self.document(operation, location).await? else {
+                    continue;
+                };
                 bytes += write.source.as_ref().map_or(0, |source| source.len());
                 batch.push(write);
                 if batch.len() >= BATCH_DOCUMENTS_MAX || bytes >= BATCH_BYTES_MAX {
@@ -259,16 +312,34 @@ impl<'a> ShardRestore<'a> {
     }
 
     /// Returns `None` if the delete has found no document.
-    async fn document(&mut self, operation: LoggedOperation, location: SourceLocation) -> Result<Option<ConditionalWrite>> {
-        let LoggedOperation { id, routing, kind, version, .. } = operation;
+    async fn document(
+        &mut self,
+        operation: LoggedOperation,
+        location: SourceLocation,
+    ) -> Result<Option<ConditionalWrite>> {
+        let LoggedOperation {
+            id,
+            routing,
+            kind,
+            version,
+            ..
+        } = operation;
         if let (SourceLocation::Operation, LoggedKind::Index { source }) = (location, kind) {
-            return Ok(Some(ConditionalWrite { id, routing, source: Some(source), replaces: None, version: Some(version) }));
+            return Ok(Some(ConditionalWrite {
+                id,
+                routing,
+                source: Some(source),
+                replaces: None,
+                version: Some(version),
+            }));
         }
         let rebuilt = match self.rebuilt.clone() {
             Some(rebuilt) => rebuilt,
             None => self.rebuild().await?,
         };
-        let found = rebuilt.get(&id, false, clock::now() + BATCH_TIMEOUT).await?;
+        let found = rebuilt
+            .get(&id, false, clock::now() + BATCH_TIMEOUT)
+            .await?;
         Ok(found.map(|found| ConditionalWrite {
             id,
             routing: found.routing,
@@ -278,41 +349,71 @@ impl<'a> ShardRestore<'a> {
         }))
     }
 
-    /// Returns the index at the restore point and the way to its shard, if the disk has room for that.
+    /// Returns the index at the restore point and the way to its shard, if the disk has room for
+    /// that.
     #[tandem_common::boxed]
     async fn plan_rebuild(&self) -> Result<(Arc<IndexMetadata>, Logs)> {
-        let ShardOrder { before, archived_index, .. } = self.order;
+        let ShardOrder {
+            before,
+            archived_index,
+            ..
+        } = self.order;
         let number = self.order.shard.1;
         let (_, catalogue) = self.store.open(*before).await?;
-        let index = catalogue.indices.get(archived_index).ok_or_else(|| Error::internal("a restore point has lost an index"))?;
+        let index = catalogue
+            .indices
+            .get(archived_index)
+            .ok_or_else(|| Error::internal("a restore point has lost an index"))?;
         let shards = BTreeSet::from([(archived_index.clone(), number)]);
         let logs = Logs::read(&self.store, *before, &catalogue, &shards, self.key.clone()).await?;
 
-        let log = catalogue.logs.get(archived_index).and_then(|logs| logs.get(number as usize));
-        let base_bytes = log.and_then(|log| log.base.files()).map_or(0, |base| base.bytes);
-        let needed = base_bytes.saturating_mul(SPACE_FACTOR).saturating_add(logs.stored_bytes().saturating_mul(LOG_SPACE_FACTOR));
-        self.scratch.require_space_below_flood_stage(self.services, needed, "a temporary copy of the shard").await?;
+        let log = catalogue
+            .logs
+            .get(archived_index)
+            .and_then(|logs| logs.get(number as usize));
+        let base_bytes = log
+            .and_then(|log| log.base.files())
+            .map_or(0, |base| base.bytes);
+        let needed = base_bytes
+            .saturating_mul(SPACE_FACTOR)
+            .saturating_add(logs.stored_bytes().saturating_mul(LOG_SPACE_FACTOR));
+        self.scratch
+            .require_space_below_flood_stage(self.services, needed, "a temporary copy of the shard")
+            .await?;
         Ok((Arc::clone(index), logs))
     }
 
     #[tandem_common::boxed]
     async fn rebuild(&mut self) -> Result<Arc<IndexShard>> {
-        let ShardOrder { archived_index, start, .. } = self.order;
+        let ShardOrder {
+            archived_index,
+            start,
+            ..
+        } = self.order;
         let number = self.order.shard.1;
         let shard = (archived_index.clone(), number);
         let (index, logs) = self.plan_rebuild().await?;
         let open = self.scratch.shard(self.services, &index, number).await?;
-        let rebuilt = logs.rebuild(&shard, None, open, &RecoveryProgress::default()).await?;
+        let rebuilt = logs
+            .rebuild(&shard, None, open, &RecoveryProgress::default())
+            .await?;
         self.rebuilt = Some(Arc::clone(&rebuilt));
-        rebuilt.refresh_at(start.1, clock::now() + BATCH_TIMEOUT).await?;
+        rebuilt
+            .refresh_at(start.1, clock::now() + BATCH_TIMEOUT)
+            .await?;
         Ok(rebuilt)
     }
 
     #[tandem_common::boxed]
-    async fn write(&mut self, mut writes: Vec<ConditionalWrite>, candidates: &mut Candidates) -> Result<()> {
+    async fn write(
+        &mut self,
+        mut writes: Vec<ConditionalWrite>,
+        candidates: &mut Candidates,
+    ) -> Result<()> {
         if !writes.is_empty() && !self.order.elsewhere.is_empty() {
             let ids: Vec<String> = writes.iter().map(|write| write.id.clone()).collect();
-            let rewritten = elsewhere::rewritten(self.services, &self.order.elsewhere, &ids).await?;
+            let rewritten =
+                elsewhere::rewritten(self.services, &self.order.elsewhere, &ids).await?;
             writes.retain(|write| !rewritten.contains(&write.id));
             self.counts.skipped += (ids.len() - writes.len()) as u64;
         }
@@ -325,7 +426,8 @@ impl<'a> ShardRestore<'a> {
             self.counts.skipped += (count - writes.len()) as u64;
 
             let deadline = *deadline.get_or_insert_with(|| clock::now() + BATCH_TIMEOUT);
-            let may_retry = |error: &Error| matches!(error, Error::Rejected { .. }) && clock::now() < deadline;
+            let may_retry =
+                |error: &Error| matches!(error, Error::Rejected { .. }) && clock::now() < deadline;
             let outcomes = match self.send(writes.clone()).await {
                 Err(error) if may_retry(&error) => vec![Err(error); writes.len()],
                 outcomes => outcomes?,
@@ -335,10 +437,13 @@ impl<'a> ShardRestore<'a> {
                     Ok(()) => self.counts.restored += 1,
                     Err(Error::VersionConflict { .. }) => self.counts.skipped += 1,
                     Err(error) if may_retry(&error) => writes.push(write),
-                    // Its reason may quote the document, which the caller need not be allowed to read.
+                    // Its reason may quote the document, which the caller need not be allowed to
+                    // read.
                     Err(error) if error.class() == ErrorClass::Invalid => {
                         self.counts.failed += 1;
-                        self.counts.failure_type.get_or_insert_with(|| error.type_name().to_owned());
+                        self.counts
+                            .failure_type
+                            .get_or_insert_with(|| error.type_name().to_owned());
                     }
                     Err(error) => return Err(error),
                 }
@@ -353,11 +458,20 @@ impl<'a> ShardRestore<'a> {
     async fn send(&self, writes: Vec<ConditionalWrite>) -> Result<Vec<Result<()>>> {
         let (uuid, shard) = &self.order.shard;
         let state = self.services.cluster.state();
-        let index = state.index_by_uuid(uuid).ok_or_else(|| super::replaced(&self.primary.shard_id().index))?;
+        let index = state
+            .index_by_uuid(uuid)
+            .ok_or_else(|| super::replaced(&self.primary.shard_id().index))?;
         if state.primary_node(uuid, *shard) != Some(&self.services.cluster.local_node().id) {
-            return Err(Error::UnavailableShards { reason: "its primary has moved".to_owned() });
+            return Err(Error::UnavailableShards {
+                reason: "its primary has moved".to_owned(),
+            });
         }
-        let request = ReplayRequest { index: Arc::clone(index), shard: *shard, writes, may_add_fields: self.order.may_add_fields };
+        let request = ReplayRequest {
+            index: Arc::clone(index),
+            shard: *shard,
+            writes,
+            may_add_fields: self.order.may_add_fields,
+        };
         let context = Context::with_timeout(Subject::Node, ACTION, BATCH_TIMEOUT);
         replay::recreate(self.services, &context, request, self.observed).await
     }

@@ -1,9 +1,13 @@
-//! A leader shard that goes on working between any two requests, and a follower's store that checks each write against it.
+//! A leader shard that goes on working between any two requests, and a follower's store that checks
+//! each write against it.
 //!
-//! The leader completes operations out of order, refreshes when it likes, has a lagging replica, fails over with a rollback, refuses
-//! requests and answers some from no shard. The store fails in the middle of a batch.
+//! The leader completes operations out of order, refreshes when it likes, has a lagging replica,
+//! fails over with a rollback, refuses requests and answers some from no shard. The store fails in
+//! the middle of a batch.
 
-use super::super::sides::{Answer, Buckets, Hit, Leader, Missing, Poll, Primary, Range, Store, add, covers};
+use super::super::sides::{
+    Answer, Buckets, Hit, Leader, Missing, Poll, Primary, Range, Store, add, covers,
+};
 use std::cell::{RefCell, RefMut};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -22,7 +26,8 @@ pub(super) struct World {
     is_refreshing: bool,
     /// Whether the writes and the faults have ended.
     pub(super) is_calm: bool,
-    /// By sequence number; an empty source is a delete. A shrunk index begins with several documents for each number.
+    /// By sequence number; an empty source is a delete. A shrunk index begins with several
+    /// documents for each number.
     log: Vec<Vec<Hit>>,
     in_flight: BTreeSet<i64>,
     /// The end of the replica's translog.
@@ -43,14 +48,21 @@ pub(super) struct World {
 
 impl World {
     pub(super) fn new(seed: u64) -> Self {
-        let mut world = Self { random: seed, replicated: -1, checkpoint: -1, ..Self::default() };
+        let mut world = Self {
+            random: seed,
+            replicated: -1,
+            checkpoint: -1,
+            ..Self::default()
+        };
         world.ids = [3, 20, 80][world.below(3) as usize];
         world.deletes = [0, 20, 50][world.below(3) as usize];
         world.is_refreshing = world.below(4) > 0;
         let numbers = world.below(20);
         let sources = 1 + world.below(2) * 4;
         for seq_no in 0..numbers {
-            let hits = (0..sources).map(|source| world.hit(seq_no as i64, seq_no * sources + source, 1)).collect();
+            let hits = (0..sources)
+                .map(|source| world.hit(seq_no as i64, seq_no * sources + source, 1))
+                .collect();
             world.log.push(hits);
         }
         world.settle();
@@ -66,7 +78,13 @@ impl World {
     }
 
     fn hit(&mut self, seq_no: i64, id: u64, version: i64) -> Hit {
-        Hit { seq_no, id: id.to_string(), routing: None, version, source: self.below(u64::MAX).to_string().into() }
+        Hit {
+            seq_no,
+            id: id.to_string(),
+            routing: None,
+            version,
+            source: self.below(u64::MAX).to_string().into(),
+        }
     }
 
     pub(super) fn max_seq_no(&self) -> i64 {
@@ -75,11 +93,19 @@ impl World {
 
     /// The last operation on each document among those that `has` accepts.
     fn last_operations(&self, has: impl Fn(i64) -> bool) -> BTreeMap<&str, &Hit> {
-        self.log.iter().flatten().filter(|hit| has(hit.seq_no)).map(|hit| (hit.id.as_str(), hit)).collect()
+        self.log
+            .iter()
+            .flatten()
+            .filter(|hit| has(hit.seq_no))
+            .map(|hit| (hit.id.as_str(), hit))
+            .collect()
     }
 
     fn documents(&self, has: impl Fn(i64) -> bool) -> Documents {
-        let live = self.last_operations(has).into_values().filter(|hit| !hit.source.is_empty());
+        let live = self
+            .last_operations(has)
+            .into_values()
+            .filter(|hit| !hit.source.is_empty());
         live.map(|hit| (hit.id.clone(), hit.clone())).collect()
     }
 
@@ -95,7 +121,10 @@ impl World {
 
     /// Replaces every source, as a restore in place may.
     pub(super) fn restore(&mut self) {
-        self.log.iter_mut().flatten().for_each(|hit| hit.source = "restored".into());
+        self.log
+            .iter_mut()
+            .flatten()
+            .for_each(|hit| hit.source = "restored".into());
         self.history += 1;
     }
 
@@ -108,14 +137,19 @@ impl World {
             hit.source.clear();
         }
         // Writes to one document take turns.
-        if !self.in_flight.iter().any(|other| self.log[*other as usize][0].id == hit.id) {
+        if !self
+            .in_flight
+            .iter()
+            .any(|other| self.log[*other as usize][0].id == hit.id)
+        {
             self.log.push(vec![hit]);
             self.in_flight.insert(seq_no);
         }
     }
 
     fn fail_over(&mut self) {
-        let kept = self.checkpoint + self.below((self.replicated - self.checkpoint + 1) as u64) as i64;
+        let kept =
+            self.checkpoint + self.below((self.replicated - self.checkpoint + 1) as u64) as i64;
         self.log.truncate((kept + 1) as usize);
         self.settle();
         let refreshed = self.below((kept + 2) as u64) as i64 - 1;
@@ -139,7 +173,10 @@ impl World {
                 }
                 150..175 => {
                     self.checkpoint = self.replicated;
-                    self.replicated = self.in_flight.first().map_or(self.max_seq_no(), |first| first - 1);
+                    self.replicated = self
+                        .in_flight
+                        .first()
+                        .map_or(self.max_seq_no(), |first| first - 1);
                 }
                 175..195 if self.is_refreshing => self.refresh(),
                 195.. => self.shown_by_replica = self.documents(|seq_no| seq_no <= self.replicated),
@@ -156,11 +193,19 @@ impl World {
         self.broken.get_or_insert(what);
     }
 
-    /// Checks that the store has each document whose last operation is at or below `checkpoint` as that operation left it.
+    /// Checks that the store has each document whose last operation is at or below `checkpoint` as
+    /// that operation left it.
     pub(super) fn check_through(&mut self, checkpoint: i64) {
         let last = self.last_operations(|_| true);
-        let differs = |hit: &&&Hit| hit.seq_no <= checkpoint && self.store.get(&hit.id) != Some(**hit).filter(|hit| !hit.source.is_empty());
-        if let Some(what) = last.values().find(differs).map(|hit| format!("{hit:?} is not applied at checkpoint {checkpoint}")) {
+        let differs = |hit: &&&Hit| {
+            hit.seq_no <= checkpoint
+                && self.store.get(&hit.id) != Some(**hit).filter(|hit| !hit.source.is_empty())
+        };
+        if let Some(what) = last
+            .values()
+            .find(differs)
+            .map(|hit| format!("{hit:?} is not applied at checkpoint {checkpoint}"))
+        {
             self.break_promise(what);
         }
     }
@@ -171,22 +216,47 @@ impl Model {
         let mut world = self.0.borrow_mut();
         world.requests += 1;
         world.work();
-        if world.is_faulty() { Err(Error::named("status_exception", 429, "refused")) } else { Ok(world) }
+        if world.is_faulty() {
+            Err(Error::named("status_exception", 429, "refused"))
+        } else {
+            Ok(world)
+        }
     }
 
-    fn search<T: Default>(&self, node: Option<&str>, ranges: &[Range], reduce: impl FnOnce(Vec<Hit>) -> T) -> Result<Answer<T>> {
+    fn search<T: Default>(
+        &self,
+        node: Option<&str>,
+        ranges: &[Range],
+        reduce: impl FnOnce(Vec<Hit>) -> T,
+    ) -> Result<Answer<T>> {
         let mut world = self.request()?;
         if world.is_faulty() {
-            return Ok(Answer { value: T::default(), is_complete: false, took: Duration::ZERO });
+            return Ok(Answer {
+                value: T::default(),
+                is_complete: false,
+                took: Duration::ZERO,
+            });
         }
         let is_primary = match node {
             Some(node) => node == world.node.to_string(),
             None => world.below(2) == 0,
         };
-        let shown = if is_primary { &world.shown } else { &world.shown_by_replica };
-        let mut hits: Vec<Hit> = shown.values().filter(|hit| covers(ranges, hit.seq_no)).cloned().collect();
+        let shown = if is_primary {
+            &world.shown
+        } else {
+            &world.shown_by_replica
+        };
+        let mut hits: Vec<Hit> = shown
+            .values()
+            .filter(|hit| covers(ranges, hit.seq_no))
+            .cloned()
+            .collect();
         hits.sort_by_key(|hit| hit.seq_no);
-        Ok(Answer { value: reduce(hits), is_complete: true, took: Duration::ZERO })
+        Ok(Answer {
+            value: reduce(hits),
+            is_complete: true,
+            took: Duration::ZERO,
+        })
     }
 }
 
@@ -200,12 +270,25 @@ impl Leader for Model {
     async fn poll(&self) -> Result<Poll> {
         let world = self.request()?;
         let node = world.node.to_string();
-        let history = if world.hides_commit { String::new() } else { world.history.to_string() };
-        Ok(Poll { node, history, checkpoint: world.checkpoint, max_seq_no: world.max_seq_no(), documents: 0 })
+        let history = if world.hides_commit {
+            String::new()
+        } else {
+            world.history.to_string()
+        };
+        Ok(Poll {
+            node,
+            history,
+            checkpoint: world.checkpoint,
+            max_seq_no: world.max_seq_no(),
+            documents: 0,
+        })
     }
 
     async fn primary(&self) -> Result<Primary> {
-        self.request().map(|world| Primary { node: world.node.to_string(), term: world.term })
+        self.request().map(|world| Primary {
+            node: world.node.to_string(),
+            term: world.term,
+        })
     }
 
     async fn refresh(&self, node: &str) -> Result<()> {
@@ -216,7 +299,12 @@ impl Leader for Model {
         Ok(())
     }
 
-    async fn read(&self, node: Option<&str>, ranges: &[Range], size: usize) -> Result<Answer<Vec<Hit>>> {
+    async fn read(
+        &self,
+        node: Option<&str>,
+        ranges: &[Range],
+        size: usize,
+    ) -> Result<Answer<Vec<Hit>>> {
         self.search(node, ranges, |hits| hits.into_iter().take(size).collect())
     }
 
@@ -224,8 +312,15 @@ impl Leader for Model {
         self.search(node, &[range], |hits| hits.len() as u64)
     }
 
-    async fn histogram(&self, node: Option<&str>, ranges: &[Range], interval: i64) -> Result<Answer<Buckets>> {
-        self.search(node, ranges, |hits| buckets(hits.iter().map(|hit| hit.seq_no), interval))
+    async fn histogram(
+        &self,
+        node: Option<&str>,
+        ranges: &[Range],
+        interval: i64,
+    ) -> Result<Answer<Buckets>> {
+        self.search(node, ranges, |hits| {
+            buckets(hits.iter().map(|hit| hit.seq_no), interval)
+        })
     }
 
     async fn pause(&self, _: u32) {
@@ -235,19 +330,33 @@ impl Leader for Model {
 
 impl Store for Model {
     async fn histogram(&self, ranges: &[Range], interval: i64) -> Result<Buckets> {
-        Ok(buckets(self.0.borrow().store.values().map(|hit| hit.seq_no).filter(|origin| covers(ranges, *origin)), interval))
+        Ok(buckets(
+            self.0
+                .borrow()
+                .store
+                .values()
+                .map(|hit| hit.seq_no)
+                .filter(|origin| covers(ranges, *origin)),
+            interval,
+        ))
     }
 
     async fn index(&self, hits: &[Hit]) -> Result<()> {
         let mut world = self.0.borrow_mut();
         for hit in hits {
             if world.is_faulty() {
-                return Err(Error::Timeout { reason: "not stored".into() });
+                return Err(Error::Timeout {
+                    reason: "not stored".into(),
+                });
             }
             if hit.seq_no > world.checkpoint || !world.log[hit.seq_no as usize].contains(hit) {
                 world.break_promise(format!("{hit:?} can be undone, or was"));
             }
-            if world.store.insert(hit.id.clone(), hit.clone()).is_some_and(|before| before.seq_no > hit.seq_no) {
+            if world
+                .store
+                .insert(hit.id.clone(), hit.clone())
+                .is_some_and(|before| before.seq_no > hit.seq_no)
+            {
                 world.break_promise(format!("{hit:?} replaces a newer version"));
             }
         }
@@ -256,14 +365,20 @@ impl Store for Model {
 
     async fn delete(&self, missing: &Missing) -> Result<()> {
         let mut world = self.0.borrow_mut();
-        let is_missing = |hit: &&Hit| covers(&missing.ranges, hit.seq_no) && !missing.except.contains(&hit.id);
+        let is_missing =
+            |hit: &&Hit| covers(&missing.ranges, hit.seq_no) && !missing.except.contains(&hit.id);
         let deleted: Vec<Hit> = world.store.values().filter(is_missing).cloned().collect();
         for hit in deleted {
             if world.is_faulty() {
-                return Err(Error::Timeout { reason: "not stored".into() });
+                return Err(Error::Timeout {
+                    reason: "not stored".into(),
+                });
             }
-            let deletes_it =
-                |other: &Hit| other.id == hit.id && other.source.is_empty() && (hit.seq_no..=world.checkpoint).contains(&other.seq_no);
+            let deletes_it = |other: &Hit| {
+                other.id == hit.id
+                    && other.source.is_empty()
+                    && (hit.seq_no..=world.checkpoint).contains(&other.seq_no)
+            };
             if !world.log.iter().flatten().any(deletes_it) {
                 world.break_promise(format!("{hit:?} is deleted although the leader has it"));
             }

@@ -1,12 +1,15 @@
-//! The list of what may differ between two responses to a search. What is not named here is [`Kind::Exact`].
+//! The list of what may differ between two responses to a search. What is not named here is
+//! [`Kind::Exact`].
 //!
-//! A key means something only in its place: `_score` in a source, or an aggregation that is called `took`, is compared like any other.
+//! A key means something only in its place: `_score` in a source, or an aggregation that is called
+//! `took`, is compared like any other.
 
 use serde_json::Value;
 use std::collections::BTreeSet;
 use tandem_common::budget;
 
-/// The relative tolerance of sums, which depend on the order of their terms, and of what scripts and distances compute.
+/// The relative tolerance of sums, which depend on the order of their terms, and of what scripts
+/// and distances compute.
 const FINE: f64 = 1e-9;
 /// That of results in which rounded numbers are subtracted from each other, such as variances.
 const COARSE: f64 = 1e-6;
@@ -15,9 +18,21 @@ const SCORE: f64 = 1e-4;
 /// That of estimates, which depend on the order in which a sketch has got its values.
 pub(super) const ESTIMATE: f64 = 0.02;
 /// The aggregations with that tolerance.
-const ESTIMATES: [&str; 3] = ["percentiles", "percentile_ranks", "median_absolute_deviation"];
+const ESTIMATES: [&str; 3] = [
+    "percentiles",
+    "percentile_ranks",
+    "median_absolute_deviation",
+];
 /// The aggregations with the tolerance [`FINE`].
-const SUMS: [&str; 7] = ["sum", "avg", "weighted_avg", "stats", "geo_bounds", "scripted_metric", "cumulative_sum"];
+const SUMS: [&str; 7] = [
+    "sum",
+    "avg",
+    "weighted_avg",
+    "stats",
+    "geo_bounds",
+    "scripted_metric",
+    "cumulative_sum",
+];
 /// Those with the tolerance [`COARSE`], beside the pipelines whose type ends in `_bucket`.
 const DERIVED: [&str; 11] = [
     "extended_stats",
@@ -33,7 +48,17 @@ const DERIVED: [&str; 11] = [
     "moving_avg",
 ];
 /// The queries that give each match the same score.
-const CONSTANT: [&str; 9] = ["match_all", "match_none", "constant_score", "range", "exists", "ids", "terms", "prefix", "wildcard"];
+const CONSTANT: [&str; 9] = [
+    "match_all",
+    "match_none",
+    "constant_score",
+    "range",
+    "exists",
+    "ids",
+    "terms",
+    "prefix",
+    "wildcard",
+];
 
 /// What a value is, and so how it is compared.
 #[derive(Clone, Copy, PartialEq)]
@@ -87,15 +112,31 @@ pub(super) struct Part<'a> {
 impl<'a> Part<'a> {
     pub(super) fn response(search: &'a Value, followers: &'a BTreeSet<String>) -> Self {
         let query = search["query"].to_string();
-        let is_reproducible =
-            search["rescore"].is_null() && !query.contains("random") && !query.contains("rewrite") && needs_no_statistics(&search["query"]);
-        let scores = if is_reproducible { Kind::Rounded(SCORE) } else { Kind::Ignored };
-        Self { kind: Kind::Response, request: search, scores, estimates: Kind::Estimate, search, followers }
+        let is_reproducible = search["rescore"].is_null()
+            && !query.contains("random")
+            && !query.contains("rewrite")
+            && needs_no_statistics(&search["query"]);
+        let scores = if is_reproducible {
+            Kind::Rounded(SCORE)
+        } else {
+            Kind::Ignored
+        };
+        Self {
+            kind: Kind::Response,
+            request: search,
+            scores,
+            estimates: Kind::Estimate,
+            search,
+            followers,
+        }
     }
 
     /// Lets estimates differ only by rounding.
     pub(super) fn with_equal_estimates(self) -> Self {
-        Self { estimates: Kind::Rounded(COARSE), ..self }
+        Self {
+            estimates: Kind::Rounded(COARSE),
+            ..self
+        }
     }
 
     pub(super) fn with(self, kind: Kind) -> Self {
@@ -111,12 +152,24 @@ impl<'a> Part<'a> {
         let request = self.request;
         self.with(match (self.kind, key) {
             // How the search was run. A response with failed shards does not get here.
-            (Kind::Response, "took" | "phase_took" | "_shards" | "num_reduce_phases" | "profile" | "processor_results") => Kind::Ignored,
-            (Kind::Response, "terminated_early") if request["terminate_after"].is_null() => Kind::Ignored,
+            (
+                Kind::Response,
+                "took" | "phase_took" | "_shards" | "num_reduce_phases" | "profile"
+                | "processor_results",
+            ) => Kind::Ignored,
+            (Kind::Response, "terminated_early") if request["terminate_after"].is_null() => {
+                Kind::Ignored
+            }
             (Kind::Response, "pit_id" | "tandem") => Kind::Ignored,
             (Kind::Response, "hits") => Kind::Page { size: 10 },
             (Kind::Response, "aggregations") => Kind::Aggregation,
-            (Kind::Response, "suggest") => return Self { kind: Kind::SuggestionsByName, request: &request["suggest"], ..self },
+            (Kind::Response, "suggest") => {
+                return Self {
+                    kind: Kind::SuggestionsByName,
+                    request: &request["suggest"],
+                    ..self
+                };
+            }
 
             (Kind::Page { .. }, "total") => Kind::Total,
             // The module `hits` compares the list, with its scores.
@@ -124,7 +177,13 @@ impl<'a> Part<'a> {
             // What a copy does not keep.
             (Kind::Hit | Kind::Fields, "_seq_no" | "_primary_term") => Kind::Ignored,
             (Kind::Hit, "_type" | "_shard" | "_node" | "_explanation") => Kind::Ignored,
-            (Kind::Hit, "_version") if !old["_index"].as_str().is_some_and(|index| self.followers.contains(index)) => Kind::Ignored,
+            (Kind::Hit, "_version")
+                if !old["_index"]
+                    .as_str()
+                    .is_some_and(|index| self.followers.contains(index)) =>
+            {
+                Kind::Ignored
+            }
             (Kind::Hit, "_score") => self.scores,
             (Kind::Hit, "matched_queries" | "_ignored") => Kind::Names,
             (Kind::Hit, "sort") => Kind::Sort,
@@ -134,18 +193,38 @@ impl<'a> Part<'a> {
             (Kind::InnerHitsByName, _) => {
                 // Inner hits are scored by their own query, even inside a filter.
                 let request = inner_request(self.search, key).unwrap_or(&Value::Null);
-                return Self { kind: Kind::InnerHits, request, scores: Kind::Ignored, ..self };
+                return Self {
+                    kind: Kind::InnerHits,
+                    request,
+                    scores: Kind::Ignored,
+                    ..self
+                };
             }
             (Kind::InnerHits, "hits") => Kind::Page { size: 3 },
 
             (Kind::Aggregation, _) => return self.in_aggregation(key, old, new),
             (Kind::Buckets, _) => Kind::Aggregation,
-            (Kind::Rounded(_) | Kind::Estimate, _) if formats_other_number(key, old, new) => Kind::Ignored,
+            (Kind::Rounded(_) | Kind::Estimate, _) if formats_other_number(key, old, new) => {
+                Kind::Ignored
+            }
             (Kind::Rounded(_) | Kind::Estimate, _) => self.kind,
 
-            (Kind::SuggestionsByName, _) => return Self { kind: Kind::Suggestion, request: &request[key], ..self },
+            (Kind::SuggestionsByName, _) => {
+                return Self {
+                    kind: Kind::Suggestion,
+                    request: &request[key],
+                    ..self
+                };
+            }
             (Kind::Suggestion, "options") => match request.get("completion") {
-                Some(request) => return Self { kind: Kind::Completions { size: 5 }, request, scores: Kind::Rounded(SCORE), ..self },
+                Some(request) => {
+                    return Self {
+                        kind: Kind::Completions { size: 5 },
+                        request,
+                        scores: Kind::Rounded(SCORE),
+                        ..self
+                    };
+                }
                 None => Kind::Correction,
             },
             // These are term statistics, in which deleted documents count.
@@ -157,14 +236,20 @@ impl<'a> Part<'a> {
     }
 
     fn in_aggregation(self, key: &str, old: &Value, new: &Value) -> Self {
-        let inner = ["aggs", "aggregations"].into_iter().find_map(|name| self.request[name].get(key));
+        let inner = ["aggs", "aggregations"]
+            .into_iter()
+            .find_map(|name| self.request[name].get(key));
         if let Some(request) = inner
             && old[key].is_object()
         {
             return Self { request, ..self };
         }
         if let ("hits", Some(request)) = (key, self.request.get("top_hits")) {
-            return Self { kind: Kind::Page { size: 3 }, request, ..self };
+            return Self {
+                kind: Kind::Page { size: 3 },
+                request,
+                ..self
+            };
         }
         let is_of_histogram = self.request.get("variable_width_histogram").is_some();
         self.with(match key {
@@ -174,7 +259,9 @@ impl<'a> Part<'a> {
             "keys" | "meta" | "min" | "max" => Kind::Exact,
             _ if formats_other_number(key, old, new) => Kind::Ignored,
             _ if keys(self.request).any(|name| ESTIMATES.contains(&name)) => self.estimates,
-            _ => keys(self.request).find_map(tolerance).map_or(Kind::Exact, Kind::Rounded),
+            _ => keys(self.request)
+                .find_map(tolerance)
+                .map_or(Kind::Exact, Kind::Rounded),
         })
     }
 
@@ -195,33 +282,49 @@ impl<'a> Part<'a> {
 }
 
 fn keys(object: &Value) -> impl Iterator<Item = &str> {
-    object.as_object().into_iter().flat_map(|object| object.keys().map(String::as_str))
+    object
+        .as_object()
+        .into_iter()
+        .flat_map(|object| object.keys().map(String::as_str))
 }
 
 /// Requests give one value in place of a list of one.
 fn items(value: &Value) -> &[Value] {
-    value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice)
+    value
+        .as_array()
+        .map_or(std::slice::from_ref(value), Vec::as_slice)
 }
 
 fn sort_fields(sort: &Value) -> Vec<&str> {
-    items(sort).iter().flat_map(|item| item.as_str().into_iter().chain(keys(item))).collect()
+    items(sort)
+        .iter()
+        .flat_map(|item| item.as_str().into_iter().chain(keys(item)))
+        .collect()
 }
 
 fn tolerance(aggregation: &str) -> Option<f64> {
     let is_derived = DERIVED.contains(&aggregation) || aggregation.ends_with("_bucket");
-    SUMS.contains(&aggregation).then_some(FINE).or(is_derived.then_some(COARSE))
+    SUMS.contains(&aggregation)
+        .then_some(FINE)
+        .or(is_derived.then_some(COARSE))
 }
 
-/// Whether `key` is the text of a number that is not the same in both. Then the comparison of that number decides.
+/// Whether `key` is the text of a number that is not the same in both. Then the comparison of that
+/// number decides.
 fn formats_other_number(key: &str, old: &Value, new: &Value) -> bool {
-    key.strip_suffix("_as_string").is_some_and(|number| old[number] != new[number])
+    key.strip_suffix("_as_string")
+        .is_some_and(|number| old[number] != new[number])
 }
 
-/// Whether the scores of a query are known not to depend on term statistics, which differ between copies.
+/// Whether the scores of a query are known not to depend on term statistics, which differ between
+/// copies.
 fn needs_no_statistics(query: &Value) -> bool {
     budget::tick();
     keys(query).all(|name| match name {
-        "bool" => ["must", "should"].into_iter().flat_map(|clause| items(&query[name][clause])).all(needs_no_statistics),
+        "bool" => ["must", "should"]
+            .into_iter()
+            .flat_map(|clause| items(&query[name][clause]))
+            .all(needs_no_statistics),
         "function_score" | "script_score" | "nested" => needs_no_statistics(&query[name]["query"]),
         _ => CONSTANT.contains(&name),
     })
@@ -231,12 +334,22 @@ fn needs_no_statistics(query: &Value) -> bool {
 fn inner_request<'a>(request: &'a Value, name: &str) -> Option<&'a Value> {
     budget::tick();
     match request {
-        Value::Array(requests) => requests.iter().find_map(|request| inner_request(request, name)),
+        Value::Array(requests) => requests
+            .iter()
+            .find_map(|request| inner_request(request, name)),
         Value::Object(members) => {
-            let by_default = ["path", "type", "parent_type"].into_iter().find_map(|key| members.get(key));
+            let by_default = ["path", "type", "parent_type"]
+                .into_iter()
+                .find_map(|key| members.get(key));
             let mut defined = members.get("inner_hits").into_iter().flat_map(items);
-            let found = defined.find(|inner| inner.get("name").or(by_default).and_then(Value::as_str) == Some(name));
-            found.or_else(|| members.values().find_map(|request| inner_request(request, name)))
+            let found = defined.find(|inner| {
+                inner.get("name").or(by_default).and_then(Value::as_str) == Some(name)
+            });
+            found.or_else(|| {
+                members
+                    .values()
+                    .find_map(|request| inner_request(request, name))
+            })
         }
         _ => None,
     }

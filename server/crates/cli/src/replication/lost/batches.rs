@@ -43,6 +43,9 @@ pub(super) async fn discard(api: &Api, path: &str, mut body: Value) -> Result<Lo
 /// Compares as JSON, because the raw source of a document has no equality.
 fn add_distinct<T: Serialize>(known: &mut Vec<T>, more: Vec<T>) {
     let seen: Vec<Value> = known.iter().map(to_json).collect();
-    known.extend(more.into_iter().filter(|item| !seen.contains(&to_json(item))));
+    known.extend(
+        more.into_iter()
+            .filter(|item| !seen.contains(&to_json(item))),
+    );
     known.truncate(SHOWN_MAX);
 }

@@ -5,36 +5,79 @@ use crate::output::{Page, Tone, to_json};
 use crate::words::{counted, grouped, quoted};
 use serde_json::Value;
 use tandem_api::replication::{
-    ConflictKind, LostDefinitionJson, LostIndexJson, LostListJson, LostNodeJson, LostReplayJson, LostVersionJson, LostWriteJson,
-    LostWriteState,
+    ConflictKind, LostDefinitionJson, LostIndexJson, LostListJson, LostNodeJson, LostReplayJson,
+    LostVersionJson, LostWriteJson, LostWriteState,
 };
 
 /// The most characters of a document that are printed. `--json` has all.
 const SOURCE_CHARS_MAX: usize = 2_000;
 
 pub(super) fn listing(api: &Api, listing: &LostListJson, was_lossless: bool) -> Page {
-    let LostListJson { indices, definitions, .. } = listing;
+    let LostListJson {
+        indices,
+        definitions,
+        ..
+    } = listing;
     let mut page = Page::default();
     let row = |one: &LostIndexJson| {
         let mut cells = vec![one.index.clone()];
-        cells.extend([one.pending, one.replayed, one.discarded, one.unreadable_lines].map(grouped));
+        cells.extend(
+            [
+                one.pending,
+                one.replayed,
+                one.discarded,
+                one.unreadable_lines,
+            ]
+            .map(grouped),
+        );
         cells.push(one.saved_at.clone());
-        (if one.pending > 0 { Tone::Warning } else { Tone::Plain }, cells)
+        (
+            if one.pending > 0 {
+                Tone::Warning
+            } else {
+                Tone::Plain
+            },
+            cells,
+        )
     };
-    page.table(&["INDEX", ">PENDING", ">REPLAYED", ">DISCARDED", ">DAMAGED", "SAVED"], &indices.iter().map(row).collect::<Vec<_>>());
+    page.table(
+        &[
+            "INDEX",
+            ">PENDING",
+            ">REPLAYED",
+            ">DISCARDED",
+            ">DAMAGED",
+            "SAVED",
+        ],
+        &indices.iter().map(row).collect::<Vec<_>>(),
+    );
     page.gap();
     if was_lossless {
         page.line(tandem_api::text::AFTER_LOSSLESS_PROMOTION);
     }
     if let Some(first) = indices.iter().find(|one| one.pending > 0) {
-        page.line(&format!("To see them: {}", api.command(&format!("dr lost-writes show {}", quoted(&first.index)))));
-        page.line(&format!("To bring them back: {}", api.command("dr lost-writes replay")));
+        page.line(&format!(
+            "To see them: {}",
+            api.command(&format!("dr lost-writes show {}", quoted(&first.index)))
+        ));
+        page.line(&format!(
+            "To bring them back: {}",
+            api.command("dr lost-writes replay")
+        ));
     }
     add_retired(&mut page, api, listing);
     if !definitions.is_empty() {
-        page.line(&format!("{} given up: {}", counted(definitions.len() as u64, "definition"), api.command("dr lost-writes definitions")));
+        page.line(&format!(
+            "{} given up: {}",
+            counted(definitions.len() as u64, "definition"),
+            api.command("dr lost-writes definitions")
+        ));
     } else if indices.is_empty() && listing.retired.is_empty() {
-        let scope = if listing.failures.is_empty() { "This cluster has" } else { "The nodes that answer have" };
+        let scope = if listing.failures.is_empty() {
+            "This cluster has"
+        } else {
+            "The nodes that answer have"
+        };
         page.line(&format!("{scope} no lost writes that you may read. After a failover, they are in the former leader."));
     }
     page
@@ -45,9 +88,19 @@ pub(super) fn add_retired(page: &mut Page, api: &Api, listing: &LostListJson) {
     let retired = &listing.retired;
     for one in retired {
         let index = &one.index;
-        page.toned(Tone::Warning, &format!("{index} is retired whole, with its lost writes: {}", one.reason));
+        page.toned(
+            Tone::Warning,
+            &format!(
+                "{index} is retired whole, with its lost writes: {}",
+                one.reason
+            ),
+        );
         let name = format!("recovered-{}", index.trim_start_matches('.'));
-        let restore = format!("dr undelete restore {} --as {}", quoted(&one.id), quoted(&name));
+        let restore = format!(
+            "dr undelete restore {} --as {}",
+            quoted(&one.id),
+            quoted(&name)
+        );
         page.line(&format!("  To open it: {}", api.command(&restore)));
     }
     if !retired.is_empty() {
@@ -61,12 +114,18 @@ pub(super) fn definitions(api: &Api, all: &[LostDefinitionJson]) -> Page {
         let id = quoted(&one.id);
         let is_conflict = one.conflict;
         let (state, verb) = match (one.deletion, is_conflict) {
-            (true, _) => ("this cluster deleted it; the leader missed that, or has created it again", "delete: "),
+            (true, _) => (
+                "this cluster deleted it; the leader missed that, or has created it again",
+                "delete: ",
+            ),
             (false, true) => ("the leader has another version", "restore:"),
             (false, false) => ("the leader does not have it", "restore:"),
         };
         page.gap();
-        page.toned(Tone::Heading, &format!("{} {}: {state}", one.r#type.replace('_', " "), one.name));
+        page.toned(
+            Tone::Heading,
+            &format!("{} {}: {state}", one.r#type.replace('_', " "), one.name),
+        );
         if !one.differs.is_empty() {
             page.line(&format!("  differs: {}", one.differs.join(", ")));
         }
@@ -83,8 +142,14 @@ pub(super) fn definitions(api: &Api, all: &[LostDefinitionJson]) -> Page {
             None if is_conflict => " --overwrite".to_owned(),
             _ => String::new(),
         };
-        page.line(&format!("  {verb} {}", api.command(&format!("dr undelete restore {id}{overwrite}"))));
-        page.line(&format!("  purge:   {}", api.command(&format!("dr undelete purge {id}"))));
+        page.line(&format!(
+            "  {verb} {}",
+            api.command(&format!("dr undelete restore {id}{overwrite}"))
+        ));
+        page.line(&format!(
+            "  purge:   {}",
+            api.command(&format!("dr undelete purge {id}"))
+        ));
     }
     if all.is_empty() {
         page.line("No definition was given up.");
@@ -95,19 +160,36 @@ pub(super) fn definitions(api: &Api, all: &[LostDefinitionJson]) -> Page {
 pub(super) fn add_writes(page: &mut Page, writes: &[LostWriteJson]) {
     for write in writes {
         let (tone, state) = match (write.conflict, &write.error) {
-            (Some(conflict), _) => (Tone::Warning, format!("conflict: {}", describe_conflict(conflict))),
+            (Some(conflict), _) => (
+                Tone::Warning,
+                format!("conflict: {}", describe_conflict(conflict)),
+            ),
             (None, Some(error)) => (Tone::Bad, format!("failed: {}", error.reason())),
             (None, None) => (Tone::Heading, write.status.to_string()),
         };
-        let routing = write._routing.as_deref().map(|routing| format!(" (routing {routing})")).unwrap_or_default();
+        let routing = write
+            ._routing
+            .as_deref()
+            .map(|routing| format!(" (routing {routing})"))
+            .unwrap_or_default();
         page.gap();
-        page.toned(tone, &format!("{}/{}{routing}: {state}", write._index, write._id));
-        let lost = write.lost.as_ref().map_or_else(|| "its deletion".to_owned(), source);
+        page.toned(
+            tone,
+            &format!("{}/{}{routing}: {state}", write._index, write._id),
+        );
+        let lost = write
+            .lost
+            .as_ref()
+            .map_or_else(|| "its deletion".to_owned(), source);
         page.line(&format!("  lost:    {lost}"));
         if write.status == LostWriteState::Conflict
             && let Some(current) = &write.current
         {
-            page.line(&format!("  current: {} (_seq_no {})", source(current), current._seq_no));
+            page.line(&format!(
+                "  current: {} (_seq_no {})",
+                source(current),
+                current._seq_no
+            ));
         }
     }
 }
@@ -134,7 +216,10 @@ pub(super) fn problems(report: &LostReplayJson) -> Page {
     page.gap();
     let more = (report.conflicts + report.failed).saturating_sub(writes.len() as u64);
     if more > 0 {
-        page.line(&format!("({} more; `dr lost-writes show` has all)", grouped(more)));
+        page.line(&format!(
+            "({} more; `dr lost-writes show` has all)",
+            grouped(more)
+        ));
     }
     for one in &report.errors {
         page.toned(Tone::Bad, &format!("{}: {}", one.index, one.error.reason()));
@@ -144,19 +229,38 @@ pub(super) fn problems(report: &LostReplayJson) -> Page {
 }
 
 pub(super) fn totals(report: &LostReplayJson) -> String {
-    let [written, present, discarded, conflicts, failed] =
-        [report.written, report.present, report.discarded, report.conflicts, report.failed].map(grouped);
-    format!("{written} written, {present} present already, {discarded} discarded, {conflicts} in conflict, {failed} failed")
+    let [written, present, discarded, conflicts, failed] = [
+        report.written,
+        report.present,
+        report.discarded,
+        report.conflicts,
+        report.failed,
+    ]
+    .map(grouped);
+    format!(
+        "{written} written, {present} present already, {discarded} discarded, {conflicts} in conflict, {failed} failed"
+    )
 }
 
 pub(super) fn add_failures(page: &mut Page, failures: &[LostNodeJson]) {
     for one in failures {
-        page.toned(Tone::Bad, &format!("Node {} is missing from this, and may have more: {}", one.node, one.error.reason()));
+        page.toned(
+            Tone::Bad,
+            &format!(
+                "Node {} is missing from this, and may have more: {}",
+                one.node,
+                one.error.reason()
+            ),
+        );
     }
 }
 
 fn shortened(source: &Value) -> String {
-    let whole = if source.is_null() { "not shown".to_owned() } else { source.to_string() };
+    let whole = if source.is_null() {
+        "not shown".to_owned()
+    } else {
+        source.to_string()
+    };
     match whole.char_indices().nth(SOURCE_CHARS_MAX) {
         Some((end, _)) => format!("{}…", &whole[..end]),
         None => whole,

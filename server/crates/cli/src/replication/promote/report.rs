@@ -6,7 +6,9 @@ use serde::Serialize;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use tandem_api::Named;
-use tandem_api::replication::{GroupPromotionJson, LacksJson, PromotedJson, PromotionJson, Reachability};
+use tandem_api::replication::{
+    GroupPromotionJson, LacksJson, PromotedJson, PromotionJson, Reachability,
+};
 use tandem_api::text::non_negative;
 use tandem_common::Result;
 
@@ -20,7 +22,8 @@ pub(super) struct PromotionReport {
     /// The response for each group without its indices, or the error.
     #[serde(skip_serializing_if = "Named::is_empty")]
     groups: Named<Value>,
-    /// The indices that were opened in an earlier state, and so lack the leader's later operations on purpose.
+    /// The indices that were opened in an earlier state, and so lack the leader's later operations
+    /// on purpose.
     #[serde(skip)]
     rolled_back: BTreeSet<String>,
     #[serde(skip)]
@@ -29,7 +32,10 @@ pub(super) struct PromotionReport {
 
 impl PromotionReport {
     pub(super) fn new() -> Self {
-        Self { acknowledged: true, ..Self::default() }
+        Self {
+            acknowledged: true,
+            ..Self::default()
+        }
     }
 
     pub(super) fn add_indices(&mut self, response: PromotionJson) {
@@ -45,21 +51,33 @@ impl PromotionReport {
             Err(error) => {
                 self.failed += 1;
                 self.acknowledged = false;
-                self.group_notes.push((Tone::Bad, format!("the group {name} is not promoted: {error}")));
-                self.groups.insert(name.to_owned(), crate::error_json(&error));
+                self.group_notes.push((
+                    Tone::Bad,
+                    format!("the group {name} is not promoted: {error}"),
+                ));
+                self.groups
+                    .insert(name.to_owned(), crate::error_json(&error));
                 return;
             }
         };
         for (index, why) in response.not_promoted.iter().flatten() {
-            self.group_notes.push((Tone::Plain, format!("{index} is not opened: {why}")));
+            self.group_notes
+                .push((Tone::Plain, format!("{index} is not opened: {why}")));
         }
         for (index, cut) in response.way_back.iter().flat_map(|target| &target.indices) {
             self.rolled_back.insert(index.clone());
             if let Some(file) = &cut.saved_in {
-                let nodes: BTreeSet<&str> = cut.shards.iter().filter_map(|shard| shard.node.as_deref()).collect();
+                let nodes: BTreeSet<&str> = cut
+                    .shards
+                    .iter()
+                    .filter_map(|shard| shard.node.as_deref())
+                    .collect();
                 let nodes = listed(&Vec::from_iter(nodes));
                 let dropped = counted(cut.dropped_operations, "operation");
-                self.group_notes.push((Tone::Warning, format!("{index}: {dropped} given up; saved in {file} on {nodes}")));
+                self.group_notes.push((
+                    Tone::Warning,
+                    format!("{index}: {dropped} given up; saved in {file} on {nodes}"),
+                ));
             }
         }
         let mut summary = to_json(&response);
@@ -72,10 +90,22 @@ impl PromotionReport {
 
     pub(super) fn page(&self) -> Page {
         let mut page = Page::default();
-        let rows: Vec<_> = self.indices.iter().map(|(index, outcome)| self.row(index, outcome)).collect();
+        let rows: Vec<_> = self
+            .indices
+            .iter()
+            .map(|(index, outcome)| self.row(index, outcome))
+            .collect();
         page.table(&["INDEX", "RESULT", "LEADER", ">MISSING OPERATIONS"], &rows);
-        let mut notes: Vec<_> = self.indices.iter().flat_map(|(index, outcome)| self.notes(index, outcome)).collect();
-        notes.extend(warnings(&self.indices).into_iter().map(|warning| (Tone::Warning, warning.to_owned())));
+        let mut notes: Vec<_> = self
+            .indices
+            .iter()
+            .flat_map(|(index, outcome)| self.notes(index, outcome))
+            .collect();
+        notes.extend(
+            warnings(&self.indices)
+                .into_iter()
+                .map(|warning| (Tone::Warning, warning.to_owned())),
+        );
         notes.extend_from_slice(&self.group_notes);
         if !notes.is_empty() {
             page.gap();
@@ -87,7 +117,12 @@ impl PromotionReport {
     }
 
     fn row(&self, index: &str, outcome: &PromotedJson) -> (Tone, Vec<String>) {
-        let missing = outcome.shards.iter().filter_map(|shard| shard.missing_operations).map(non_negative).fold(0, u64::saturating_add);
+        let missing = outcome
+            .shards
+            .iter()
+            .filter_map(|shard| shard.missing_operations)
+            .map(non_negative)
+            .fold(0, u64::saturating_add);
         let is_exact = outcome.leader == Reachability::Reachable && outcome.warning.is_none();
         let (tone, result) = match outcome.promoted {
             true if is_exact && missing == 0 => (Tone::Good, "promoted"),
@@ -95,7 +130,15 @@ impl PromotionReport {
             false => (Tone::Bad, "failed"),
         };
         if self.rolled_back.contains(index) {
-            return (tone, vec![index.to_owned(), result.to_owned(), String::new(), String::new()]);
+            return (
+                tone,
+                vec![
+                    index.to_owned(),
+                    result.to_owned(),
+                    String::new(),
+                    String::new(),
+                ],
+            );
         }
         let missing = if is_exact {
             grouped(missing)
@@ -104,23 +147,62 @@ impl PromotionReport {
         } else {
             format!("{} or more", grouped(missing))
         };
-        (tone, vec![index.to_owned(), result.to_owned(), outcome.leader.to_string(), missing])
+        (
+            tone,
+            vec![
+                index.to_owned(),
+                result.to_owned(),
+                outcome.leader.to_string(),
+                missing,
+            ],
+        )
     }
 
     fn notes(&self, index: &str, outcome: &PromotedJson) -> Vec<(Tone, String)> {
-        let mut notes: Vec<_> = outcome.error.iter().map(|error| (Tone::Bad, format!("{index}: {}", error.reason()))).collect();
+        let mut notes: Vec<_> = outcome
+            .error
+            .iter()
+            .map(|error| (Tone::Bad, format!("{index}: {}", error.reason())))
+            .collect();
         for shard in &outcome.shards {
             if let Some(first) = shard.missing_from_seq_no
                 && !self.rolled_back.contains(index)
             {
-                notes.push((Tone::Warning, format!("{} lacks the operations from seq_no {first} on", shard.shard_id)));
+                notes.push((
+                    Tone::Warning,
+                    format!(
+                        "{} lacks the operations from seq_no {first} on",
+                        shard.shard_id
+                    ),
+                ));
             }
         }
-        if let Some(LacksJson { pipelines, scripts, search_pipelines, policies, template_for }) = &outcome.lacks {
-            let kinds = [("pipelines", pipelines), ("scripts", scripts), ("search_pipelines", search_pipelines), ("policies", policies)];
-            let definitions = kinds.into_iter().filter_map(|(kind, names)| Some(format!("{kind} {}", names.as_ref()?.join(", "))));
-            for lacking in definitions.chain(template_for.iter().map(|name| format!("template_for {name}"))) {
-                notes.push((Tone::Warning, format!("{index} needs what this cluster lacks: {lacking}")));
+        if let Some(LacksJson {
+            pipelines,
+            scripts,
+            search_pipelines,
+            policies,
+            template_for,
+        }) = &outcome.lacks
+        {
+            let kinds = [
+                ("pipelines", pipelines),
+                ("scripts", scripts),
+                ("search_pipelines", search_pipelines),
+                ("policies", policies),
+            ];
+            let definitions = kinds
+                .into_iter()
+                .filter_map(|(kind, names)| Some(format!("{kind} {}", names.as_ref()?.join(", "))));
+            for lacking in definitions.chain(
+                template_for
+                    .iter()
+                    .map(|name| format!("template_for {name}")),
+            ) {
+                notes.push((
+                    Tone::Warning,
+                    format!("{index} needs what this cluster lacks: {lacking}"),
+                ));
             }
         }
         notes
@@ -129,5 +211,8 @@ impl PromotionReport {
 
 /// Returns the distinct warnings of promoted indices.
 pub(super) fn warnings(indices: &Named<PromotedJson>) -> BTreeSet<&str> {
-    indices.values().filter_map(|outcome| outcome.warning.as_deref()).collect()
+    indices
+        .values()
+        .filter_map(|outcome| outcome.warning.as_deref())
+        .collect()
 }

@@ -1,4 +1,5 @@
-//! `--all` where there are groups. The indices outside groups and each group are operations of their own, under one plan.
+//! `--all` where there are groups. The indices outside groups and each group are operations of
+//! their own, under one plan.
 //!
 //! They run one after the other, because a secured leader keeps only one consent for a cluster.
 
@@ -20,7 +21,8 @@ use tandem_common::{Error, Result};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Known {
     Here,
-    /// The leader does. This cluster was rebuilt, or has led a group that asks nothing of its leader.
+    /// The leader does. This cluster was rebuilt, or has led a group that asks nothing of its
+    /// leader.
     There,
     /// A follower has left its definition here, and may have deleted the group since.
     Remembered,
@@ -38,21 +40,37 @@ struct Parts {
 
 impl Switch {
     /// Returns the groups that `--all` means.
-    pub(super) async fn groups(&self, verb: &str, clusters: &Clusters) -> Result<BTreeMap<String, Known>> {
+    pub(super) async fn groups(
+        &self,
+        verb: &str,
+        clusters: &Clusters,
+    ) -> Result<BTreeMap<String, Known>> {
         let Clusters { here, there } = clusters;
         let own = group_heads(here).await?;
         let Some(there) = there else {
             let mut groups = chosen(verb, &own, &[]);
             if self.from.is_some() && verb != "_switchover" {
-                let listing: Option<GroupsJson> = if_permitted(here.api.read(&format!("{API}/_group?include_remembered=true")).await)?;
-                for name in listing.and_then(|listing| listing.remembered).into_iter().flatten() {
+                let listing: Option<GroupsJson> = if_permitted(
+                    here.api
+                        .read(&format!("{API}/_group?include_remembered=true"))
+                        .await,
+                )?;
+                for name in listing
+                    .and_then(|listing| listing.remembered)
+                    .into_iter()
+                    .flatten()
+                {
                     groups.entry(name).or_insert(Known::Remembered);
                 }
             }
             return Ok(groups);
         };
         let theirs = group_heads(there).await?;
-        Ok(chosen(verb, &shared_with(&own, there), &shared_with(&theirs, here)))
+        Ok(chosen(
+            verb,
+            &shared_with(&own, there),
+            &shared_with(&theirs, here),
+        ))
     }
 
     /// `body` is the request for all indices.
@@ -66,16 +84,28 @@ impl Switch {
     ) -> Result<ExitCode> {
         let parts = Box::pin(self.plan_all(verb, clusters, groups, body)).await?;
         let left = parts.planned.iter().filter(|part| !part.is_done()).count();
-        if left > 0 && !self.consent.is_given(&self.common_plan(&parts, clusters), output)? {
+        if left > 0
+            && !self
+                .consent
+                .is_given(&self.common_plan(&parts, clusters), output)?
+        {
             return Ok(failure_if(!parts.refused.is_empty()));
         }
         let mut json = Value::Null;
         let mut interruption = Interruption::listen()?;
         json["indices"] = Value::Array(Vec::new());
         for (at, part) in parts.planned.iter().enumerate() {
-            let later: Vec<String> =
-                parts.planned[at + 1..].iter().filter(|part| !part.is_done()).map(|part| label(part.group())).collect();
-            let needs_consent = part.planned.warning_types.iter().flatten().any(|kind| kind == "no_consent");
+            let later: Vec<String> = parts.planned[at + 1..]
+                .iter()
+                .filter(|part| !part.is_done())
+                .map(|part| label(part.group()))
+                .collect();
+            let needs_consent = part
+                .planned
+                .warning_types
+                .iter()
+                .flatten()
+                .any(|kind| kind == "no_consent");
             let waits = !self.no_wait || (needs_consent && !later.is_empty());
             let mut heading = Page::default();
             heading.toned(Tone::Heading, &format!("For {}:", label(part.group())));
@@ -83,7 +113,8 @@ impl Switch {
             let outcome = if part.is_done() {
                 Ok(part.done_already(verb, &clusters.here))
             } else {
-                Box::pin(part.carry_out(verb, clusters, waits.then_some(&mut interruption), output)).await
+                Box::pin(part.carry_out(verb, clusters, waits.then_some(&mut interruption), output))
+                    .await
             };
             let (result, page) = outcome.map_err(|error| with_rest(error, &later))?;
             output.tell(&page);
@@ -99,11 +130,18 @@ impl Switch {
         Ok(failure_if(!parts.refused.is_empty()))
     }
 
-    async fn plan_all(&self, verb: &str, clusters: &Clusters, groups: &BTreeMap<String, Known>, mut body: Value) -> Result<Parts> {
+    async fn plan_all(
+        &self,
+        verb: &str,
+        clusters: &Clusters,
+        groups: &BTreeMap<String, Known>,
+        mut body: Value,
+    ) -> Result<Parts> {
         let mut parts = Parts::default();
         let mut excepted = Vec::new();
         for (name, known) in groups {
-            // A group that is known here finds its own connection, which tells whether --from means it.
+            // A group that is known here finds its own connection, which tells whether --from means
+            // it.
             let finds_alias = clusters.there.is_none() && *known == Known::Here;
             let mut own = body.clone();
             if let Some(fields) = own.as_object_mut() {
@@ -117,16 +155,29 @@ impl Switch {
             match Part::plan(Group::path(name, verb), own, clusters).await {
                 Err(error) if *known == Known::Remembered && is_not_found(&error) => continue,
                 Err(error) => parts.refused.push((Some(name.clone()), error)),
-                Ok(part) if self.from.as_deref().is_some_and(|from| part.alias() != from) => {
-                    parts.elsewhere.push(format!("The group {name} is left out: its connection is {}.", part.alias()));
+                Ok(part)
+                    if self
+                        .from
+                        .as_deref()
+                        .is_some_and(|from| part.alias() != from) =>
+                {
+                    parts.elsewhere.push(format!(
+                        "The group {name} is left out: its connection is {}.",
+                        part.alias()
+                    ));
                 }
                 Ok(part) => parts.planned.push(part),
             }
             excepted.push(name.as_str());
         }
-        let has_followers = Follower::all(&clusters.here.api).await?.iter().any(|follower| follower.group().is_none());
+        let has_followers = Follower::all(&clusters.here.api)
+            .await?
+            .iter()
+            .any(|follower| follower.group().is_none());
         if body["leader_alias"].is_null() && !has_followers {
-            let Some(first) = parts.planned.first() else { return Ok(parts) };
+            let Some(first) = parts.planned.first() else {
+                return Ok(parts);
+            };
             body["leader_alias"] = first.alias().into();
         }
         let has_groups = !excepted.is_empty();
@@ -143,13 +194,19 @@ impl Switch {
 
     fn common_plan(&self, parts: &Parts, clusters: &Clusters) -> Plan {
         let mut all = Plan::default();
-        all.warnings.extend(parts.refused.iter().map(|(group, error)| refusal(group.as_deref(), error)));
+        all.warnings.extend(
+            parts
+                .refused
+                .iter()
+                .map(|(group, error)| refusal(group.as_deref(), error)),
+        );
         all.warnings.extend(parts.elsewhere.iter().cloned());
         for part in parts.planned.iter().filter(|part| !part.is_done()) {
             let plan = self.plan(&part.planned, &clusters.here.name, clusters.there.is_some());
             let label = label(part.group());
             all.subject.append(&plan.subject);
-            all.steps.extend(plan.steps.iter().map(|step| format!("For {label}: {step}")));
+            all.steps
+                .extend(plan.steps.iter().map(|step| format!("For {label}: {step}")));
             for warning in plan.warnings {
                 if !all.warnings.contains(&warning) {
                     all.warnings.push(warning);
@@ -162,23 +219,47 @@ impl Switch {
 }
 
 async fn group_heads(side: &Side) -> Result<Vec<GroupHeadJson>> {
-    Ok(Group::definitions(&side.api).await?.into_iter().map(|group| group.head).collect())
+    Ok(Group::definitions(&side.api)
+        .await?
+        .into_iter()
+        .map(|group| group.head)
+        .collect())
 }
 
-/// Returns the groups of a listing that `other` is the other cluster of. A rebuilt cluster has only the name of the lost one.
+/// Returns the groups of a listing that `other` is the other cluster of. A rebuilt cluster has only
+/// the name of the lost one.
 fn shared_with(listing: &[GroupHeadJson], other: &Side) -> Vec<GroupHeadJson> {
-    listing.iter().filter(|group| group.peer.cluster_uuid == other.uuid || group.peer.cluster_name == other.name).cloned().collect()
+    listing
+        .iter()
+        .filter(|group| {
+            group.peer.cluster_uuid == other.uuid || group.peer.cluster_name == other.name
+        })
+        .cloned()
+        .collect()
 }
 
-/// Chooses among the groups of this cluster and of the other. A switchover is about followers, and a rejoin not about what the other
-/// cluster follows.
+/// Chooses among the groups of this cluster and of the other. A switchover is about followers, and
+/// a rejoin not about what the other cluster follows.
 fn chosen(verb: &str, own: &[GroupHeadJson], theirs: &[GroupHeadJson]) -> BTreeMap<String, Known> {
     let is_followed = |group: &GroupHeadJson| group.role == GroupRole::Follower;
-    let is_followed_there = |group: &GroupHeadJson| theirs.iter().any(|twin| twin.name == group.name && is_followed(twin));
-    let led_there = theirs.iter().filter(|group| verb != "_switchover" && !is_followed(group));
-    let here = own.iter().filter(|group| is_followed(group) || verb == "_failback" || (verb == "_rejoin" && !is_followed_there(group)));
-    let all = led_there.map(|group| (group, Known::There)).chain(here.map(|group| (group, Known::Here)));
-    all.map(|(group, known)| (group.name.clone(), known)).collect()
+    let is_followed_there = |group: &GroupHeadJson| {
+        theirs
+            .iter()
+            .any(|twin| twin.name == group.name && is_followed(twin))
+    };
+    let led_there = theirs
+        .iter()
+        .filter(|group| verb != "_switchover" && !is_followed(group));
+    let here = own.iter().filter(|group| {
+        is_followed(group)
+            || verb == "_failback"
+            || (verb == "_rejoin" && !is_followed_there(group))
+    });
+    let all = led_there
+        .map(|group| (group, Known::There))
+        .chain(here.map(|group| (group, Known::Here)));
+    all.map(|(group, known)| (group.name.clone(), known))
+        .collect()
 }
 
 fn is_not_found(error: &Error) -> bool {
@@ -186,7 +267,10 @@ fn is_not_found(error: &Error) -> bool {
 }
 
 fn label(group: Option<&str>) -> String {
-    group.map_or_else(|| "the indices outside groups".to_owned(), |name| format!("the group {name}"))
+    group.map_or_else(
+        || "the indices outside groups".to_owned(),
+        |name| format!("the group {name}"),
+    )
 }
 
 fn refusal(group: Option<&str>, error: &Error) -> String {
@@ -199,14 +283,21 @@ fn with_rest(error: Error, later: &[String]) -> Error {
         return error;
     }
     let later: Vec<&str> = later.iter().map(String::as_str).collect();
-    Error::named(error.type_name(), error.status(), format!("{error}; nothing has begun for {}", words::listed(&later)))
+    Error::named(
+        error.type_name(),
+        error.status(),
+        format!("{error}; nothing has begun for {}", words::listed(&later)),
+    )
 }
 
-/// Puts the fields of a group under `groups`, and those of the other indices at the top, where they are without groups.
+/// Puts the fields of a group under `groups`, and those of the other indices at the top, where they
+/// are without groups.
 fn put(json: &mut Value, group: Option<&str>, fields: Value) {
     match (group, fields) {
         (Some(name), fields) => json["groups"][name] = fields,
-        (None, Value::Object(fields)) => fields.into_iter().for_each(|(key, value)| json[key] = value),
+        (None, Value::Object(fields)) => fields
+            .into_iter()
+            .for_each(|(key, value)| json[key] = value),
         (None, _) => {}
     }
 }
@@ -219,10 +310,23 @@ mod tests {
     #[test]
     fn each_verb_takes_the_groups_that_it_can_change() {
         let peer = json!({"cluster_name": "east", "cluster_uuid": "1"});
-        let group =
-            |name: &str, role: &str| serde_json::from_value(json!({"name": name, "role": role, "peer": peer, "promotions": 0})).unwrap();
-        let own = [group("followed", "follower"), group("kept", "leader"), group("taken", "leader")];
-        let theirs = [group("followed", "leader"), group("kept", "follower"), group("taken", "leader"), group("unknown", "leader")];
+        let group = |name: &str, role: &str| {
+            serde_json::from_value(
+                json!({"name": name, "role": role, "peer": peer, "promotions": 0}),
+            )
+            .unwrap()
+        };
+        let own = [
+            group("followed", "follower"),
+            group("kept", "leader"),
+            group("taken", "leader"),
+        ];
+        let theirs = [
+            group("followed", "leader"),
+            group("kept", "follower"),
+            group("taken", "leader"),
+            group("unknown", "leader"),
+        ];
         let names = |verb: &str| chosen(verb, &own, &theirs).into_keys().collect::<Vec<_>>();
         assert_eq!(names("_failback"), ["followed", "kept", "taken", "unknown"]);
         assert_eq!(names("_rejoin"), ["followed", "taken", "unknown"]);

@@ -1,7 +1,8 @@
 //! Decides when a leader that cannot take writes lets its standby take over.
 //!
-//! The leader hands over by not renewing its lease. That needs no disk, and to the voters it is the same as lost messages, so it cannot
-//! affect safety. The leader serves what it can until the lease expires, and keeps the lease if the fault ends before that.
+//! The leader hands over by not renewing its lease. That needs no disk, and to the voters it is the
+//! same as lost messages, so it cannot affect safety. The leader serves what it can until the lease
+//! expires, and keeps the lease if the fault ends before that.
 
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -9,7 +10,8 @@ use tandem_common::env::clock::Instant;
 
 /// How long a cluster that has handed over accepts no handover back.
 const HANDBACK_WAIT: Duration = Duration::from_secs(60);
-/// The pause after a handover that the standby has not taken. Each attempt stops the writes that still work.
+/// The pause after a handover that the standby has not taken. Each attempt stops the writes that
+/// still work.
 const RETRY_WAIT: Duration = Duration::from_secs(300);
 /// How long the standby may take to win the election once the lease has expired.
 const ELECTION_LIMIT: Duration = Duration::from_secs(6);
@@ -75,16 +77,29 @@ pub(super) struct Handover {
 
 impl Handover {
     /// `fault` is that of a leader. `standby` is `None` if no handover is allowed now.
-    pub(super) fn update(&mut self, fault: Option<Fault>, standby: Option<StandbyFitness>, lease: Duration, now: Instant) {
+    pub(super) fn update(
+        &mut self,
+        fault: Option<Fault>,
+        standby: Option<StandbyFitness>,
+        lease: Duration,
+        now: Instant,
+    ) {
         let Some(fault) = fault else {
-            *self = Self { last_running: self.last_running, ..Self::default() };
+            *self = Self {
+                last_running: self.last_running,
+                ..Self::default()
+            };
             return;
         };
         let faulty_since = *self.faulty_since.get_or_insert(now);
-        if self.began.is_some_and(|began| now >= began + lease + lease.max(ELECTION_LIMIT)) {
+        if self
+            .began
+            .is_some_and(|began| now >= began + lease + lease.max(ELECTION_LIMIT))
+        {
             self.retry_at = Some(now + RETRY_WAIT);
         }
-        let is_due = now >= faulty_since + fault.grace_period() && self.retry_at.is_none_or(|retry_at| now >= retry_at);
+        let is_due = now >= faulty_since + fault.grace_period()
+            && self.retry_at.is_none_or(|retry_at| now >= retry_at);
         if is_due && standby.is_some_and(|standby| standby.is_fitter_than(fault)) {
             self.began.get_or_insert(now);
             self.last_running = Some(now);
@@ -98,7 +113,8 @@ impl Handover {
     }
 
     pub(super) fn is_recent(&self, now: Instant) -> bool {
-        self.last_running.is_some_and(|last| now < last + HANDBACK_WAIT)
+        self.last_running
+            .is_some_and(|last| now < last + HANDBACK_WAIT)
     }
 }
 
@@ -123,10 +139,19 @@ mod tests {
             let origin = clock::now();
             let mut handover = Handover::default();
             let running = (0..300).filter(|second| {
-                handover.update(Some(fault), standby, Duration::from_secs(6), origin + Duration::from_secs(*second));
+                handover.update(
+                    Some(fault),
+                    standby,
+                    Duration::from_secs(6),
+                    origin + Duration::from_secs(*second),
+                );
                 handover.is_running()
             });
-            assert_eq!(running.collect::<Vec<_>>(), expected.collect::<Vec<_>>(), "{fault:?} {standby:?}");
+            assert_eq!(
+                running.collect::<Vec<_>>(),
+                expected.collect::<Vec<_>>(),
+                "{fault:?} {standby:?}"
+            );
         }
     }
 }

@@ -1,4 +1,5 @@
-//! A candidate's side of [the screening](super::screen): what it tells each voter about itself, and what the voters have answered.
+//! A candidate's side of [the screening](super::screen): what it tells each voter about itself, and
+//! what the voters have answered.
 
 use super::{Caller, Clones, Objection, Remarks, Reply};
 use std::collections::BTreeMap;
@@ -24,8 +25,17 @@ struct Link {
 impl Introduction {
     /// Returns what goes with a request to `voter`.
     pub(super) fn caller(&self, voter: &str, stands_as_in_sync: bool) -> Option<Box<Caller>> {
-        let (nonce, voter) = self.links.get(voter).map_or((None, None), |link| (link.nonce, link.mark));
-        Some(Box::new(Caller { presence: self.own.clone()?, nonce, voter, stands_as_in_sync, ..Caller::default() }))
+        let (nonce, voter) = self
+            .links
+            .get(voter)
+            .map_or((None, None), |link| (link.nonce, link.mark));
+        Some(Box::new(Caller {
+            presence: self.own.clone()?,
+            nonce,
+            voter,
+            stands_as_in_sync,
+            ..Caller::default()
+        }))
     }
 
     /// Records the outcome of a request.
@@ -39,12 +49,21 @@ impl Introduction {
 
     /// Whether this cluster has incarnations, and the voter has not shown that it has none.
     pub(super) fn may_name(&self, voter: &str) -> bool {
-        self.own.is_some() && self.links.get(voter).is_none_or(|link| link.nonce.is_none() || link.mark.is_some())
+        self.own.is_some()
+            && self
+                .links
+                .get(voter)
+                .is_none_or(|link| link.nonce.is_none() || link.mark.is_some())
     }
 
     /// Whether the voter's last reply has shown its record, and the voter trusts that itself.
     pub(super) fn has_told_all(&self, voter: &str) -> bool {
-        let is_open = |remarks: &Remarks| !matches!(remarks.objection, Some(Objection::Waiting | Objection::Barred | Objection::Unsure));
+        let is_open = |remarks: &Remarks| {
+            !matches!(
+                remarks.objection,
+                Some(Objection::Waiting | Objection::Barred | Objection::Unsure)
+            )
+        };
         self.remarks(voter).is_some_and(is_open)
     }
 
@@ -55,7 +74,9 @@ impl Introduction {
 
     /// Returns the clones that the voter has reported last.
     pub(super) fn clones(&self, voter: &str) -> &[Clones] {
-        self.remarks(voter).map(|remarks| remarks.clones.as_slice()).unwrap_or_default()
+        self.remarks(voter)
+            .map(|remarks| remarks.clones.as_slice())
+            .unwrap_or_default()
     }
 
     fn remarks(&self, voter: &str) -> Option<&Remarks> {

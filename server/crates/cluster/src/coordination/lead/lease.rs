@@ -17,7 +17,11 @@ pub struct Held {
 ///
 /// # Errors
 /// The reason why the node does not hold the leader lease.
-pub fn may_serve(candidacy: Candidacy<'_>, held: Option<Held>, now: Instant) -> Result<u64, Blocked> {
+pub fn may_serve(
+    candidacy: Candidacy<'_>,
+    held: Option<Held>,
+    now: Instant,
+) -> Result<u64, Blocked> {
     let epoch = candidacy.open_epoch()?;
     match held.filter(|held| held.epoch == epoch) {
         None => Err(Blocked::Opening),
@@ -26,14 +30,23 @@ pub fn may_serve(candidacy: Candidacy<'_>, held: Option<Held>, now: Instant) -> 
     }
 }
 
-/// Checks that a write may be acknowledged. Call it after the write's last wait. `is_complete` means that the other candidate is known to
-/// have the write.
+/// Checks that a write may be acknowledged. Call it after the write's last wait. `is_complete`
+/// means that the other candidate is known to have the write.
 ///
 /// # Errors
 /// The leader lease is not held, or the other candidate could take over without the write.
-pub fn may_acknowledge(candidacy: Candidacy<'_>, held: Option<Held>, now: Instant, is_complete: bool) -> Result<u64, Blocked> {
+pub fn may_acknowledge(
+    candidacy: Candidacy<'_>,
+    held: Option<Held>,
+    now: Instant,
+    is_complete: bool,
+) -> Result<u64, Blocked> {
     let mut serves = may_serve(candidacy, held, now);
     planted!(LeadCheckedBeforeWait, serves = Ok(candidacy.record().epoch));
     let epoch = serves?;
-    if is_complete || !candidacy.other_may_be_in_sync() { Ok(epoch) } else { Err(Blocked::StandbyInSync) }
+    if is_complete || !candidacy.other_may_be_in_sync() {
+        Ok(epoch)
+    } else {
+        Err(Blocked::StandbyInSync)
+    }
 }

@@ -1,4 +1,5 @@
-//! The requests from a candidate to a voter, and the replies. They are sent as JSON, so the names must not change between releases.
+//! The requests from a candidate to a voter, and the replies. They are sent as JSON, so the names
+//! must not change between releases.
 
 use super::StandbyFitness;
 use serde::{Deserialize, Serialize};
@@ -11,7 +12,8 @@ use tandem_state::lead::{COUNT_MAX, Record, Vote};
 /// A request to a voter.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Request {
-    /// The UUID of the voter. A witness that has lost its data has a new UUID, and so cannot vote again.
+    /// The UUID of the voter. A witness that has lost its data has a new UUID, and so cannot vote
+    /// again.
     pub to: String,
     /// The newest record that the sender knows.
     pub record: Arc<Record>,
@@ -37,7 +39,8 @@ pub struct Caller {
     /// Whether the leader should hand over to it.
     #[serde(default)]
     pub fitness: StandbyFitness,
-    /// Whether its cluster manager is about to resign for a restart, so that renewals pause until another is elected.
+    /// Whether its cluster manager is about to resign for a restart, so that renewals pause until
+    /// another is elected.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_manager_leaving: bool,
 }
@@ -45,10 +48,12 @@ pub struct Caller {
 /// The kinds of request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Ask {
-    /// Store the record and grant its holder a lease. The number is the ticket from the voter's last reply, which proves that replies
-    /// arrive. A holder that receives no replies must not keep the voter from voting for another cluster.
+    /// Store the record and grant its holder a lease. The number is the ticket from the voter's
+    /// last reply, which proves that replies arrive. A holder that receives no replies must not
+    /// keep the voter from voting for another cluster.
     Renew(u64),
-    /// Say whether the sender would get the vote. Like Raft's pre-vote, this commits the voter to nothing.
+    /// Say whether the sender would get the vote. Like Raft's pre-vote, this commits the voter to
+    /// nothing.
     PreVote,
     /// Vote for the sender in this epoch.
     Vote(u64),
@@ -116,7 +121,11 @@ impl Clones {
         let contenders = vote.acquaintance.contenders.iter();
         contenders
             .filter_map(|(uuid, known)| {
-                Some(Self { barred: known.clone.clone()?, cluster: uuid.clone(), heard: known.presence.address.clone() })
+                Some(Self {
+                    barred: known.clone.clone()?,
+                    cluster: uuid.clone(),
+                    heard: known.presence.address.clone(),
+                })
             })
             .collect()
     }
@@ -129,9 +138,17 @@ impl Reply {
     /// `illegal_argument_exception`.
     pub fn check(&self, request: &Request) -> Result<()> {
         self.newer.iter().try_for_each(|newer| newer.check())?;
-        if self.epoch <= COUNT_MAX && self.newer.as_ref().is_none_or(|newer| newer.continues(&request.record)) {
+        if self.epoch <= COUNT_MAX
+            && self
+                .newer
+                .as_ref()
+                .is_none_or(|newer| newer.continues(&request.record))
+        {
             return Ok(());
         }
-        Err(Error::illegal_argument(format!("the reply of a voter of {} is invalid", named_group_as("group", &request.record.group))))
+        Err(Error::illegal_argument(format!(
+            "the reply of a voter of {} is invalid",
+            named_group_as("group", &request.record.group)
+        )))
     }
 }

@@ -1,7 +1,9 @@
-//! The protocol by which two clusters and a witness agree on which cluster accepts the writes of a group; see `docs/internals/leads.md`.
+//! The protocol by which two clusters and a witness agree on which cluster accepts the writes of a
+//! group; see `docs/internals/leads.md`.
 //!
-//! [`Voter`] and [`Contender`] are pure state machines: they turn stored state, messages and the time into decisions. Both live in the
-//! memory of the cluster manager, and are reset when it changes.
+//! [`Voter`] and [`Contender`] are pure state machines: they turn stored state, messages and the
+//! time into decisions. Both live in the memory of the cluster manager, and are reset when it
+//! changes.
 
 mod contender;
 #[cfg(test)]

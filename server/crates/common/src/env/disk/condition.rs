@@ -39,7 +39,8 @@ pub enum DiskCondition {
     Stalled,
     /// Every change fails with `EIO`.
     Failing,
-    /// No byte is free, and calls that take space fail with `ENOSPC`. Preallocated space can still be written.
+    /// No byte is free, and calls that take space fail with `ENOSPC`. Preallocated space can still
+    /// be written.
     Full,
     /// One percent is free.
     FloodStage,
@@ -57,7 +58,8 @@ impl DiskCondition {
         CONDITIONS.lock().insert(root.to_owned(), self);
     }
 
-    /// Reads the condition of `root` from a JSON file before each call. A missing file means no fault.
+    /// Reads the condition of `root` from a JSON file before each call. A missing file means no
+    /// fault.
     pub fn control_with_file(root: PathBuf, file: PathBuf) {
         CONTROL_FILE.get_or_init(|| (root, file));
     }
@@ -66,35 +68,60 @@ impl DiskCondition {
         if !cfg!(debug_assertions) {
             return Self::Healthy;
         }
-        if let Some((_, file)) = CONTROL_FILE.get().filter(|(root, _)| path.starts_with(root)) {
-            return std::fs::read(file).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default();
+        if let Some((_, file)) = CONTROL_FILE
+            .get()
+            .filter(|(root, _)| path.starts_with(root))
+        {
+            return std::fs::read(file)
+                .ok()
+                .and_then(|bytes| serde_json::from_slice(&bytes).ok())
+                .unwrap_or_default();
         }
-        CONDITIONS.lock().iter().find(|(root, _)| path.starts_with(root)).map_or(Self::Healthy, |(_, condition)| *condition)
+        CONDITIONS
+            .lock()
+            .iter()
+            .find(|(root, _)| path.starts_with(root))
+            .map_or(Self::Healthy, |(_, condition)| *condition)
     }
 }
 
 /// Returns the space that the condition of a disk dictates, if it does.
 pub(in crate::env) fn space(path: &Path) -> Option<DiskSpace> {
     match DiskCondition::at(path) {
-        DiskCondition::Full => Some(DiskSpace { total: TOTAL_BYTES, available: 0 }),
-        DiskCondition::FloodStage => Some(DiskSpace { total: TOTAL_BYTES, available: TOTAL_BYTES / 100 }),
+        DiskCondition::Full => Some(DiskSpace {
+            total: TOTAL_BYTES,
+            available: 0,
+        }),
+        DiskCondition::FloodStage => Some(DiskSpace {
+            total: TOTAL_BYTES,
+            available: TOTAL_BYTES / 100,
+        }),
         _ => None,
     }
 }
 
 /// Fails a call that would extend a file to `end` on a full disk.
 pub(in crate::env) fn check_growth(path: &Path, end: u64) -> io::Result<()> {
-    if DiskCondition::at(path) == DiskCondition::Full && std::fs::metadata(path).is_ok_and(|file| end > file.len()) {
+    if DiskCondition::at(path) == DiskCondition::Full
+        && std::fs::metadata(path).is_ok_and(|file| end > file.len())
+    {
         return timed(path, Kind::Write, || Err(Failure::NoSpace.error()));
     }
     Ok(())
 }
 
-/// Delays or fails a call. A simulation cannot block, so there the call goes ahead and [`run_simulated`] takes over `in_flight`.
-pub(in crate::env) fn inject(path: &Path, kind: Kind, in_flight: &mut Option<InFlight>) -> io::Result<()> {
+/// Delays or fails a call. A simulation cannot block, so there the call goes ahead and
+/// [`run_simulated`] takes over `in_flight`.
+pub(in crate::env) fn inject(
+    path: &Path,
+    kind: Kind,
+    in_flight: &mut Option<InFlight>,
+) -> io::Result<()> {
     let delay = match DiskCondition::at(path) {
         DiskCondition::Failing => return Err(Failure::Device.error()),
-        DiskCondition::Full if matches!(kind, Kind::Create | Kind::CreateFolder) => return Err(Failure::NoSpace.error()),
+        DiskCondition::Full if matches!(kind, Kind::Create | Kind::CreateFolder) => {
+            return Err(Failure::NoSpace.error());
+        }
         DiskCondition::Slow(delay) if kind.is_sync() => delay,
         DiskCondition::Stalled => Duration::ZERO,
         _ => return Ok(()),
@@ -102,7 +129,11 @@ pub(in crate::env) fn inject(path: &Path, kind: Kind, in_flight: &mut Option<InF
     if simulation::is_active() {
         DEFERRED.with_borrow_mut(|deferred| {
             if let Some(calls) = deferred {
-                calls.push(DeferredCall { path: path.to_owned(), delay, in_flight: in_flight.take() });
+                calls.push(DeferredCall {
+                    path: path.to_owned(),
+                    delay,
+                    in_flight: in_flight.take(),
+                });
             }
         });
         return Ok(());
@@ -128,6 +159,10 @@ pub(crate) async fn run_simulated(work: impl FnOnce()) {
             in_flight.finish(None);
         }
         // On a real thread, the later calls would not have begun yet.
-        calls.as_slice().iter().filter_map(|later| later.in_flight.as_ref()).for_each(InFlight::restart);
+        calls
+            .as_slice()
+            .iter()
+            .filter_map(|later| later.in_flight.as_ref())
+            .for_each(InFlight::restart);
     }
 }

@@ -1,11 +1,13 @@
 //! A test disk: it records every change to the files below a folder, and can inject failures.
 //!
-//! - *What it is*: a hook in [`super::fs`]. Without debug assertions, and so in every release, it is compiled out. A test
-//!   installs a [`TestDisk`] over a temporary folder. Every call that changes something below it is then recorded in order, and can be
-//!   made to fail. From this event log, [`Replay`] builds the states that a crash at any point may leave behind.
+//! - *What it is*: a hook in [`super::fs`]. Without debug assertions, and so in every release, it
+//!   is compiled out. A test installs a [`TestDisk`] over a temporary folder. Every call that
+//!   changes something below it is then recorded in order, and can be made to fail. From this event
+//!   log, [`Replay`] builds the states that a crash at any point may leave behind.
 //! - *Types to know*: [`TestDisk`], [`Fault`], [`Event`], [`Replay`].
-//! - **Invariants**: every change is recorded. A sync covers only the events recorded before it *began*, and other events may be recorded
-//!   before it ends. A failed sync permanently loses the data that it should have written, as in real kernels.
+//! - **Invariants**: every change is recorded. A sync covers only the events recorded before it
+//!   *began*, and other events may be recorded before it ends. A failed sync permanently loses the
+//!   data that it should have written, as in real kernels.
 //! - *How it fails*: only with the faults that a test injects.
 //! - *How it is tested*: by unit tests, and by every test that uses it.
 
@@ -199,11 +201,19 @@ impl TestDisk {
     /// A folder that cannot be read, or a build without debug assertions.
     pub fn install(root: &Path) -> io::Result<TestDisk> {
         if !cfg!(debug_assertions) {
-            return Err(io::Error::other("a release has no test disk: use --profile optimised-tests"));
+            return Err(io::Error::other(
+                "a release has no test disk: use --profile optimised-tests",
+            ));
         }
-        let mut state = State { last_file: 0, ..State::default() };
+        let mut state = State {
+            last_file: 0,
+            ..State::default()
+        };
         state.take_base(root)?;
-        let inner = Arc::new(Inner { root: root.to_owned(), state: Mutex::new(state) });
+        let inner = Arc::new(Inner {
+            root: root.to_owned(),
+            state: Mutex::new(state),
+        });
         DISKS.lock().push(inner.clone());
         INSTALLED.fetch_add(1, Ordering::SeqCst);
         Ok(TestDisk { inner })
@@ -221,7 +231,13 @@ impl TestDisk {
 
     /// Returns the number of calls of one kind so far.
     pub fn calls_of(&self, kind: Kind) -> usize {
-        self.inner.state.lock().calls_of.get(&kind).copied().unwrap_or(0)
+        self.inner
+            .state
+            .lock()
+            .calls_of
+            .get(&kind)
+            .copied()
+            .unwrap_or(0)
     }
 
     /// Sets the fault to inject from now on.
@@ -234,7 +250,8 @@ impl TestDisk {
         self.inner.state.lock().bad_sector = Some((path.to_owned(), offset));
     }
 
-    /// Returns how many bytes were asked of open files since the last call. A mapped block counts once, when it is verified.
+    /// Returns how many bytes were asked of open files since the last call. A mapped block counts
+    /// once, when it is verified.
     pub fn take_bytes_read(&self) -> u64 {
         std::mem::take(&mut self.inner.state.lock().bytes_read)
     }
@@ -252,7 +269,12 @@ impl TestDisk {
     /// Returns the event log, from which crash states are built.
     pub fn replay(&self) -> Replay {
         let state = self.inner.state.lock();
-        Replay::new(self.inner.root.clone(), &state.base, &state.base_folders, state.events.clone())
+        Replay::new(
+            self.inner.root.clone(),
+            &state.base,
+            &state.base_folders,
+            state.events.clone(),
+        )
     }
 }
 
@@ -269,7 +291,11 @@ pub(super) fn of(path: &Path) -> Option<Arc<Inner>> {
     if !cfg!(debug_assertions) || INSTALLED.load(Ordering::Relaxed) == 0 {
         return None;
     }
-    DISKS.lock().iter().find(|disk| path.starts_with(&disk.root)).cloned()
+    DISKS
+        .lock()
+        .iter()
+        .find(|disk| path.starts_with(&disk.root))
+        .cloned()
 }
 
 /// Counts a read of a test disk, and fails one that touches its bad sector.
@@ -278,15 +304,22 @@ pub(super) fn check_read(path: &Path, offset: u64, length: usize) -> io::Result<
     let mut state = disk.state.lock();
     state.bytes_read += length as u64;
     match &state.bad_sector {
-        Some((file, at)) if file == path && (offset..offset + length as u64).contains(at) => Err(Failure::Device.error()),
+        Some((file, at)) if file == path && (offset..offset + length as u64).contains(at) => {
+            Err(Failure::Device.error())
+        }
         _ => Ok(()),
     }
 }
 
-/// Removes `path` and all names below it. Paths are ordered by their components, so these follow it directly.
+/// Removes `path` and all names below it. Paths are ordered by their components, so these follow it
+/// directly.
 fn remove_below<V>(names: &mut BTreeMap<PathBuf, V>, path: &Path) {
-    let below: Vec<PathBuf> =
-        names.range(path.to_owned()..).map(|(name, _)| name).take_while(|name| name.starts_with(path)).cloned().collect();
+    let below: Vec<PathBuf> = names
+        .range(path.to_owned()..)
+        .map(|(name, _)| name)
+        .take_while(|name| name.starts_with(path))
+        .cloned()
+        .collect();
     for name in below {
         names.remove(&name);
     }
@@ -323,13 +356,19 @@ impl State {
         let of_kind = self.calls_of.entry(kind).or_default();
         let number_of_kind = *of_kind;
         *of_kind += 1;
-        let Some(fault) = self.fault else { return Ok(()) };
+        let Some(fault) = self.fault else {
+            return Ok(());
+        };
         let number = match fault.kind {
             Some(wanted) if wanted == kind => number_of_kind,
             Some(_) => return Ok(()),
             None => number,
         };
-        let hit = if fault.lasting { number >= fault.at } else { number == fault.at };
+        let hit = if fault.lasting {
+            number >= fault.at
+        } else {
+            number == fault.at
+        };
         if hit && fault.failure.concerns(kind) {
             self.refused.push(kind);
             return Err(fault.failure);
@@ -339,7 +378,12 @@ impl State {
 }
 
 impl Inner {
-    fn apply(&self, kind: Kind, real: impl FnOnce() -> io::Result<()>, event: impl FnOnce(&mut State) -> Event) -> io::Result<()> {
+    fn apply(
+        &self,
+        kind: Kind,
+        real: impl FnOnce() -> io::Result<()>,
+        event: impl FnOnce(&mut State) -> Event,
+    ) -> io::Result<()> {
         let mut state = self.state.lock();
         state.admit(kind).map_err(Failure::error)?;
         real()?;
@@ -353,41 +397,72 @@ impl Inner {
         self.state.lock().name(path)
     }
 
-    pub(super) fn create<T>(&self, path: &Path, real: impl FnOnce() -> io::Result<T>) -> io::Result<(T, FileId)> {
+    pub(super) fn create<T>(
+        &self,
+        path: &Path,
+        real: impl FnOnce() -> io::Result<T>,
+    ) -> io::Result<(T, FileId)> {
         let mut state = self.state.lock();
         state.admit(Kind::Create).map_err(Failure::error)?;
         let existed = path.exists();
         let made = real()?;
         let file = state.name(path);
-        let event = if existed { Event::SetLength { file, length: 0 } } else { Event::Create { file, path: path.to_owned() } };
+        let event = if existed {
+            Event::SetLength { file, length: 0 }
+        } else {
+            Event::Create {
+                file,
+                path: path.to_owned(),
+            }
+        };
         state.events.push(event);
         Ok((made, file))
     }
 
-    pub(super) fn write(&self, file: FileId, offset: u64, bytes: &[u8], mut real: impl FnMut(&[u8]) -> io::Result<()>) -> io::Result<()> {
+    pub(super) fn write(
+        &self,
+        file: FileId,
+        offset: u64,
+        bytes: &[u8],
+        mut real: impl FnMut(&[u8]) -> io::Result<()>,
+    ) -> io::Result<()> {
         let mut state = self.state.lock();
         match state.admit(Kind::Write) {
             Ok(()) => {
                 real(bytes)?;
-                state.events.push(Event::Write { file, offset, bytes: bytes.into() });
+                state.events.push(Event::Write {
+                    file,
+                    offset,
+                    bytes: bytes.into(),
+                });
                 Ok(())
             }
             Err(failure) => {
                 let half = bytes.get(..bytes.len() / 2).unwrap_or_default();
                 if failure == Failure::NoSpace && !half.is_empty() {
                     real(half)?;
-                    state.events.push(Event::Write { file, offset, bytes: half.into() });
+                    state.events.push(Event::Write {
+                        file,
+                        offset,
+                        bytes: half.into(),
+                    });
                 }
                 Err(failure.error())
             }
         }
     }
 
-    pub(super) fn set_length(&self, file: FileId, length: u64, real: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+    pub(super) fn set_length(
+        &self,
+        file: FileId,
+        length: u64,
+        real: impl FnOnce() -> io::Result<()>,
+    ) -> io::Result<()> {
         self.apply(Kind::SetLength, real, |_| Event::SetLength { file, length })
     }
 
-    /// Only records the sync. The event log determines what is durable, and skipping the real sync makes tests faster.
+    /// Only records the sync. The event log determines what is durable, and skipping the real sync
+    /// makes tests faster.
     pub(super) fn sync(&self, path: &Path, file: FileId) -> io::Result<()> {
         let began = {
             let mut state = self.state.lock();
@@ -397,14 +472,22 @@ impl Inner {
             }
             if let Err(failure) = state.admit(Kind::Sync) {
                 state.failed_syncs.push(file);
-                state.events.push(Event::Sync { file, began, worked: false });
+                state.events.push(Event::Sync {
+                    file,
+                    began,
+                    worked: false,
+                });
                 return Err(failure.error());
             }
             began
         };
         // Let other threads run, so that tests cover operations that are concurrent with a sync.
         std::thread::yield_now();
-        self.state.lock().events.push(Event::Sync { file, began, worked: true });
+        self.state.lock().events.push(Event::Sync {
+            file,
+            began,
+            worked: true,
+        });
         Ok(())
     }
 
@@ -413,42 +496,78 @@ impl Inner {
             let mut state = self.state.lock();
             let began = state.events.len();
             if let Err(failure) = state.admit(Kind::SyncFolder) {
-                state.events.push(Event::SyncFolder { path: path.to_owned(), began, worked: false });
+                state.events.push(Event::SyncFolder {
+                    path: path.to_owned(),
+                    began,
+                    worked: false,
+                });
                 return Err(failure.error());
             }
             began
         };
         std::thread::yield_now();
-        self.state.lock().events.push(Event::SyncFolder { path: path.to_owned(), began, worked: true });
+        self.state.lock().events.push(Event::SyncFolder {
+            path: path.to_owned(),
+            began,
+            worked: true,
+        });
         Ok(())
     }
 
-    pub(super) fn rename(&self, from: &Path, to: &Path, real: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+    pub(super) fn rename(
+        &self,
+        from: &Path,
+        to: &Path,
+        real: impl FnOnce() -> io::Result<()>,
+    ) -> io::Result<()> {
         self.apply(Kind::Rename, real, |state| {
             if let Some(file) = state.names.remove(from) {
                 state.names.insert(to.to_owned(), file);
             }
-            Event::Rename { from: from.to_owned(), to: to.to_owned() }
+            Event::Rename {
+                from: from.to_owned(),
+                to: to.to_owned(),
+            }
         })
     }
 
-    pub(super) fn hard_link(&self, from: &Path, to: &Path, real: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+    pub(super) fn hard_link(
+        &self,
+        from: &Path,
+        to: &Path,
+        real: impl FnOnce() -> io::Result<()>,
+    ) -> io::Result<()> {
         self.apply(Kind::Create, real, |state| {
             let file = state.name(from);
             state.names.insert(to.to_owned(), file);
-            Event::Create { file, path: to.to_owned() }
+            Event::Create {
+                file,
+                path: to.to_owned(),
+            }
         })
     }
 
-    pub(super) fn remove(&self, path: &Path, real: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+    pub(super) fn remove(
+        &self,
+        path: &Path,
+        real: impl FnOnce() -> io::Result<()>,
+    ) -> io::Result<()> {
         self.apply(Kind::Remove, real, |state| {
             remove_below(&mut state.names, path);
-            Event::Remove { path: path.to_owned() }
+            Event::Remove {
+                path: path.to_owned(),
+            }
         })
     }
 
-    pub(super) fn create_folder(&self, path: &Path, real: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
-        self.apply(Kind::CreateFolder, real, |_| Event::CreateFolder { path: path.to_owned() })
+    pub(super) fn create_folder(
+        &self,
+        path: &Path,
+        real: impl FnOnce() -> io::Result<()>,
+    ) -> io::Result<()> {
+        self.apply(Kind::CreateFolder, real, |_| Event::CreateFolder {
+            path: path.to_owned(),
+        })
     }
 }
 
@@ -465,21 +584,36 @@ mod tests {
         fs::write_durably(&there.path().join("a"), b"x").unwrap();
         assert_eq!(disk.position(), 0);
         fs::write_durably(&here.path().join("a"), b"x").unwrap();
-        assert_eq!(disk.position(), 5, "create, write, sync, rename, sync of the folder");
+        assert_eq!(
+            disk.position(),
+            5,
+            "create, write, sync, rename, sync of the folder"
+        );
     }
 
     #[test]
     fn a_removal_takes_the_names_below_a_folder_and_not_those_that_begin_alike() {
-        let mut names = BTreeMap::from(["/a", "/a/1", "/a/1-x", "/a/1/b", "/a/1/b/c", "/a/10"].map(|name| (PathBuf::from(name), ())));
+        let mut names = BTreeMap::from(
+            ["/a", "/a/1", "/a/1-x", "/a/1/b", "/a/1/b/c", "/a/10"]
+                .map(|name| (PathBuf::from(name), ())),
+        );
         remove_below(&mut names, Path::new("/a/1"));
-        assert_eq!(Vec::from_iter(names.into_keys()), ["/a", "/a/1-x", "/a/10"].map(PathBuf::from));
+        assert_eq!(
+            Vec::from_iter(names.into_keys()),
+            ["/a", "/a/1-x", "/a/10"].map(PathBuf::from)
+        );
     }
 
     #[test]
     fn only_the_selected_call_fails() {
         let folder = tempfile::tempdir().unwrap();
         let disk = TestDisk::install(folder.path()).unwrap();
-        disk.set_fault(Some(Fault { failure: Failure::Device, at: 2, lasting: false, kind: None }));
+        disk.set_fault(Some(Fault {
+            failure: Failure::Device,
+            at: 2,
+            lasting: false,
+            kind: None,
+        }));
         let path = folder.path().join("a");
         let error = fs::write_durably(&path, b"x").unwrap_err();
         assert!(error.to_string().contains("cannot sync"), "{error}");
@@ -493,7 +627,12 @@ mod tests {
         let path = folder.path().join("a");
         let mut file = fs::File::create_new(&path).unwrap();
         let disk = TestDisk::install(folder.path()).unwrap();
-        disk.set_fault(Some(Fault { failure: Failure::NoSpace, at: 0, lasting: true, kind: None }));
+        disk.set_fault(Some(Fault {
+            failure: Failure::NoSpace,
+            at: 0,
+            lasting: true,
+            kind: None,
+        }));
         let error = file.write_all(b"12345678").unwrap_err();
         assert_eq!(error.kind(), io::ErrorKind::StorageFull);
         assert_eq!(fs::read(&path).unwrap(), b"1234");

@@ -1,7 +1,8 @@
 //! Builds the states that a crash may leave on disk from the recorded file system operations.
 //!
-//! It models only the guarantees that programs may rely on. A completed file sync persists the file's bytes and length, and a completed
-//! folder sync persists the folder's entries (*names*). Any part of any other change may be lost.
+//! It models only the guarantees that programs may rely on. A completed file sync persists the
+//! file's bytes and length, and a completed folder sync persists the folder's entries (*names*).
+//! Any part of any other change may be lost.
 
 use super::{Event, FileId, remove_below};
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,11 +26,13 @@ pub enum Variant {
     Zeroes,
     /// Everything except the end of the last write, which is torn at a multiple of this many bytes.
     Torn(u64),
-    /// Everything except the start of the last write, which is torn at a multiple of this many bytes.
+    /// Everything except the start of the last write, which is torn at a multiple of this many
+    /// bytes.
     Headless(u64),
     /// A prefix of the changes to names, and every byte.
     NamePrefix(u64),
-    /// Everything except the oldest unsynced name, because folder entries may be persisted in any order.
+    /// Everything except the oldest unsynced name, because folder entries may be persisted in any
+    /// order.
     OldestNameLost,
     /// A prefix of the writes to each file.
     BytePrefix(u64),
@@ -89,7 +92,10 @@ enum Naming {
 impl Naming {
     fn folder(&self) -> Option<&Path> {
         match self {
-            Naming::Create(_, path) | Naming::Folder(path) | Naming::Remove(path) | Naming::Rename(_, path) => path.parent(),
+            Naming::Create(_, path)
+            | Naming::Folder(path)
+            | Naming::Remove(path)
+            | Naming::Rename(_, path) => path.parent(),
         }
     }
 }
@@ -143,7 +149,9 @@ pub struct CrashState {
 
 fn changed(bytes: &mut Vec<u8>, change: &Change) {
     match change {
-        Change::SetLength(length) => bytes.resize(usize::try_from(*length).unwrap_or(usize::MAX), 0),
+        Change::SetLength(length) => {
+            bytes.resize(usize::try_from(*length).unwrap_or(usize::MAX), 0)
+        }
         Change::Write(offset, data) => {
             let start = usize::try_from(*offset).unwrap_or(usize::MAX);
             let end = start + data.len();
@@ -166,14 +174,36 @@ fn mixed(a: u64, b: u64) -> u64 {
 }
 
 impl Replay {
-    pub(super) fn new(root: PathBuf, base: &[(PathBuf, FileId, Vec<u8>)], folders: &[PathBuf], events: Vec<Event>) -> Replay {
-        let mut names = Names { files: BTreeMap::new(), folders: folders.iter().map(|folder| (folder.clone(), ())).collect() };
+    pub(super) fn new(
+        root: PathBuf,
+        base: &[(PathBuf, FileId, Vec<u8>)],
+        folders: &[PathBuf],
+        events: Vec<Event>,
+    ) -> Replay {
+        let mut names = Names {
+            files: BTreeMap::new(),
+            folders: folders.iter().map(|folder| (folder.clone(), ())).collect(),
+        };
         let mut contents = BTreeMap::new();
         for (path, file, bytes) in base {
             names.files.insert(path.clone(), *file);
-            contents.insert(*file, Content { live: bytes.clone(), durable: bytes.clone(), pending: Vec::new() });
+            contents.insert(
+                *file,
+                Content {
+                    live: bytes.clone(),
+                    durable: bytes.clone(),
+                    pending: Vec::new(),
+                },
+            );
         }
-        Replay { root, events: Arc::new(events), next: 0, contents, names, naming: Vec::new() }
+        Replay {
+            root,
+            events: Arc::new(events),
+            next: 0,
+            contents,
+            names,
+            naming: Vec::new(),
+        }
     }
 
     /// How many events there are.
@@ -190,7 +220,11 @@ impl Replay {
     pub fn describe(&self, at: usize) -> String {
         match at.checked_sub(1).and_then(|at| self.events.get(at)) {
             None => "the start".to_owned(),
-            Some(Event::Write { file, offset, bytes }) => format!("write of {} bytes at {offset} to file {file}", bytes.len()),
+            Some(Event::Write {
+                file,
+                offset,
+                bytes,
+            }) => format!("write of {} bytes at {offset} to file {file}", bytes.len()),
             Some(other) => format!("{other:?}"),
         }
     }
@@ -199,7 +233,9 @@ impl Replay {
     pub fn advance(&mut self, position: usize) {
         let events = self.events.clone();
         while self.next < position {
-            let Some(event) = events.get(self.next) else { return };
+            let Some(event) = events.get(self.next) else {
+                return;
+            };
             self.take(event);
             self.next += 1;
         }
@@ -215,13 +251,25 @@ impl Replay {
     fn take(&mut self, event: &Event) {
         let at = self.next;
         match event {
-            Event::Write { file, offset, bytes } => self.change(*file, Change::Write(*offset, bytes.clone())),
+            Event::Write {
+                file,
+                offset,
+                bytes,
+            } => self.change(*file, Change::Write(*offset, bytes.clone())),
             Event::SetLength { file, length } => self.change(*file, Change::SetLength(*length)),
-            Event::Create { file, path } => self.naming.push((at, Naming::Create(*file, path.clone()))),
+            Event::Create { file, path } => {
+                self.naming.push((at, Naming::Create(*file, path.clone())))
+            }
             Event::CreateFolder { path } => self.naming.push((at, Naming::Folder(path.clone()))),
-            Event::Rename { from, to } => self.naming.push((at, Naming::Rename(from.clone(), to.clone()))),
+            Event::Rename { from, to } => self
+                .naming
+                .push((at, Naming::Rename(from.clone(), to.clone()))),
             Event::Remove { path } => self.naming.push((at, Naming::Remove(path.clone()))),
-            Event::Sync { file, began, worked } => {
+            Event::Sync {
+                file,
+                began,
+                worked,
+            } => {
                 let content = self.contents.entry(*file).or_default();
                 for pending in std::mem::take(&mut content.pending) {
                     if pending.at >= *began {
@@ -229,10 +277,15 @@ impl Replay {
                     } else if *worked {
                         changed(&mut content.durable, &pending.change);
                     }
-                    // The changes that a failed sync covered never become durable, although reads still return them.
+                    // The changes that a failed sync covered never become durable, although reads
+                    // still return them.
                 }
             }
-            Event::SyncFolder { path, began, worked: true } => {
+            Event::SyncFolder {
+                path,
+                began,
+                worked: true,
+            } => {
                 for (at, naming) in std::mem::take(&mut self.naming) {
                     if at < *began && naming.folder() == Some(path) {
                         self.names.apply(&naming);
@@ -252,7 +305,11 @@ impl Replay {
         for (number, (at, naming)) in self.naming.iter().enumerate() {
             let kept = match variant {
                 Variant::Synced | Variant::BytesOnly => false,
-                Variant::Everything | Variant::NamesOnly | Variant::Zeroes | Variant::Torn(_) | Variant::Headless(_) => true,
+                Variant::Everything
+                | Variant::NamesOnly
+                | Variant::Zeroes
+                | Variant::Torn(_)
+                | Variant::Headless(_) => true,
                 Variant::BytePrefix(_) => true,
                 Variant::NamePrefix(seed) => (number as u64) < mixed(seed, count) % (count + 1),
                 Variant::OldestNameLost => number > 0,
@@ -262,11 +319,24 @@ impl Replay {
                 names.apply(naming);
             }
         }
-        let last_write = self.contents.values().flat_map(|content| content.pending.iter().map(|pending| pending.at)).max();
+        let last_write = self
+            .contents
+            .values()
+            .flat_map(|content| content.pending.iter().map(|pending| pending.at))
+            .max();
         let mut files = BTreeMap::new();
         for (path, file) in names.files {
-            let bytes = self.contents.get(&file).map(|content| content.state(variant, file, last_write)).unwrap_or_default();
-            files.insert(path.strip_prefix(&self.root).map(Path::to_owned).unwrap_or(path), bytes);
+            let bytes = self
+                .contents
+                .get(&file)
+                .map(|content| content.state(variant, file, last_write))
+                .unwrap_or_default();
+            files.insert(
+                path.strip_prefix(&self.root)
+                    .map(Path::to_owned)
+                    .unwrap_or(path),
+                bytes,
+            );
         }
         let inside = |path: &PathBuf| path.strip_prefix(&self.root).ok().map(Path::to_owned);
         let folders: BTreeSet<PathBuf> = names.folders.keys().filter_map(inside).collect();
@@ -290,12 +360,17 @@ impl Content {
             let is_last = Some(pending.at) == last;
             match variant {
                 Variant::Synced | Variant::NamesOnly => {}
-                Variant::Everything | Variant::OldestNameLost | Variant::BytesOnly | Variant::NamePrefix(_) => {
-                    changed(&mut bytes, &pending.change)
-                }
+                Variant::Everything
+                | Variant::OldestNameLost
+                | Variant::BytesOnly
+                | Variant::NamePrefix(_) => changed(&mut bytes, &pending.change),
                 Variant::Zeroes => change_length_only(&mut bytes, &pending.change),
-                Variant::Torn(unit) if is_last => changed(&mut bytes, &torn(&pending.change, unit, true)),
-                Variant::Headless(unit) if is_last => changed(&mut bytes, &torn(&pending.change, unit, false)),
+                Variant::Torn(unit) if is_last => {
+                    changed(&mut bytes, &torn(&pending.change, unit, true))
+                }
+                Variant::Headless(unit) if is_last => {
+                    changed(&mut bytes, &torn(&pending.change, unit, false))
+                }
                 Variant::Torn(_) | Variant::Headless(_) => changed(&mut bytes, &pending.change),
                 Variant::BytePrefix(seed) => {
                     if (number as u64) < kept_until(seed) {
@@ -313,7 +388,8 @@ impl Content {
     }
 }
 
-/// Applies only the length of a change. If the data of a write never reached the disk, its sectors keep their old bytes.
+/// Applies only the length of a change. If the data of a write never reached the disk, its sectors
+/// keep their old bytes.
 fn change_length_only(bytes: &mut Vec<u8>, change: &Change) {
     let length = match change {
         Change::Write(offset, data) => (offset + data.len() as u64).max(bytes.len() as u64),
@@ -322,14 +398,29 @@ fn change_length_only(bytes: &mut Vec<u8>, change: &Change) {
     changed(bytes, &Change::SetLength(length));
 }
 
-/// Splits a write near its middle, at a file offset that is a multiple of `unit`. Returns the first part if `head`, else the second.
+/// Splits a write near its middle, at a file offset that is a multiple of `unit`. Returns the first
+/// part if `head`, else the second.
 fn torn(change: &Change, unit: u64, head: bool) -> Change {
-    let Change::Write(offset, data) = change else { return change.clone() };
-    let middle = (offset + data.len() as u64 / 2).next_multiple_of(unit).saturating_sub(*offset);
+    let Change::Write(offset, data) = change else {
+        return change.clone();
+    };
+    let middle = (offset + data.len() as u64 / 2)
+        .next_multiple_of(unit)
+        .saturating_sub(*offset);
     let cut = usize::try_from(middle).unwrap_or(usize::MAX);
-    let cut = if cut >= data.len() { usize::try_from(offset.next_multiple_of(unit) - offset).unwrap_or(0).min(data.len()) } else { cut };
+    let cut = if cut >= data.len() {
+        usize::try_from(offset.next_multiple_of(unit) - offset)
+            .unwrap_or(0)
+            .min(data.len())
+    } else {
+        cut
+    };
     let (first, second) = data.split_at(cut);
-    if head { Change::Write(*offset, first.into()) } else { Change::Write(offset + cut as u64, second.into()) }
+    if head {
+        Change::Write(*offset, first.into())
+    } else {
+        Change::Write(offset + cut as u64, second.into())
+    }
 }
 
 impl CrashState {
@@ -358,7 +449,11 @@ impl CrashState {
     /// The same folder with some bits of one byte flipped.
     pub fn with_flipped(&self, path: &Path, at: usize, bits: u8) -> CrashState {
         let mut flipped = self.clone();
-        if let Some(byte) = flipped.files.get_mut(path).and_then(|bytes| bytes.get_mut(at)) {
+        if let Some(byte) = flipped
+            .files
+            .get_mut(path)
+            .and_then(|bytes| bytes.get_mut(at))
+        {
             *byte ^= bits;
         }
         flipped
@@ -366,7 +461,9 @@ impl CrashState {
 
     /// The names of the files, with their lengths.
     pub fn files(&self) -> impl Iterator<Item = (&Path, usize)> {
-        self.files.iter().map(|(path, bytes)| (path.as_path(), bytes.len()))
+        self.files
+            .iter()
+            .map(|(path, bytes)| (path.as_path(), bytes.len()))
     }
 }
 
@@ -394,13 +491,19 @@ mod tests {
             for round in 0..50 {
                 for variant in Variant::all(round) {
                     let found = bytes_of(&replay.state(variant), "a").unwrap();
-                    assert!(found == b"old" || found == b"new content", "{position} {variant:?} {found:?}");
+                    assert!(
+                        found == b"old" || found == b"new content",
+                        "{position} {variant:?} {found:?}"
+                    );
                     seen.insert(found);
                 }
             }
         }
         assert_eq!(seen.len(), 2);
-        assert_eq!(bytes_of(&replay.state(Variant::Synced), "a").unwrap(), b"new content");
+        assert_eq!(
+            bytes_of(&replay.state(Variant::Synced), "a").unwrap(),
+            b"new content"
+        );
     }
 
     #[test]
@@ -415,13 +518,25 @@ mod tests {
         fs::rename(&temporary, &path).unwrap();
         let mut replay = disk.replay();
         replay.advance(replay.len());
-        assert_eq!(bytes_of(&replay.state(Variant::NamesOnly), "a").unwrap(), b"");
-        assert_eq!(bytes_of(&replay.state(Variant::Synced), "a").unwrap(), b"old");
+        assert_eq!(
+            bytes_of(&replay.state(Variant::NamesOnly), "a").unwrap(),
+            b""
+        );
+        assert_eq!(
+            bytes_of(&replay.state(Variant::Synced), "a").unwrap(),
+            b"old"
+        );
         file.sync_data().unwrap();
         let mut replay = disk.replay();
         replay.advance(replay.len());
-        assert_eq!(bytes_of(&replay.state(Variant::NamesOnly), "a").unwrap(), b"new");
-        assert_eq!(bytes_of(&replay.state(Variant::Synced), "a").unwrap(), b"old");
+        assert_eq!(
+            bytes_of(&replay.state(Variant::NamesOnly), "a").unwrap(),
+            b"new"
+        );
+        assert_eq!(
+            bytes_of(&replay.state(Variant::Synced), "a").unwrap(),
+            b"old"
+        );
     }
 
     #[test]
@@ -432,7 +547,12 @@ mod tests {
         let mut file = fs::File::create(&path).unwrap();
         fs::sync_folder(folder.path()).unwrap();
         file.write_all(b"lost").unwrap();
-        disk.set_fault(Some(Fault { failure: Failure::Device, at: disk.calls(), lasting: false, kind: None }));
+        disk.set_fault(Some(Fault {
+            failure: Failure::Device,
+            at: disk.calls(),
+            lasting: false,
+            kind: None,
+        }));
         file.sync_data().unwrap_err();
         // The handle rejects all further calls, but a newly opened handle still works.
         assert!(file.write_all(b"kept").is_err() && file.sync_data().is_err());
@@ -442,8 +562,16 @@ mod tests {
         assert_eq!(disk.synced_after_failure(), [path]);
         let mut replay = disk.replay();
         replay.advance(replay.len());
-        assert_eq!(bytes_of(&replay.state(Variant::Synced), "a").unwrap(), b"\0\0\0\0kept");
-        assert_eq!(bytes_of(&replay.state(Variant::Everything), "a").unwrap().len(), 8);
+        assert_eq!(
+            bytes_of(&replay.state(Variant::Synced), "a").unwrap(),
+            b"\0\0\0\0kept"
+        );
+        assert_eq!(
+            bytes_of(&replay.state(Variant::Everything), "a")
+                .unwrap()
+                .len(),
+            8
+        );
     }
 
     #[test]
@@ -451,12 +579,18 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let disk = TestDisk::install(folder.path()).unwrap();
         for name in ["a", "b"] {
-            fs::File::create(&folder.path().join(name)).unwrap().write_all(b"1").unwrap();
+            fs::File::create(&folder.path().join(name))
+                .unwrap()
+                .write_all(b"1")
+                .unwrap();
         }
         let mut replay = disk.replay();
         replay.advance(replay.len());
         let state = replay.state(Variant::OldestNameLost);
-        assert_eq!((bytes_of(&state, "a"), bytes_of(&state, "b")), (None, Some(b"1".to_vec())));
+        assert_eq!(
+            (bytes_of(&state, "a"), bytes_of(&state, "b")),
+            (None, Some(b"1".to_vec()))
+        );
     }
 
     #[test]
@@ -467,7 +601,11 @@ mod tests {
         fs::write_durably(&folder.path().join("x/y/a"), b"1").unwrap();
         let mut replay = disk.replay();
         replay.advance(replay.len());
-        assert_eq!(bytes_of(&replay.state(Variant::Synced), "x/y/a").unwrap(), b"1", "every folder is durable in its parent");
+        assert_eq!(
+            bytes_of(&replay.state(Variant::Synced), "x/y/a").unwrap(),
+            b"1",
+            "every folder is durable in its parent"
+        );
         replay = disk.replay();
         replay.advance(1);
         assert_eq!(replay.state(Variant::Synced).folders.len(), 1);
@@ -477,12 +615,18 @@ mod tests {
     #[test]
     fn a_torn_write_ends_at_a_multiple_of_its_unit() {
         let change = Change::Write(100, vec![7; 2000].into());
-        let Change::Write(offset, first) = torn(&change, 512, true) else { panic!() };
+        let Change::Write(offset, first) = torn(&change, 512, true) else {
+            panic!()
+        };
         assert_eq!((offset + first.len() as u64) % 512, 0);
         assert!(first.len() < 2000);
-        let Change::Write(start, second) = torn(&change, 512, false) else { panic!() };
+        let Change::Write(start, second) = torn(&change, 512, false) else {
+            panic!()
+        };
         assert_eq!((start % 512, first.len() + second.len()), (0, 2000));
-        let Change::Write(_, tiny) = torn(&Change::Write(10, vec![1; 20].into()), 512, true) else { panic!() };
+        let Change::Write(_, tiny) = torn(&Change::Write(10, vec![1; 20].into()), 512, true) else {
+            panic!()
+        };
         assert!(tiny.len() <= 20);
     }
 
@@ -492,12 +636,23 @@ mod tests {
         let path = folder.path().join("a");
         fs::write_durably(&path, b"kept").unwrap();
         let disk = TestDisk::install(folder.path()).unwrap();
-        fs::File::open(&path).unwrap().write_all_at(b"kept, new", 0).unwrap();
+        fs::File::open(&path)
+            .unwrap()
+            .write_all_at(b"kept, new", 0)
+            .unwrap();
         let mut replay = disk.replay();
         replay.advance(replay.len());
         for variant in Variant::all(1) {
-            assert!(bytes_of(&replay.state(variant), "a").unwrap().starts_with(b"kept"), "{variant:?}");
+            assert!(
+                bytes_of(&replay.state(variant), "a")
+                    .unwrap()
+                    .starts_with(b"kept"),
+                "{variant:?}"
+            );
         }
-        assert_eq!(bytes_of(&replay.state(Variant::Zeroes), "a").unwrap(), b"kept\0\0\0\0\0");
+        assert_eq!(
+            bytes_of(&replay.state(Variant::Zeroes), "a").unwrap(),
+            b"kept\0\0\0\0\0"
+        );
     }
 }

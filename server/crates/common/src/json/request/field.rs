@@ -19,7 +19,9 @@ impl<'n> ObjectField<'n> {
     /// Returns the fields of `node`, which must be an object.
     pub fn all(object: &'n str, node: &'n Node<'n>) -> Result<Vec<Self>> {
         expect_object(object, node)?;
-        node.fields().map(|field| field.map(|(key, node)| ObjectField { object, key, node })).collect()
+        node.fields()
+            .map(|field| field.map(|(key, node)| ObjectField { object, key, node }))
+            .collect()
     }
 
     /// Reads a string.
@@ -32,13 +34,31 @@ impl<'n> ObjectField<'n> {
         if !self.node.is_array() {
             return Ok(vec![self.text()?.to_owned()]);
         }
-        self.node.items().map(|item| Ok(ObjectField { node: item?, ..self }.text()?.to_owned())).collect()
+        self.node
+            .items()
+            .map(|item| {
+                Ok(ObjectField {
+                    node: item?,
+                    ..self
+                }
+                .text()?
+                .to_owned())
+            })
+            .collect()
     }
 
     /// Reads a number, which may be written as a string.
     pub fn number(self) -> Result<f64> {
-        let text = if let NodeValue::Number(text) = self.node.value { text } else { self.text()? };
-        java_parse_double(text).ok_or_else(|| self.failed(Error::NumberFormat { input: text.to_owned() }))
+        let text = if let NodeValue::Number(text) = self.node.value {
+            text
+        } else {
+            self.text()?
+        };
+        java_parse_double(text).ok_or_else(|| {
+            self.failed(Error::NumberFormat {
+                input: text.to_owned(),
+            })
+        })
     }
 
     /// Reads an integer. One beyond 32 bits is clamped.
@@ -54,14 +74,20 @@ impl<'n> ObjectField<'n> {
     /// Reads a boolean, which may be written as a string.
     pub fn flag(self) -> Result<bool> {
         match self.node.value {
-            NodeValue::Bool(_) | NodeValue::Text(_) => self.node.flag().map_err(|cause| self.failed(cause)),
+            NodeValue::Bool(_) | NodeValue::Text(_) => {
+                self.node.flag().map_err(|cause| self.failed(cause))
+            }
             _ => Err(self.wrong_kind()),
         }
     }
 
     /// Reads an object with `read`.
     pub fn object<T>(self, read: impl FnOnce(&Node<'_>) -> Result<T>) -> Result<T> {
-        if self.node.is_object() { read(self.node).map_err(|cause| self.failed(cause)) } else { Err(self.wrong_kind()) }
+        if self.node.is_object() {
+            read(self.node).map_err(|cause| self.failed(cause))
+        } else {
+            Err(self.wrong_kind())
+        }
     }
 
     /// Returns the error for a value that could not be read.
@@ -94,11 +120,28 @@ mod tests {
     fn errors_have_the_line_and_column_of_their_field() {
         let body = parse_tree(b" {\"a\": 5,\n  \"b\":{\"c\":[1]}, \"d\" : \"x\"}").unwrap();
         let fields = ObjectField::all("P", &body).unwrap();
-        assert_eq!(fields[0].unknown().to_string(), "[1:3] [P] unknown field [a]");
-        assert_eq!(fields[0].text().unwrap_err().to_string(), "[1:8] [P] a doesn't support values of type: VALUE_NUMBER");
-        assert_eq!(fields[2].flag().unwrap_err().to_string(), "[2:24] [P] failed to parse field [d]");
-        assert_eq!(ObjectField::all("Q", fields[1].node).unwrap()[0].unknown().to_string(), "[2:8] [Q] unknown field [c]");
+        assert_eq!(
+            fields[0].unknown().to_string(),
+            "[1:3] [P] unknown field [a]"
+        );
+        assert_eq!(
+            fields[0].text().unwrap_err().to_string(),
+            "[1:8] [P] a doesn't support values of type: VALUE_NUMBER"
+        );
+        assert_eq!(
+            fields[2].flag().unwrap_err().to_string(),
+            "[2:24] [P] failed to parse field [d]"
+        );
+        assert_eq!(
+            ObjectField::all("Q", fields[1].node).unwrap()[0]
+                .unknown()
+                .to_string(),
+            "[2:8] [Q] unknown field [c]"
+        );
         let refusal = ObjectField::all("Q", fields[0].node).err().unwrap();
-        assert_eq!(refusal.to_string(), "[1:8] [Q] Expected START_OBJECT but was: VALUE_NUMBER");
+        assert_eq!(
+            refusal.to_string(),
+            "[1:8] [Q] Expected START_OBJECT but was: VALUE_NUMBER"
+        );
     }
 }

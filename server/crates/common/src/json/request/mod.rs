@@ -1,7 +1,7 @@
 //! Reads the objects of a request into typed values, with OpenSearch's errors.
 //!
-//! A parser that goes through the fields in request order uses [`ObjectField`]. One that asks for them by name uses [`Params`], or
-//! [`Options`] if its object is stored and so has no locations.
+//! A parser that goes through the fields in request order uses [`ObjectField`]. One that asks for
+//! them by name uses [`Params`], or [`Options`] if its object is stored and so has no locations.
 
 mod errors;
 mod field;

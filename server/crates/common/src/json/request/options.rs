@@ -3,7 +3,8 @@
 use crate::error::{Error, Result};
 use serde_json::{Map, Value};
 
-/// Typed access to the options of an object. Each of OpenSearch's parsers words its errors differently, so the implementor supplies them.
+/// Typed access to the options of an object. Each of OpenSearch's parsers words its errors
+/// differently, so the implementor supplies them.
 pub trait Options<'a> {
     /// What errors call an array, such as "a list".
     const LIST: &'static str;
@@ -13,7 +14,8 @@ pub trait Options<'a> {
     /// Returns an option. `null` counts as absent.
     fn get(&self, key: &str) -> Option<&'a Value>;
 
-    /// Returns the error for an option of the wrong type. `expected` describes the right one, such as "a string".
+    /// Returns the error for an option of the wrong type. `expected` describes the right one, such
+    /// as "a string".
     fn mistyped(&self, key: &str, expected: &str, found: &Value) -> Error;
 
     /// Returns the error for a required option that is absent.
@@ -25,8 +27,15 @@ pub trait Options<'a> {
     }
 
     /// Reads an option with `read`, which returns `None` for a value that is not `expected`.
-    fn typed<T>(&self, key: &str, expected: &str, read: impl FnOnce(&'a Value) -> Option<T>) -> Result<Option<T>> {
-        self.get(key).map(|value| read(value).ok_or_else(|| self.mistyped(key, expected, value))).transpose()
+    fn typed<T>(
+        &self,
+        key: &str,
+        expected: &str,
+        read: impl FnOnce(&'a Value) -> Option<T>,
+    ) -> Result<Option<T>> {
+        self.get(key)
+            .map(|value| read(value).ok_or_else(|| self.mistyped(key, expected, value)))
+            .transpose()
     }
 
     /// Reads a string.
@@ -36,7 +45,8 @@ pub trait Options<'a> {
 
     /// Reads a required string.
     fn text(&self, key: &str) -> Result<String> {
-        self.present(key, self.optional_text(key)?).map(str::to_owned)
+        self.present(key, self.optional_text(key)?)
+            .map(str::to_owned)
     }
 
     /// Reads a string that has a default.

@@ -10,7 +10,8 @@ use std::rc::Rc;
 /// The tokens that a number may be written as.
 const NUMBER: &[&str] = &["VALUE_NUMBER", "VALUE_STRING"];
 
-/// A request object, such as the body of an aggregation. Reading a parameter marks it as known; [`Params::finish`] rejects the rest.
+/// A request object, such as the body of an aggregation. Reading a parameter marks it as known;
+/// [`Params::finish`] rejects the rest.
 pub struct Params<'n> {
     /// The name that the request gave it.
     pub name: &'n str,
@@ -19,14 +20,21 @@ pub struct Params<'n> {
     /// The object.
     pub node: &'n Node<'n>,
     known: RefCell<Vec<&'static str>>,
-    /// Where a streaming parser would have stopped at an error in an inner object. Enclosing errors report this location.
+    /// Where a streaming parser would have stopped at an error in an inner object. Enclosing errors
+    /// report this location.
     reached: Rc<Cell<Option<Location>>>,
 }
 
 impl<'n> Params<'n> {
     /// Starts to read `node`.
     pub fn new(name: &'n str, kind: &'n str, node: &'n Node<'n>) -> Self {
-        Params { name, kind, node, known: RefCell::default(), reached: Rc::default() }
+        Params {
+            name,
+            kind,
+            node,
+            known: RefCell::default(),
+            reached: Rc::default(),
+        }
     }
 
     /// Returns the parameters of an inner object.
@@ -35,7 +43,13 @@ impl<'n> Params<'n> {
     /// `node` is not an object.
     pub fn inner<'i>(&'i self, kind: &'i str, node: &'i Node<'i>) -> Result<Params<'i>> {
         expect_object(kind, node).inspect_err(|_| self.reached.set(Some(node.location)))?;
-        Ok(Params { name: self.name, kind, node, known: RefCell::default(), reached: Rc::clone(&self.reached) })
+        Ok(Params {
+            name: self.name,
+            kind,
+            node,
+            known: RefCell::default(),
+            reached: Rc::clone(&self.reached),
+        })
     }
 
     /// Returns the value of a parameter and marks it as known.
@@ -63,7 +77,9 @@ impl<'n> Params<'n> {
     /// # Errors
     /// An unknown parameter.
     pub fn check_known(&self) -> Result<()> {
-        let Some((key, value)) = self.first_unknown()? else { return Ok(()) };
+        let Some((key, value)) = self.first_unknown()? else {
+            return Ok(());
+        };
         self.reached.set(Some(value.location));
         Err(unknown_field(self.kind, key, value, &self.known.borrow()))
     }
@@ -71,18 +87,32 @@ impl<'n> Params<'n> {
     /// Returns the first parameter that was never read.
     pub fn first_unknown(&self) -> Result<Option<(&'n str, &'n Node<'n>)>> {
         let known = self.known.borrow();
-        self.node.fields().find(|field| !field.as_ref().is_ok_and(|(key, _)| known.contains(key))).transpose()
+        self.node
+            .fields()
+            .find(|field| !field.as_ref().is_ok_and(|(key, _)| known.contains(key)))
+            .transpose()
     }
 
     /// `[1:30] [terms] failed to parse field [size]`
     pub fn failed(&self, key: &str, value: &Node<'_>, cause: Error) -> Error {
-        failed_at(self.kind, key, self.reached.get().unwrap_or(value.location), cause)
+        failed_at(
+            self.kind,
+            key,
+            self.reached.get().unwrap_or(value.location),
+            cause,
+        )
     }
 
     /// Returns the error for parameters that parse but are invalid.
     pub fn not_built(&self, reason: impl Into<String>) -> Error {
         let cause = Some(Box::new(Error::illegal_argument(reason)));
-        Error::XContentParse { reason: format!("Failed to build [{}] after last required field arrived", self.kind), cause }
+        Error::XContentParse {
+            reason: format!(
+                "Failed to build [{}] after last required field arrived",
+                self.kind
+            ),
+            cause,
+        }
     }
 
     /// Like [`Params::failed`], for a value that parsed but is invalid.
@@ -100,13 +130,22 @@ impl<'n> Params<'n> {
     /// Returns a value whose token is one of `kinds`.
     fn of_kind(&self, key: &'static str, kinds: &[&str]) -> Result<Option<&'n Node<'n>>> {
         match self.get(key)? {
-            Some(value) if !kinds.contains(&value.kind_name()) => Err(self.wrong_type_error(key, value)),
+            Some(value) if !kinds.contains(&value.kind_name()) => {
+                Err(self.wrong_type_error(key, value))
+            }
             value => Ok(value),
         }
     }
 
-    fn read<T>(&self, key: &'static str, kinds: &[&str], read: impl FnOnce(&Node<'_>) -> Result<T>) -> Result<Option<T>> {
-        self.of_kind(key, kinds)?.map(|value| read(value).map_err(|cause| self.failed(key, value, cause))).transpose()
+    fn read<T>(
+        &self,
+        key: &'static str,
+        kinds: &[&str],
+        read: impl FnOnce(&Node<'_>) -> Result<T>,
+    ) -> Result<Option<T>> {
+        self.of_kind(key, kinds)?
+            .map(|value| read(value).map_err(|cause| self.failed(key, value, cause)))
+            .transpose()
     }
 
     /// `[1:41] [terms] field doesn't support values of type: VALUE_NUMBER`
@@ -122,7 +161,11 @@ impl<'n> Params<'n> {
 
     /// Like [`Params::text`], but treats `null` as absent.
     pub fn text_or_null(&self, key: &'static str) -> Result<Option<String>> {
-        if self.get(key)?.is_some_and(Node::is_null) { Ok(None) } else { self.text(key) }
+        if self.get(key)?.is_some_and(Node::is_null) {
+            Ok(None)
+        } else {
+            self.text(key)
+        }
     }
 
     /// Reads the name of a constant, in lower case. Java clients write it in capitals.
@@ -137,7 +180,11 @@ impl<'n> Params<'n> {
 
     /// Reads a boolean.
     pub fn flag(&self, key: &'static str) -> Result<Option<bool>> {
-        self.read(key, &["VALUE_BOOLEAN", "VALUE_NUMBER", "VALUE_STRING"], |value| value.flag())
+        self.read(
+            key,
+            &["VALUE_BOOLEAN", "VALUE_NUMBER", "VALUE_STRING"],
+            |value| value.flag(),
+        )
     }
 
     /// Reads a number.
@@ -154,49 +201,78 @@ impl<'n> Params<'n> {
     pub fn int(&self, key: &'static str) -> Result<Option<i32>> {
         self.read(key, NUMBER, |value| {
             let number = long_of(value)?;
-            let reason = format!("Numeric value ({number}) out of range of int ({} - {})", i32::MIN, i32::MAX);
+            let reason = format!(
+                "Numeric value ({number}) out of range of int ({} - {})",
+                i32::MIN,
+                i32::MAX
+            );
             i32::try_from(number).map_err(|_| Error::InputCoercion { reason })
         })
     }
 
     /// Reads an array of numbers, or a single number.
     pub fn doubles(&self, key: &'static str) -> Result<Option<Vec<f64>>> {
-        let Some(value) = self.get(key)? else { return Ok(None) };
+        let Some(value) = self.get(key)? else {
+            return Ok(None);
+        };
         if value.is_object() || value.is_null() {
             return Err(self.wrong_type_error(key, value));
         }
         if !value.is_array() {
-            return Ok(Some(vec![double_of(value).map_err(|cause| self.failed(key, value, cause))?]));
+            return Ok(Some(vec![
+                double_of(value).map_err(|cause| self.failed(key, value, cause))?,
+            ]));
         }
-        let items = value.items().map(|item| item.and_then(|item| double_of(item).map_err(|cause| self.failed(key, item, cause))));
+        let items = value.items().map(|item| {
+            item.and_then(|item| double_of(item).map_err(|cause| self.failed(key, item, cause)))
+        });
         items.collect::<Result<_>>().map(Some)
     }
 
     /// Reads a string, number or boolean.
     pub fn value(&self, key: &'static str) -> Result<Option<Value>> {
         match self.get(key)? {
-            Some(value) if value.is_null() => {
-                Err(self.failed(key, value, Error::illegal_argument(format!("[{key}] must not be null: [{}]", self.name))))
+            Some(value) if value.is_null() => Err(self.failed(
+                key,
+                value,
+                Error::illegal_argument(format!("[{key}] must not be null: [{}]", self.name)),
+            )),
+            Some(value) if value.is_array() || value.is_object() => {
+                Err(self.wrong_type_error(key, value))
             }
-            Some(value) if value.is_array() || value.is_object() => Err(self.wrong_type_error(key, value)),
             value => value.map(Node::to_value).transpose(),
         }
     }
 
     /// Like `value`, but treats `null` as absent.
     pub fn scalar_or_null(&self, key: &'static str) -> Result<Option<Value>> {
-        if self.get(key)?.is_some_and(Node::is_null) { Ok(None) } else { self.value(key) }
+        if self.get(key)?.is_some_and(Node::is_null) {
+            Ok(None)
+        } else {
+            self.value(key)
+        }
     }
 
-    /// Reads a string or an object, such as a script, with `read`. Errors have the location of the value's end.
-    pub fn parsed<T>(&self, key: &'static str, read: impl FnOnce(&Node<'_>) -> Result<T>) -> Result<Option<T>> {
+    /// Reads a string or an object, such as a script, with `read`. Errors have the location of the
+    /// value's end.
+    pub fn parsed<T>(
+        &self,
+        key: &'static str,
+        read: impl FnOnce(&Node<'_>) -> Result<T>,
+    ) -> Result<Option<T>> {
         let value = self.of_kind(key, &["VALUE_STRING", "START_OBJECT"])?;
-        value.map(|value| read(value).map_err(|cause| failed_at(self.kind, key, value.close, cause))).transpose()
+        value
+            .map(|value| read(value).map_err(|cause| failed_at(self.kind, key, value.close, cause)))
+            .transpose()
     }
 
     /// Returns the error for those of `keys` that are absent.
     pub fn required(&self, keys: &[&str]) -> Error {
-        let absent: Vec<&str> = keys.iter().copied().filter(|key| self.node.get(key).is_none()).collect();
+        let absent: Vec<&str> = keys
+            .iter()
+            .copied()
+            .filter(|key| self.node.get(key).is_none())
+            .collect();
         Error::illegal_argument(format!("Required [{}]", absent.join(", ")))
     }
 
@@ -232,7 +308,8 @@ pub fn text_of(node: &Node<'_>) -> Result<String> {
 /// Parses a number.
 pub fn double_of(node: &Node<'_>) -> Result<f64> {
     let text = text_of(node)?;
-    text.parse().map_err(|_| Error::NumberFormat { input: text })
+    text.parse()
+        .map_err(|_| Error::NumberFormat { input: text })
 }
 
 /// Parses an integer, truncating any fraction.
@@ -241,6 +318,8 @@ pub fn long_of(node: &Node<'_>) -> Result<i64> {
     if let Ok(number) = text.parse() {
         return Ok(number);
     }
-    let number: f64 = text.parse().map_err(|_| Error::NumberFormat { input: text })?;
+    let number: f64 = text
+        .parse()
+        .map_err(|_| Error::NumberFormat { input: text })?;
     Ok(number.trunc() as i64)
 }

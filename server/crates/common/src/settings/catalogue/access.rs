@@ -9,7 +9,8 @@ settings! {
     ROLES in Node;
     /// Whether backend roles become roles through role mappings, by having a role's name, or both.
     ROLES_MAPPING_RESOLUTION: String = "plugins.security.roles_mapping_resolution", "MAPPING_ONLY", OneOf(&["MAPPING_ONLY", "BACKENDROLES_ONLY", "BOTH"]);
-    /// Whether a role without document or field rules for an index lifts the rules of the user's other roles.
+    /// Whether a role without document or field rules for an index lifts the rules of the user's
+    /// other roles.
     DFM_EMPTY_OVERRIDES_ALL: bool = "plugins.security.dfm_empty_overrides_all", "false", Bool;
     /// Whether only an admin certificate may access the system indices.
     SYSTEM_INDICES_ENABLED: bool = "plugins.security.system_indices.enabled", "false", Bool;
@@ -17,7 +18,8 @@ settings! {
     SYSTEM_INDICES: Vec<String> = "plugins.security.system_indices.indices", "", List;
     /// Whether the permission system:admin/system_index opens a system index to a role.
     SYSTEM_INDICES_PERMISSION: bool = "plugins.security.system_indices.permission.enabled", "false", Bool;
-    /// The salt of masked fields, the same on every node; by default one that the cluster has generated.
+    /// The salt of masked fields, the same on every node; by default one that the cluster has
+    /// generated.
     COMPLIANCE_SALT: String = "plugins.security.compliance.salt", "", Text;
     /// The default hash algorithm of masked fields. Default: BLAKE2b.
     MASK_ALGORITHM: String = "plugins.security.masked_fields.algorithm.default", "", Text;
@@ -29,6 +31,7 @@ settings! {
 
 settings! {
     COPIES in IndexDynamic;
-    /// The sources of a copy, each as `name|alias|…`, whose document and field rules and audit watches apply to it. An administrator resets it to lift them.
+    /// The sources of a copy, each as `name|alias|…`, whose document and field rules and audit
+    /// watches apply to it. An administrator resets it to lift them.
     RULES_OF: Vec<String> = "index.plugins.security.rules_of", "", List;
 }

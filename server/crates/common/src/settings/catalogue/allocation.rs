@@ -29,7 +29,8 @@ settings! {
     TOTAL_SHARDS_PER_NODE: i64 = "cluster.routing.allocation.total_shards_per_node", "-1", int(-1);
     /// Node attributes across whose values the copies of a shard are spread.
     AWARENESS: Vec<String> = "cluster.routing.allocation.awareness.attributes", "", List;
-    /// Refuses a number of replicas with which the copies cannot divide evenly among the forced awareness values.
+    /// Refuses a number of replicas with which the copies cannot divide evenly among the forced
+    /// awareness values.
     AWARENESS_BALANCE: bool = "cluster.routing.allocation.awareness.balance", "false", Bool;
     /// Forced awareness: ATTRIBUTE.values lists values that count even while no node has them.
     FORCED_AWARENESS: String = "cluster.routing.allocation.awareness.force.*", "", Text;
@@ -41,11 +42,14 @@ settings! {
     ALLOCATION_REQUIRE: String = "cluster.routing.allocation.require.*", "", Text;
     /// Enables the disk watermarks.
     DISK_THRESHOLD: bool = "cluster.routing.allocation.disk.threshold_enabled", "true", Bool;
-    /// Low watermark: no shard is allocated to a node above it. The default also requires less free than 10gb or 15% of its data.
+    /// Low watermark: no shard is allocated to a node above it. The default also requires less free
+    /// than 10gb or 15% of its data.
     DISK_LOW: String = "cluster.routing.allocation.disk.watermark.low", "85%", Text;
-    /// High watermark: shards are relocated from a node above it. The default also requires less free than 5gb or 10% of its data.
+    /// High watermark: shards are relocated from a node above it. The default also requires less
+    /// free than 5gb or 10% of its data.
     DISK_HIGH: String = "cluster.routing.allocation.disk.watermark.high", "90%", Text;
-    /// Flood stage: indices with a shard on a node above it refuse writes. The default also requires less free than 2gb or 5% of its data.
+    /// Flood stage: indices with a shard on a node above it refuse writes. The default also
+    /// requires less free than 2gb or 5% of its data.
     DISK_FLOOD: String = "cluster.routing.allocation.disk.watermark.flood_stage", "95%", Text;
     /// How often disk usage is checked.
     DISK_CHECK_INTERVAL: Option<Duration> = "cluster.info.update.interval", "30s", Time;

@@ -12,9 +12,11 @@ settings! {
     DESTRUCTIVE_REQUIRES_NAME: bool = "action.destructive_requires_name", "false", Bool;
     /// The limit on open shard copies in the cluster, per data node.
     MAX_SHARDS_PER_NODE: usize = "cluster.max_shards_per_node", "1000", int(1);
-    /// Whether each node checks its disk, and gives up its work while that is stalled, failing or completely full.
+    /// Whether each node checks its disk, and gives up its work while that is stalled, failing or
+    /// completely full.
     FS_HEALTH_ENABLED: bool = "monitor.fs.health.enabled", "true", Bool;
-    /// A disk that makes no progress for this long, at least 1s, is stalled. OpenSearch's default is 60s.
+    /// A disk that makes no progress for this long, at least 1s, is stalled. OpenSearch's default
+    /// is 60s.
     FS_STALL_THRESHOLD: Option<Duration> = "monitor.fs.health.healthy_timeout_threshold", "5s", Time;
     /// A disk on which most syncs take this long is reported as slow. OpenSearch's default is 5s.
     FS_SLOW_THRESHOLD: Option<Duration> = "monitor.fs.health.slow_path_logging_threshold", "500ms", Time;
@@ -32,7 +34,8 @@ settings! {
     LEADER_CHECK_RETRIES: i64 = "cluster.fault_detection.leader_check.retry_count", "2", int(1);
     /// Sends searches to the copies that respond fastest, instead of round robin.
     ADAPTIVE_REPLICA_SELECTION: bool = "cluster.routing.use_adaptive_replica_selection", "true", Bool;
-    /// What is blocked without a cluster manager: writes, searches without preference=_local, and with the value all, every read.
+    /// What is blocked without a cluster manager: writes, searches without preference=_local, and
+    /// with the value all, every read.
     NO_CLUSTER_MANAGER_BLOCK: String = "cluster.no_cluster_manager_block", "metadata_write", OneOf(&["all", "write", "metadata_write"]);
     /// Blocks writes and metadata changes in the whole cluster.
     CLUSTER_READ_ONLY: bool = "cluster.blocks.read_only", "false", Bool;
@@ -80,7 +83,8 @@ settings! {
     SCRUB_INTERVAL: Option<Duration> = "indices.scrub.interval", "7d", Time;
     /// How fast a node reads files to verify them in the background; 0 for no limit.
     SCRUB_BYTES_PER_SECOND: i64 = "indices.scrub.max_bytes_per_sec", "20mb", Bytes;
-    /// URLs of nodes, of this cluster and of others, that the console may call, and whose consoles may call this cluster.
+    /// URLs of nodes, of this cluster and of others, that the console may call, and whose consoles
+    /// may call this cluster.
     CONSOLE_CLUSTERS: Vec<String> = "console.clusters", "", List;
     /// User-defined metadata, which is only stored and returned.
     USER_METADATA: String = "cluster.metadata.*", "", Text;

@@ -1,4 +1,5 @@
-//! The remaining node settings of OpenSearch and of its usual plugins, so that a node starts with the configuration of an OpenSearch node.
+//! The remaining node settings of OpenSearch and of its usual plugins, so that a node starts with
+//! the configuration of an OpenSearch node.
 
 use crate::settings::Definition;
 

@@ -1,14 +1,17 @@
 //! Settings of an index.
 
 use super::{int, long};
-use crate::settings::SettingKind::{Bool, Bytes, Int, LenientOneOf, List, OneOf, Replicas, Text, Time};
+use crate::settings::SettingKind::{
+    Bool, Bytes, Int, LenientOneOf, List, OneOf, Replicas, Text, Time,
+};
 use std::time::Duration;
 
 settings! {
     FINAL in IndexFinal;
     /// Builds graphs of the knn_vector fields, which the knn query needs.
     INDEX_KNN: bool = "index.knn", "false", Bool;
-    /// Rounds the vectors in _source to 32-bit floats, so that their text is never stored. By default _source stays exactly as it was sent.
+    /// Rounds the vectors in _source to 32-bit floats, so that their text is never stored. By
+    /// default _source stays exactly as it was sent.
     KNN_DERIVED_SOURCE: bool = "index.knn.derived_source.enabled", "false", Bool;
     /// Refuses updates, deletes and index operations with an id.
     APPEND_ONLY: bool = "index.append_only.enabled", "false", Bool;
@@ -32,9 +35,11 @@ settings! {
     NUMBER_OF_REPLICAS: u32 = "index.number_of_replicas", "1", int(0);
     /// Adapts the replicas to the number of data nodes, within a range such as 0-1 or 0-all.
     AUTO_EXPAND_REPLICAS: String = "index.auto_expand_replicas", "false", Replicas;
-    /// The time between refreshes; -1 turns them off. Until it is set, it adapts: 20 to 100 ms while the shard is searched.
+    /// The time between refreshes; -1 turns them off. Until it is set, it adapts: 20 to 100 ms
+    /// while the shard is searched.
     REFRESH_INTERVAL: Option<Duration> = "index.refresh_interval", "1s", Time;
-    /// After this long without a search a shard is search-idle and refreshes less often, unless index.refresh_interval is set.
+    /// After this long without a search a shard is search-idle and refreshes less often, unless
+    /// index.refresh_interval is set.
     SEARCH_IDLE_AFTER: Option<Duration> = "index.search.idle.after", "30s", Time;
     /// The limit on from + size of a search.
     MAX_RESULT_WINDOW: usize = "index.max_result_window", "10000", int(1);
@@ -70,7 +75,8 @@ settings! {
     FLUSH_THRESHOLD: i64 = "index.translog.flush_threshold_size", "512mb", Bytes;
     /// The translog starts a new generation at this size.
     GENERATION_THRESHOLD: i64 = "index.translog.generation_threshold_size", "64mb", Bytes;
-    /// The limit on the history that retention leases hold in a shard; above it the lowest lease ends. With -1 only the disk limits it.
+    /// The limit on the history that retention leases hold in a shard; above it the lowest lease
+    /// ends. With -1 only the disk limits it.
     RETENTION_MAX_BYTES: i64 = "index.soft_deletes.retention.max_bytes", "-1", Bytes;
     /// A retention lease expires when it is not renewed for this long.
     RETENTION_LEASE_PERIOD: Option<Duration> = "index.soft_deletes.retention_lease.period", "12h", Time;
@@ -94,13 +100,16 @@ settings! {
     NESTED_OBJECTS_LIMIT: usize = "index.mapping.nested_objects.limit", "10000", long(0);
     /// The limit on the characters of a field name.
     FIELD_NAME_LENGTH_LIMIT: usize = "index.mapping.field_name_length.limit", "50000", int(1);
-    /// The default fields of a query; patterns and boosts work. Set it where an index has more than 1,024 fields.
+    /// The default fields of a query; patterns and boosts work. Set it where an index has more than
+    /// 1,024 fields.
     QUERY_DEFAULT_FIELD: Vec<String> = "index.query.default_field", "*", List;
     /// Caches the results of searches with size 0.
     REQUEST_CACHE_ENABLE: bool = "index.requests.cache.enable", "true", Bool;
-    /// Which copies may be allocated: all, primaries, new_primaries or none. Overrides the cluster setting once it is set.
+    /// Which copies may be allocated: all, primaries, new_primaries or none. Overrides the cluster
+    /// setting once it is set.
     INDEX_ALLOCATION_ENABLE: String = "index.routing.allocation.enable", "all", Text;
-    /// Which copies may be rebalanced: all, primaries, replicas or none. Overrides the cluster setting once it is set.
+    /// Which copies may be rebalanced: all, primaries, replicas or none. Overrides the cluster
+    /// setting once it is set.
     INDEX_REBALANCE_ENABLE: String = "index.routing.rebalance.enable", "all", Text;
     /// The limit on shard copies of the index on one node; -1 for none.
     INDEX_SHARDS_PER_NODE: i64 = "index.routing.allocation.total_shards_per_node", "-1", Text;
@@ -114,7 +123,8 @@ settings! {
     NODE_LEFT_DELAY: Option<Duration> = "index.unassigned.node_left.delayed_timeout", "1m", Time;
     /// The maximum number of consecutive failed attempts to allocate a copy.
     ALLOCATION_MAX_RETRIES: u32 = "index.allocation.max_retries", "5", int(0);
-    /// Restores and a standby's first copy take indices with a higher priority first, after the write indices.
+    /// Restores and a standby's first copy take indices with a higher priority first, after the
+    /// write indices.
     INDEX_PRIORITY: u32 = "index.priority", "1", int(0);
     /// The longest text that is analyzed for highlighting, in characters.
     MAX_ANALYZED_OFFSET: usize = "index.highlight.max_analyzed_offset", "1000000", int(1);
@@ -130,11 +140,13 @@ settings! {
     MAX_SLICES_PER_SCROLL: usize = "index.max_slices_per_scroll", "1024", int(1);
     /// The default search pipeline.
     DEFAULT_SEARCH_PIPELINE: String = "index.search.default_pipeline", "_none", Text;
-    /// The candidates that a knn query keeps while it searches a graph, unless the query or the mapping says otherwise.
+    /// The candidates that a knn query keeps while it searches a graph, unless the query or the
+    /// mapping says otherwise.
     KNN_EF_SEARCH: usize = "index.knn.algo_param.ef_search", "100", int(2);
     /// A segment with fewer vectors is searched exactly; -1 for all segments.
     KNN_APPROXIMATE_THRESHOLD: i64 = "index.knn.advanced.approximate_threshold", "0", int(-1);
-    /// A segment is searched exactly if the filter of a knn query leaves at most this many vectors; -1 decides by cost.
+    /// A segment is searched exactly if the filter of a knn query leaves at most this many vectors;
+    /// -1 decides by cost.
     KNN_FILTERED_EXACT_THRESHOLD: i64 = "index.knn.advanced.filtered_exact_search_threshold", "-1", int(-1);
     /// The maximum number of operations in one pull. Overrides the cluster setting once it is set.
     INDEX_OPS_BATCH_SIZE: u32 = "index.plugins.replication.follower.ops_batch_size", "50000", int(16);
@@ -144,7 +156,8 @@ settings! {
 
 settings! {
     STATIC in IndexStatic;
-    /// How stored fields are compressed: default, lz4 and lucene_default use LZ4, the others Zstandard.
+    /// How stored fields are compressed: default, lz4 and lucene_default use LZ4, the others
+    /// Zstandard.
     CODEC: String = "index.codec", "default",
         LenientOneOf(&["default", "lz4", "lucene_default", "best_compression", "zlib", "zstd", "zstd_no_dict"]);
     /// The compression level of the codecs zstd and zstd_no_dict.

@@ -15,7 +15,8 @@ settings! {
 
 settings! {
     OF_CLUSTER in ClusterDynamic;
-    /// The maximum number of processors in an ingest pipeline, checked when it is stored or simulated.
+    /// The maximum number of processors in an ingest pipeline, checked when it is stored or
+    /// simulated.
     MAX_INGEST_PROCESSORS: usize = "cluster.ingest.max_number_processors", "2147483647", int(1);
 }
 

@@ -1,9 +1,12 @@
-//! Every setting, defined once. Code reads a setting through its constant, and `docs/reference/settings.md` is generated from these lists.
+//! Every setting, defined once. Code reads a setting through its constant, and
+//! `docs/reference/settings.md` is generated from these lists.
 //!
-//! To implement a setting that is listed in `refused`, `warned` or `no_effect`, move its line to the file for its topic, and give it a
-//! constant name and a doc comment. Keys, types and defaults in those three files are those of OpenSearch 3.1.
+//! To implement a setting that is listed in `refused`, `warned` or `no_effect`, move its line to
+//! the file for its topic, and give it a constant name and a doc comment. Keys, types and defaults
+//! in those three files are those of OpenSearch 3.1.
 
-/// Defines a [`super::Setting`] for each line, and a list of them all. The doc comment is also the text that users read.
+/// Defines a [`super::Setting`] for each line, and a list of them all. The doc comment is also the
+/// text that users read.
 macro_rules! settings {
     (@effect) => { $crate::settings::Effect::Obeyed };
     (@effect $effect:ident) => { $crate::settings::Effect::$effect };
@@ -89,18 +92,31 @@ pub use tls::*;
 use super::{Definition, SettingKind, SettingScope, Settings};
 
 const fn int(min: i64) -> SettingKind {
-    SettingKind::Int { min, max: i32::MAX as i64 }
+    SettingKind::Int {
+        min,
+        max: i32::MAX as i64,
+    }
 }
 
 const fn long(min: i64) -> SettingKind {
     SettingKind::Int { min, max: i64::MAX }
 }
 
-/// Every definition. The first match for a key wins, so a pattern must come after the keys that it also matches.
-#[allow(unused_qualifications, reason = "the lists are told apart by their modules")]
+/// Every definition. The first match for a key wins, so a pattern must come after the keys that it
+/// also matches.
+#[allow(
+    unused_qualifications,
+    reason = "the lists are told apart by their modules"
+)]
 pub fn all() -> impl Iterator<Item = &'static Definition> {
     const SUBJECTS: &[&[&[Definition]]] = &[
-        &[node::ALL, cluster::ALL, allocation::ALL, replication::ALL, rest_leaders::ALL],
+        &[
+            node::ALL,
+            cluster::ALL,
+            allocation::ALL,
+            replication::ALL,
+            rest_leaders::ALL,
+        ],
         &[index::FINAL, index::STATIC, index::DYNAMIC, index::PRIVATE],
         synchronous::LISTS,
         lead::LISTS,
@@ -127,15 +143,25 @@ pub fn of_index() -> impl Iterator<Item = &'static Definition> {
     all().filter(|setting| setting.scope.is_index())
 }
 
-/// The settings that a node's configuration may contain. A cluster setting there applies until the cluster state overrides it.
+/// The settings that a node's configuration may contain. A cluster setting there applies until the
+/// cluster state overrides it.
 pub fn of_configuration() -> impl Iterator<Item = &'static Definition> {
-    let only_in_state = [CLUSTER_READ_ONLY.key, CLUSTER_READ_ONLY_ALLOW_DELETE.key, USER_METADATA.key];
+    let only_in_state = [
+        CLUSTER_READ_ONLY.key,
+        CLUSTER_READ_ONLY_ALLOW_DELETE.key,
+        USER_METADATA.key,
+    ];
     all().filter(move |setting| !setting.scope.is_index() && !only_in_state.contains(&setting.key))
 }
 
-/// Whether a setting is one of those that only let a node start with the configuration of an OpenSearch node.
+/// Whether a setting is one of those that only let a node start with the configuration of an
+/// OpenSearch node.
 pub fn is_foreign(setting: &Definition) -> bool {
-    foreign::LISTS.iter().copied().flatten().any(|foreign| foreign.key == setting.key)
+    foreign::LISTS
+        .iter()
+        .copied()
+        .flatten()
+        .any(|foreign| foreign.key == setting.key)
 }
 
 /// The definition of a key.
@@ -151,7 +177,9 @@ pub fn scope_of(key: &str) -> Option<SettingScope> {
 
 /// Returns the warnings for a request that sets these settings.
 pub fn warnings(settings: &Settings) -> impl Iterator<Item = String> {
-    settings.iter().filter_map(|(key, value)| find(key)?.warning(value))
+    settings
+        .iter()
+        .filter_map(|(key, value)| find(key)?.warning(value))
 }
 
 #[cfg(test)]
@@ -163,7 +191,11 @@ mod tests {
     fn no_definition_is_hidden_by_an_earlier_one() {
         for (position, setting) in all().enumerate() {
             let key = setting.key_for("any");
-            assert_eq!(all().position(|other| other.matches(&key)), Some(position), "{key}");
+            assert_eq!(
+                all().position(|other| other.matches(&key)),
+                Some(position),
+                "{key}"
+            );
         }
     }
 
@@ -171,7 +203,13 @@ mod tests {
     fn every_default_is_accepted_without_a_warning() {
         for setting in all().filter(|setting| !setting.default.is_empty()) {
             let default = SettingValue::One(setting.default.into());
-            assert_eq!((setting.check(setting.key, &default), setting.warning(&default)), (Ok(()), None));
+            assert_eq!(
+                (
+                    setting.check(setting.key, &default),
+                    setting.warning(&default)
+                ),
+                (Ok(()), None)
+            );
         }
     }
 }

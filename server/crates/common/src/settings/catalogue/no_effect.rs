@@ -1,7 +1,10 @@
-//! OpenSearch settings for features that Tandem does not have. They are stored, so that templates and runbooks work unchanged.
+//! OpenSearch settings for features that Tandem does not have. They are stored, so that templates
+//! and runbooks work unchanged.
 
 use super::{int, long};
-use crate::settings::SettingKind::{self, Bool, Bytes, Float, Int, List, OneOf, Text, Time, TimeWithin};
+use crate::settings::SettingKind::{
+    self, Bool, Bytes, Float, Int, List, OneOf, Text, Time, TimeWithin,
+};
 
 const ENFORCEMENT: SettingKind = OneOf(&["disabled", "monitor_only", "enforced"]);
 

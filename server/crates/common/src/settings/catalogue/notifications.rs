@@ -14,6 +14,7 @@ settings! {
 
 settings! {
     OF_CLUSTER in ClusterDynamic;
-    /// The ids of the channels that are told of paused followers and pushes, failovers and failed snapshots.
+    /// The ids of the channels that are told of paused followers and pushes, failovers and failed
+    /// snapshots.
     EVENT_CHANNELS: Vec<String> = "notifications.events.channels", "", List;
 }

@@ -1,4 +1,5 @@
-//! Settings of OpenSearch that are accepted at their default only, because ignoring another value would mislead.
+//! Settings of OpenSearch that are accepted at their default only, because ignoring another value
+//! would mislead.
 
 use super::{int, long};
 use crate::settings::SettingKind::{Bool, Int, OneOf, Text};

@@ -1,4 +1,5 @@
-//! Settings of connections in `rest` mode. They belong to the node, so that no request can choose where credentials are sent.
+//! Settings of connections in `rest` mode. They belong to the node, so that no request can choose
+//! where credentials are sent.
 
 use crate::settings::SettingKind::{List, OneOf, Text, TimeWithin};
 use std::time::Duration;
@@ -15,7 +16,8 @@ settings! {
     REST_TOKEN_FILE: String = "cluster.remote.*.token_file", "", Text;
     /// The scheme under which that token is sent.
     REST_TOKEN_TYPE: String = "cluster.remote.*.token_type", "Bearer", OneOf(&["Bearer", "ApiKey"]);
-    /// PEM files with the CAs of a remote cluster in rest mode. Default: those of the operating system.
+    /// PEM files with the CAs of a remote cluster in rest mode. Default: those of the operating
+    /// system.
     REST_AUTHORITIES: Vec<String> = "cluster.remote.*.ssl.certificate_authorities", "", List;
     /// A PEM file with the client certificate for a remote cluster in rest mode.
     REST_CERTIFICATE: String = "cluster.remote.*.ssl.certificate", "", Text;

@@ -20,7 +20,8 @@ settings! {
     RESTAPI_ROLES_ENABLED: Vec<String> = "plugins.security.restapi.roles_enabled", "all_access,security_rest_api_access", List;
     /// The disabled methods of the security API, under ROLE.ENDPOINT or global.ENDPOINT.
     RESTAPI_ENDPOINTS_DISABLED: Vec<String> = "plugins.security.restapi.endpoints_disabled.*", "", List;
-    /// Whether restapi:admin/ permissions count; otherwise only an admin certificate has the admin level.
+    /// Whether restapi:admin/ permissions count; otherwise only an admin certificate has the admin
+    /// level.
     RESTAPI_ADMIN_ENABLED: bool = "plugins.security.restapi.admin.enabled", "true", Bool;
     /// The minimum length of a new password.
     RESTAPI_PASSWORD_MIN_LENGTH: usize = "plugins.security.restapi.password_min_length", "8", int(1);
@@ -28,7 +29,8 @@ settings! {
     RESTAPI_PASSWORD_REGEX: String = "plugins.security.restapi.password_validation_regex", "", Text;
     /// The message for a password that does not match it.
     RESTAPI_PASSWORD_MESSAGE: String = "plugins.security.restapi.password_validation_error_message", "", Text;
-    /// Lets the roles of the security API change the sign-in configuration, without the admin level.
+    /// Lets the roles of the security API change the sign-in configuration, without the admin
+    /// level.
     RESTAPI_CONFIG_MODIFICATION: bool = "plugins.security.unsupported.restapi.allow_securityconfig_modification", "false", Bool;
     /// Whether the security API serves nodesdn.
     RESTAPI_NODES_DN_ENABLED: bool = "plugins.security.nodes_dn_dynamic_config_enabled", "true", Bool;

@@ -13,10 +13,13 @@ settings! {
 
 settings! {
     INDEX in IndexDynamic;
-    /// The follower clusters, by name or UUID, that must have a write on disk before it is acknowledged.
+    /// The follower clusters, by name or UUID, that must have a write on disk before it is
+    /// acknowledged.
     SYNCHRONOUS_FOLLOWERS: Vec<String> = "index.plugins.replication.leader.synchronous_followers", "", List;
-    /// How long a write waits for a synchronous follower before the leader continues without it; -1 for never.
+    /// How long a write waits for a synchronous follower before the leader continues without it; -1
+    /// for never.
     ALONE_AFTER: Option<Duration> = "index.plugins.replication.leader.alone_after", "-1", Time;
-    /// With replicated, gets and searches respond only when followers have confirmed what they show.
+    /// With replicated, gets and searches respond only when followers have confirmed what they
+    /// show.
     READ_CONSISTENCY: String = "index.plugins.replication.leader.read_consistency", "local", OneOf(&["local", "replicated"]);
 }

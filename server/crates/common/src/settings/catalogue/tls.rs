@@ -3,15 +3,23 @@
 use crate::settings::SettingKind::{Bool, List, Text, TimeWithin};
 use std::time::Duration;
 
-pub(super) const LISTS: &[&[crate::settings::Definition]] = &[OF_NODE, OF_CLUSTER, refused::ALL, warned::ALL, no_effect::ALL];
+pub(super) const LISTS: &[&[crate::settings::Definition]] = &[
+    OF_NODE,
+    OF_CLUSTER,
+    refused::ALL,
+    warned::ALL,
+    no_effect::ALL,
+];
 
 settings! {
     OF_NODE in Node;
     /// TLS on both ports, but no users: every client may do everything.
     SSL_ONLY: bool = "plugins.security.ssl_only", "false", Bool;
-    /// Whether the REST port of a secured node uses TLS. Default: yes, unless only the transport port has PEM files.
+    /// Whether the REST port of a secured node uses TLS. Default: yes, unless only the transport
+    /// port has PEM files.
     HTTP_TLS: bool = "plugins.security.ssl.http.enabled", "", Bool;
-    /// The certificate of the REST port and its issuers, relative to the configuration folder. Default: as the transport port.
+    /// The certificate of the REST port and its issuers, relative to the configuration folder.
+    /// Default: as the transport port.
     HTTP_CERTIFICATE: String = "plugins.security.ssl.http.pemcert_filepath", "", Text;
     /// The key of that certificate, not encrypted.
     HTTP_KEY: String = "plugins.security.ssl.http.pemkey_filepath", "", Text;
@@ -21,7 +29,8 @@ settings! {
     HTTP_CLIENT_AUTH: String = "plugins.security.ssl.http.clientauth_mode", "OPTIONAL", Text;
     /// The versions of TLS on the REST port.
     HTTP_PROTOCOLS: Vec<String> = "plugins.security.ssl.http.enabled_protocols", "TLSv1.3,TLSv1.2", List;
-    /// The certificate of the transport port and its issuers, relative to the configuration folder. Default: a generated one.
+    /// The certificate of the transport port and its issuers, relative to the configuration folder.
+    /// Default: a generated one.
     TRANSPORT_CERTIFICATE: String = "plugins.security.ssl.transport.pemcert_filepath", "", Text;
     /// The key of that certificate, not encrypted.
     TRANSPORT_KEY: String = "plugins.security.ssl.transport.pemkey_filepath", "", Text;
@@ -37,7 +46,8 @@ settings! {
     RESOLVE_HOSTNAME: bool = "transport.ssl.resolve_hostname", "true", Bool;
     /// The old name of transport.ssl.resolve_hostname.
     OLD_RESOLVE_HOSTNAME: bool = "plugins.security.ssl.transport.resolve_hostname", "true", Bool;
-    /// The subjects of the certificates of this cluster's nodes: names, with wildcards or as /regular expressions/.
+    /// The subjects of the certificates of this cluster's nodes: names, with wildcards or as
+    /// /regular expressions/.
     NODES_DN: Vec<String> = "plugins.security.nodes_dn", "", List;
     /// A certificate with this registered id among its alternative names is that of a node, too.
     NODE_OID: String = "plugins.security.cert.oid", "1.2.3.4.5.5", Text;
@@ -53,7 +63,8 @@ settings! {
 
 settings! {
     OF_CLUSTER in ClusterDynamic;
-    /// Whether the transport port also accepts anybody without TLS. It is on automatically while security is enabled node by node.
+    /// Whether the transport port also accepts anybody without TLS. It is on automatically while
+    /// security is enabled node by node.
     DUAL_MODE: bool = "plugins.security_config.ssl_dual_mode_enabled", "false", Bool;
     /// The SHA-256 fingerprints of the CAs of a remote cluster, or of its nodes' certificates.
     REMOTE_FINGERPRINTS: Vec<String> = "cluster.remote.*.tls.fingerprints", "", List;

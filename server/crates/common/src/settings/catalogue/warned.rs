@@ -1,4 +1,5 @@
-//! OpenSearch settings that are stored but ignored, although a user would notice the missing effect. Setting one returns a warning.
+//! OpenSearch settings that are stored but ignored, although a user would notice the missing
+//! effect. Setting one returns a warning.
 
 use super::int;
 use crate::settings::SettingKind::{Bool, Float, List, Memory, Text, Time};

@@ -1,7 +1,9 @@
-//! On a leader without a witness: asks the standby whether it was promoted, and stores the answer, which stops this cluster's writes.
+//! On a leader without a witness: asks the standby whether it was promoted, and stores the answer,
+//! which stops this cluster's writes.
 //!
-//! Only the answer to this cluster's own call counts, on its connection to the stored standby. A clone of the standby gives the same
-//! answer, so the leader also listens for calls from the standby, which end when that is promoted.
+//! Only the answer to this cluster's own call counts, on its connection to the stored standby. A
+//! clone of the standby gives the same answer, so the leader also listens for calls from the
+//! standby, which end when that is promoted.
 
 mod unreplicated;
 pub(crate) mod verdict;
@@ -25,17 +27,21 @@ const ACTION: Action = Action("internal:replication/replaced_leader");
 /// How often the standby is asked, and how often while the verdict is open or writes are held.
 const INTERVAL: Duration = Duration::from_secs(1);
 const URGENT_INTERVAL: Duration = Duration::from_millis(100);
-/// How often a replaced leader tries to compare its shards with those of its successor, until that has worked.
+/// How often a replaced leader tries to compare its shards with those of its successor, until that
+/// has worked.
 const COMPARE_INTERVAL: Duration = Duration::from_secs(2);
-/// How long a cluster that has started holds its writes for an answer. With the commit that ends the hold, it is below 5 s.
+/// How long a cluster that has started holds its writes for an answer. With the commit that ends
+/// the hold, it is below 5 s.
 const HOLD_TIMEOUT: Duration = Duration::from_secs(4);
 const CALL_TIMEOUT: Duration = Duration::from_secs(4);
 const NODE_TIMEOUT: Duration = Duration::from_millis(500);
 /// Each node of a standby calls twice a second, and a few times a second while it cannot connect.
 const STANDBY_SILENCE: Duration = Duration::from_millis(2_500);
-/// The same once a clone is known, whose answers would turn any gap in the calls into a replacement.
+/// The same once a clone is known, whose answers would turn any gap in the calls into a
+/// replacement.
 const SILENCE_BESIDE_CLONE: Duration = Duration::from_secs(60);
-/// A call that arrives this long after the answer was sent after the promotion, by a node that has had time to hear of it.
+/// A call that arrives this long after the answer was sent after the promotion, by a node that has
+/// had time to hear of it.
 const IN_FLIGHT_MARGIN: Duration = Duration::from_secs(2);
 
 tandem_action::requests! {
@@ -62,11 +68,24 @@ pub(crate) fn start(services: &CcrServices) {
     services.tasks.clone().spawn("replaced-leader", async move {
         let reconcile = |state: &ClusterState| {
             let group = state.group_that_asks_standby();
-            let is_asker = group.is_some() && services.cluster.is_manager() && services.cluster.is_member();
+            let is_asker =
+                group.is_some() && services.cluster.is_manager() && services.cluster.is_member();
             let wanted = if is_asker { group } else { None };
-            let key = |group: &Group| (group.peer.uuid.clone(), group.promotions, state.incarnations.current().id);
-            asking.reconcile(wanted.map(|group| (key(group), ())), |_, ()| keep_asking(services.clone()));
-            if group.is_some() { clock::until_tick() } else { Duration::from_secs(3_600) }
+            let key = |group: &Group| {
+                (
+                    group.peer.uuid.clone(),
+                    group.promotions,
+                    state.incarnations.current().id,
+                )
+            };
+            asking.reconcile(wanted.map(|group| (key(group), ())), |_, ()| {
+                keep_asking(services.clone())
+            });
+            if group.is_some() {
+                clock::until_tick()
+            } else {
+                Duration::from_secs(3_600)
+            }
         };
         services.cluster.for_each_state(reconcile).await;
     });
@@ -84,10 +103,17 @@ struct Inquiry<'a> {
 }
 
 async fn keep_asking(services: CcrServices) {
-    let mut inquiry = Inquiry { services: &services, began: clock::now(), promoted_since: None, view_during_hold: None };
+    let mut inquiry = Inquiry {
+        services: &services,
+        began: clock::now(),
+        promoted_since: None,
+        view_during_hold: None,
+    };
     loop {
         let state = services.cluster.state();
-        let Some(group) = state.group_that_asks_standby() else { return };
+        let Some(group) = state.group_that_asks_standby() else {
+            return;
+        };
         let pause = inquiry.step(&state, group).await.unwrap_or_else(|error| {
             log::debug!(group = group.name, %error, "it is not known whether the standby was promoted");
             if group.must_ask_standby() { URGENT_INTERVAL } else { INTERVAL }
@@ -103,26 +129,51 @@ impl Inquiry<'_> {
         if let Some(PromotedStandby::Successor(unreplicated)) = group.promoted_standby() {
             if unreplicated.is_none() {
                 let unreplicated = unreplicated::compare(self.services, state, group).await?;
-                self.store(state, group, Some(PromotedStandby::Successor(Some(unreplicated)))).await?;
+                self.store(
+                    state,
+                    group,
+                    Some(PromotedStandby::Successor(Some(unreplicated))),
+                )
+                .await?;
             }
             return Ok(COMPARE_INTERVAL);
         }
 
         let hold_left = (self.began + HOLD_TIMEOUT).saturating_duration_since(clock::now());
-        let limit = if group.must_ask_standby() { hold_left } else { CALL_TIMEOUT };
-        let view = clock::timeout(limit, describe(self.services, group)).await.and_then(Result::ok);
+        let limit = if group.must_ask_standby() {
+            hold_left
+        } else {
+            CALL_TIMEOUT
+        };
+        let view = clock::timeout(limit, describe(self.services, group))
+            .await
+            .and_then(Result::ok);
         // A call that fails at the end of the hold does not cancel the standby's previous answer.
         let view = view.or(self.view_during_hold.take());
-        self.view_during_hold = if group.must_ask_standby() { view.clone() } else { None };
-        let is_promoted = view.as_ref().is_some_and(|view| verdict::is_promoted(state, group, view));
+        self.view_during_hold = if group.must_ask_standby() {
+            view.clone()
+        } else {
+            None
+        };
+        let is_promoted = view
+            .as_ref()
+            .is_some_and(|view| verdict::is_promoted(state, group, view));
         if view.is_some() {
-            self.promoted_since = is_promoted.then(|| self.promoted_since.unwrap_or_else(clock::now));
+            self.promoted_since =
+                is_promoted.then(|| self.promoted_since.unwrap_or_else(clock::now));
         }
 
         let is_hold_over = clock::now() >= self.began + HOLD_TIMEOUT;
-        let calls = if is_promoted { self.standby_calls(state, group).await } else { StandbyCalls::Ended };
+        let calls = if is_promoted {
+            self.standby_calls(state, group).await
+        } else {
+            StandbyCalls::Ended
+        };
         match verdict::decide(state, group, view.as_ref(), calls, is_hold_over) {
-            Verdict::Store(promoted) => self.store(state, group, promoted).await.map(|()| URGENT_INTERVAL),
+            Verdict::Store(promoted) => self
+                .store(state, group, promoted)
+                .await
+                .map(|()| URGENT_INTERVAL),
             Verdict::AskAgain => Ok(URGENT_INTERVAL),
             Verdict::Unchanged => Ok(INTERVAL),
         }
@@ -132,34 +183,73 @@ impl Inquiry<'_> {
     async fn standby_calls(&self, state: &ClusterState, group: &Group) -> StandbyCalls {
         let context = Context::background(ACTION);
         let asked = clock::now();
-        let ages = state.nodes.keys().map(|node| ask(self.services, &context, node, GetLastCallAge, NODE_TIMEOUT));
+        let ages = state
+            .nodes
+            .keys()
+            .map(|node| ask(self.services, &context, node, GetLastCallAge, NODE_TIMEOUT));
         let ages = tandem_common::join_all(ages).await;
-        let last_call = ages.iter().flatten().flatten().min().and_then(|age| asked.checked_sub(*age));
+        let last_call = ages
+            .iter()
+            .flatten()
+            .flatten()
+            .min()
+            .and_then(|age| asked.checked_sub(*age));
 
-        // After a start of the cluster, a member that does not answer is not back yet. Otherwise it may be the one that is called.
+        // After a start of the cluster, a member that does not answer is not back yet. Otherwise it
+        // may be the one that is called.
         let is_complete = group.must_ask_standby() || ages.iter().all(Result::is_ok);
-        let is_beside_clone = group.promoted_standby() == Some(PromotedStandby::Clone) && !group.must_ask_standby();
-        let silence = if is_beside_clone { SILENCE_BESIDE_CLONE } else { STANDBY_SILENCE };
-        if is_complete && asked >= last_call.map_or(self.began, |last| last.max(self.began)) + silence {
+        let is_beside_clone =
+            group.promoted_standby() == Some(PromotedStandby::Clone) && !group.must_ask_standby();
+        let silence = if is_beside_clone {
+            SILENCE_BESIDE_CLONE
+        } else {
+            STANDBY_SILENCE
+        };
+        if is_complete
+            && asked >= last_call.map_or(self.began, |last| last.max(self.began)) + silence
+        {
             StandbyCalls::Ended
-        } else if last_call.zip(self.promoted_since).is_some_and(|(last, promoted)| last > promoted + IN_FLIGHT_MARGIN) {
+        } else if last_call
+            .zip(self.promoted_since)
+            .is_some_and(|(last, promoted)| last > promoted + IN_FLIGHT_MARGIN)
+        {
             StandbyCalls::GoOn
         } else {
             StandbyCalls::Unclear
         }
     }
 
-    async fn store(&self, state: &ClusterState, group: &Group, promoted: Option<PromotedStandby>) -> Result<()> {
+    async fn store(
+        &self,
+        state: &ClusterState,
+        group: &Group,
+        promoted: Option<PromotedStandby>,
+    ) -> Result<()> {
         let command = note(state, group, promoted);
-        group::submit(self.services, &Context::background(ACTION).within(CALL_TIMEOUT), command).await?;
+        group::submit(
+            self.services,
+            &Context::background(ACTION).within(CALL_TIMEOUT),
+            command,
+        )
+        .await?;
 
         let standby = &group.peer.name;
-        let news = if promoted == group.promoted_standby() { None } else { promoted };
+        let news = if promoted == group.promoted_standby() {
+            None
+        } else {
+            promoted
+        };
         match news {
             Some(PromotedStandby::Successor(None)) => {
-                log::warn!(standby, "the standby has replaced this cluster, which now refuses writes")
+                log::warn!(
+                    standby,
+                    "the standby has replaced this cluster, which now refuses writes"
+                )
             }
-            Some(PromotedStandby::Clone) => log::warn!(standby, "a promoted copy answers at the address of the standby"),
+            Some(PromotedStandby::Clone) => log::warn!(
+                standby,
+                "a promoted copy answers at the address of the standby"
+            ),
             Some(PromotedStandby::Successor(Some(_))) | None => {}
         }
         Ok(())
@@ -168,11 +258,21 @@ impl Inquiry<'_> {
 
 async fn describe(services: &CcrServices, group: &Group) -> Result<GroupView> {
     let remote = peers::connection_to(services, &group.peer, CALL_TIMEOUT).await?;
-    calls::call(services, (remote.alias(), &group.peer), Describe(group.name.clone()), CALL_TIMEOUT).await
+    calls::call(
+        services,
+        (remote.alias(), &group.peer),
+        Describe(group.name.clone()),
+        CALL_TIMEOUT,
+    )
+    .await
 }
 
 /// Returns the command that stores the outcome of a question that was asked in `state`. Pure.
-pub(crate) fn note(state: &ClusterState, group: &Group, promoted: Option<PromotedStandby>) -> GroupCommand {
+pub(crate) fn note(
+    state: &ClusterState,
+    group: &Group,
+    promoted: Option<PromotedStandby>,
+) -> GroupCommand {
     GroupCommand::NoteStandby(NoteStandby {
         group: group.name.clone(),
         standby: group.peer.uuid.clone(),

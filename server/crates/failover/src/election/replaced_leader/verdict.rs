@@ -5,7 +5,8 @@ use tandem_common::planted;
 use tandem_state::ClusterState;
 use tandem_state::groups::{Group, PromotedStandby};
 
-/// Whether a cluster with the identity of the standby calls as a follower, now that the standby's address has said that it leads.
+/// Whether a cluster with the identity of the standby calls as a follower, now that the standby's
+/// address has said that it leads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum StandbyCalls {
     GoOn,
@@ -24,20 +25,38 @@ pub(crate) enum Verdict {
     Unchanged,
 }
 
-/// Whether an answer shows a later promotion of the whole group. A tie stops nobody, and neither does a cluster that follows this one.
+/// Whether an answer shows a later promotion of the whole group. A tie stops nobody, and neither
+/// does a cluster that follows this one.
 pub(crate) fn is_promoted(state: &ClusterState, group: &Group, view: &GroupView) -> bool {
-    planted!(TieStopsLeader, return view.promotions >= group.promotions && view.leader.is_none());
-    view.promotions > group.promotions && view.leader.as_ref().is_none_or(|leader| leader.uuid != state.cluster_uuid)
+    planted!(
+        TieStopsLeader,
+        return view.promotions >= group.promotions && view.leader.is_none()
+    );
+    view.promotions > group.promotions
+        && view
+            .leader
+            .as_ref()
+            .is_none_or(|leader| leader.uuid != state.cluster_uuid)
 }
 
-/// `view` is `None` without an answer. `is_hold_over` says that a cluster which has started has waited for as long as it may.
-pub(crate) fn decide(state: &ClusterState, group: &Group, view: Option<&GroupView>, calls: StandbyCalls, is_hold_over: bool) -> Verdict {
+/// `view` is `None` without an answer. `is_hold_over` says that a cluster which has started has
+/// waited for as long as it may.
+pub(crate) fn decide(
+    state: &ClusterState,
+    group: &Group,
+    view: Option<&GroupView>,
+    calls: StandbyCalls,
+    is_hold_over: bool,
+) -> Verdict {
     let mut calls = calls;
     planted!(CloneStopsLeader, calls = StandbyCalls::Ended);
     let stored = group.promoted_standby();
     let is_holding = group.must_ask_standby();
     // A switchover has its own fence, and makes this cluster follow.
-    let is_handing_over = state.operations.running().any(|operation| operation.is_fence() && operation.scope.group() == Some(&group.name));
+    let is_handing_over = state
+        .operations
+        .running()
+        .any(|operation| operation.is_fence() && operation.scope.group() == Some(&group.name));
 
     let found = match view {
         _ if group.is_replaced() => return Verdict::Unchanged,
@@ -52,5 +71,9 @@ pub(crate) fn decide(state: &ClusterState, group: &Group, view: Option<&GroupVie
             StandbyCalls::Unclear => return Verdict::AskAgain,
         },
     };
-    if found != stored || is_holding { Verdict::Store(found) } else { Verdict::Unchanged }
+    if found != stored || is_holding {
+        Verdict::Store(found)
+    } else {
+        Verdict::Unchanged
+    }
 }

@@ -1,4 +1,5 @@
-//! The loop on the cluster manager that releases the consistent points of delayed groups when they are due.
+//! The loop on the cluster manager that releases the consistent points of delayed groups when they
+//! are due.
 
 use super::status::primaries;
 use std::sync::Arc;
@@ -28,7 +29,10 @@ pub fn start(services: &CcrServices) {
             if owned.cluster.is_manager() && !Box::pin(reconcile(&owned, &state)).await {
                 clock::sleep(POLL_INTERVAL).await;
             }
-            if clock::timeout(POLL_INTERVAL, states.changed()).await.is_some_and(|changed| changed.is_err()) {
+            if clock::timeout(POLL_INTERVAL, states.changed())
+                .await
+                .is_some_and(|changed| changed.is_err())
+            {
                 return;
             }
         }
@@ -39,12 +43,21 @@ pub fn start(services: &CcrServices) {
 async fn reconcile(services: &CcrServices, state: &ClusterState) -> bool {
     let context = Context::with_timeout(Subject::Node, ACTION, CALL_LIMIT);
     let groups = state.groups.values().filter(|group| group.is_followed());
-    let mut outcomes = tandem_common::join_all(groups.map(|group| reconcile_group(services, &context, state, group))).await;
+    let mut outcomes = tandem_common::join_all(
+        groups.map(|group| reconcile_group(services, &context, state, group)),
+    )
+    .await;
 
     let mut commands = single_commands(state);
     commands.extend(level_commands(services, &context, state).await);
     for command in commands {
-        outcomes.push(services.cluster.submit(&context, Command::Delay(Box::new(command))).await.map(drop));
+        outcomes.push(
+            services
+                .cluster
+                .submit(&context, Command::Delay(Box::new(command)))
+                .await
+                .map(drop),
+        );
     }
 
     for error in outcomes.iter().filter_map(|outcome| outcome.as_ref().err()) {
@@ -58,7 +71,12 @@ fn single_commands(state: &ClusterState) -> Vec<DelayCommand> {
     let command = |uuid| {
         let index = state.index_by_uuid(uuid)?;
         let entry = state.replications.get(&index.name)?;
-        if entry.is_running() && state.groups.values().all(|group| !group.has_follower(&index.name, entry)) {
+        if entry.is_running()
+            && state
+                .groups
+                .values()
+                .all(|group| !group.has_follower(&index.name, entry))
+        {
             return Some(DelayCommand::Lift(index.uuid.clone()));
         }
         (entry.taken_over.settings == 0).then(|| DelayCommand::TakeOverrides(index.uuid.clone()))
@@ -66,12 +84,26 @@ fn single_commands(state: &ClusterState) -> Vec<DelayCommand> {
     state.delays.journals.keys().filter_map(command).collect()
 }
 
-/// Returns the commands that raise the ceilings of new journals to the current global checkpoints. An index is included only once all its
-/// primaries enforce a ceiling.
-async fn level_commands(services: &CcrServices, context: &Context, state: &ClusterState) -> Vec<DelayCommand> {
+/// Returns the commands that raise the ceilings of new journals to the current global checkpoints.
+/// An index is included only once all its primaries enforce a ceiling.
+async fn level_commands(
+    services: &CcrServices,
+    context: &Context,
+    state: &ClusterState,
+) -> Vec<DelayCommand> {
     let mut waiting = Vec::new();
-    for (uuid, journal) in state.delays.journals.iter().filter(|(_, journal)| !journal.is_levelled) {
-        let Some(index) = state.index_by_uuid(uuid).filter(|index| index.all_shards_have_started()) else { continue };
+    for (uuid, journal) in state
+        .delays
+        .journals
+        .iter()
+        .filter(|(_, journal)| !journal.is_levelled)
+    {
+        let Some(index) = state
+            .index_by_uuid(uuid)
+            .filter(|index| index.all_shards_have_started())
+        else {
+            continue;
+        };
         if (0..index.number_of_shards()).all(|shard| state.ceiling(index, shard).is_some()) {
             waiting.push((index, journal.first_point));
         }
@@ -81,19 +113,36 @@ async fn level_commands(services: &CcrServices, context: &Context, state: &Clust
         return Vec::new();
     }
 
-    let uuids = waiting.iter().map(|(index, _)| index.uuid.clone()).collect();
+    let uuids = waiting
+        .iter()
+        .map(|(index, _)| index.uuid.clone())
+        .collect();
     let primaries = primaries(services, context, state, uuids).await;
     let mut commands = Vec::new();
     for (index, first_point) in waiting {
-        let stats = (0..index.number_of_shards()).map(|shard| primaries.get(&(index.uuid.clone(), shard)));
-        let checkpoints: Option<Vec<SeqNo>> = stats.map(|stats| stats?.held.and(Some(SeqNo(stats?.global_checkpoint)))).collect();
+        let stats =
+            (0..index.number_of_shards()).map(|shard| primaries.get(&(index.uuid.clone(), shard)));
+        let checkpoints: Option<Vec<SeqNo>> = stats
+            .map(|stats| stats?.held.and(Some(SeqNo(stats?.global_checkpoint))))
+            .collect();
         let follower = index.uuid.clone();
-        commands.extend(checkpoints.map(|checkpoints| DelayCommand::LevelCeilings(LevelCeilings { follower, first_point, checkpoints })));
+        commands.extend(checkpoints.map(|checkpoints| {
+            DelayCommand::LevelCeilings(LevelCeilings {
+                follower,
+                first_point,
+                checkpoints,
+            })
+        }));
     }
     commands
 }
 
-async fn reconcile_group(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group) -> Result<()> {
+async fn reconcile_group(
+    services: &CcrServices,
+    context: &Context,
+    state: &ClusterState,
+    group: &Group,
+) -> Result<()> {
     if group.is_delayed() {
         if group.is_paused() {
             return Ok(());
@@ -103,16 +152,24 @@ async fn reconcile_group(services: &CcrServices, context: &Context, state: &Clus
             None => Ok(()),
         };
     }
-    let has_journal = |(_, entry): &(&String, &Arc<ReplicationEntry>)| state.delays.journals.contains_key(&entry.follower_uuid);
-    if group.points.released.is_some() || (!state.delays.journals.is_empty() && state.followers_of(group).iter().any(has_journal)) {
-        log::info!(group = group.name, "the delay has ended, and all delayed operations are applied");
+    let has_journal = |(_, entry): &(&String, &Arc<ReplicationEntry>)| {
+        state.delays.journals.contains_key(&entry.follower_uuid)
+    };
+    if group.points.released.is_some()
+        || (!state.delays.journals.is_empty() && state.followers_of(group).iter().any(has_journal))
+    {
+        log::info!(
+            group = group.name,
+            "the delay has ended, and all delayed operations are applied"
+        );
         return release(services, context, state, group, None).await;
     }
     Ok(())
 }
 
-/// Releases a consistent point, or all held operations. A follower is deleted only if the leader confirms now that its index is gone,
-/// because a consistent point also omits an index that has become hidden.
+/// Releases a consistent point, or all held operations. A follower is deleted only if the leader
+/// confirms now that its index is gone, because a consistent point also omits an index that has
+/// become hidden.
 async fn release(
     services: &CcrServices,
     context: &Context,
@@ -123,7 +180,10 @@ async fn release(
     let mut deleted = Vec::new();
     if let Some(point) = due.or(group.points.newest()) {
         for (name, entry) in missing_at(state, group, point) {
-            match listing::of_leader(services, entry).await.map(|there| listing::is_deleted(&there, entry)) {
+            match listing::of_leader(services, entry)
+                .await
+                .map(|there| listing::is_deleted(&there, entry))
+            {
                 Ok(true) => deleted.push((name, entry.follower_uuid.clone())),
                 Ok(false) => {}
                 // Ending the delay does not need the leader.
@@ -140,17 +200,33 @@ async fn release(
         group: group.name.clone(),
         epoch: group.epoch,
         point: due.map(|due| due.id),
-        highest_op_terms: tandem_following::retired::highest_op_terms(services, context, uuids.clone()).await,
+        highest_op_terms: tandem_following::retired::highest_op_terms(
+            services,
+            context,
+            uuids.clone(),
+        )
+        .await,
         deleted: uuids,
     };
-    services.cluster.submit(context, Command::Delay(Box::new(DelayCommand::ReleasePoint(command)))).await?;
+    services
+        .cluster
+        .submit(
+            context,
+            Command::Delay(Box::new(DelayCommand::ReleasePoint(command))),
+        )
+        .await?;
     for (index, _) in deleted {
-        log::warn!(group = group.name, index, "the deletion of the leader index is released, and its follower is deleted");
+        log::warn!(
+            group = group.name,
+            index,
+            "the deletion of the leader index is released, and its follower is deleted"
+        );
     }
     Ok(())
 }
 
-/// Returns the members of a group whose leader index is in an earlier consistent point, but not in `point` or any later one. Pure.
+/// Returns the members of a group whose leader index is in an earlier consistent point, but not in
+/// `point` or any later one. Pure.
 pub(super) fn missing_at<'a>(
     state: &'a ClusterState,
     group: &Group,
@@ -158,7 +234,12 @@ pub(super) fn missing_at<'a>(
 ) -> Vec<(&'a String, &'a Arc<ReplicationEntry>)> {
     let mut members = state.followers_of(group);
     members.retain(|(_, entry)| {
-        let last = group.points.kept.iter().rev().find(|kept| kept.indices.contains_key(&entry.leader_uuid));
+        let last = group
+            .points
+            .kept
+            .iter()
+            .rev()
+            .find(|kept| kept.indices.contains_key(&entry.leader_uuid));
         last.is_some_and(|last| last.id < point.id)
     });
     members

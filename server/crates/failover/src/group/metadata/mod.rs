@@ -1,9 +1,10 @@
 //! The metadata of a group as part of its history.
 //!
-//! The follower's cluster manager long-polls the leader (`task`, `watch`), which answers with all indices of the group at one version of
-//! its cluster state (`serve`). The follower compares them with its own (`compare`, `plan`) and commits the difference in one command. So
-//! it only ever has metadata that the leader had, in the leader's order, except that an index stays until what replaces it is copied
-//! (`replacements`). The next poll confirms the version.
+//! The follower's cluster manager long-polls the leader (`task`, `watch`), which answers with all
+//! indices of the group at one version of its cluster state (`serve`). The follower compares them
+//! with its own (`compare`, `plan`) and commits the difference in one command. So it only ever has
+//! metadata that the leader had, in the leader's order, except that an index stays until what
+//! replaces it is copied (`replacements`). The next poll confirms the version.
 
 mod awaited;
 mod compare;

@@ -1,5 +1,5 @@
-//! Tells a follower the prefixes of its leader's DR drills. Its pipelines run before it forwards a write, so only it can refuse one that
-//! was meant for a branch.
+//! Tells a follower the prefixes of its leader's DR drills. Its pipelines run before it forwards a
+//! write, so only it can refuse one that was meant for a branch.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -23,16 +23,26 @@ pub(super) fn offered(state: &ClusterState, group: &Group) -> Vec<String> {
     prefixes.into_iter().map(str::to_owned).collect()
 }
 
-/// On the follower: records them, unless it has them. A former leader does so before it follows again.
+/// On the follower: records them, unless it has them. A former leader does so before it follows
+/// again.
 #[tandem_common::boxed]
 pub(super) async fn take(services: &CcrServices, group: &str, offered: &[String]) -> Result<()> {
     let state = services.cluster.state();
-    let is_known = state.drills.of_leaders.get(group).into_iter().flatten().eq(offered);
+    let is_known = state
+        .drills
+        .of_leaders
+        .get(group)
+        .into_iter()
+        .flatten()
+        .eq(offered);
     if is_known || !state.groups.contains_key(group) {
         return Ok(());
     }
     let context = Context::with_timeout(Subject::Node, ACTION, COMMIT_LIMIT);
     let command = DrillCommand::NoteLeader(group.to_owned(), offered.iter().cloned().collect());
-    services.cluster.submit(&context, Command::Drill(Box::new(command))).await?;
+    services
+        .cluster
+        .submit(&context, Command::Drill(Box::new(command)))
+        .await?;
     Ok(())
 }

@@ -27,13 +27,17 @@ pub(super) struct Cursor {
     pub(super) seen: u64,
     /// Its version, if it is committed here; otherwise zero.
     pub(super) taken_version: u64,
-    /// Its indices that were not taken, or whose aliases wait until they have caught up, by their names on the leader.
+    /// Its indices that were not taken, or whose aliases wait until they have caught up, by their
+    /// names on the leader.
     pub(super) unfollowed: Vec<String>,
-    /// Whether something of it is left for later: a definition, or a wait for an index that is no member.
+    /// Whether something of it is left for later: a definition, or a wait for an index that is no
+    /// member.
     pub(super) is_deferred: bool,
-    /// One of its indices whose writes still wait for a follower index of another copy of this cluster.
+    /// One of its indices whose writes still wait for a follower index of another copy of this
+    /// cluster.
     pub(super) awaits_other_copy: Option<String>,
-    /// The leader indices whose followers needed the metadata for a reason of their own when it was last taken.
+    /// The leader indices whose followers needed the metadata for a reason of their own when it was
+    /// last taken.
     pub(super) served: BTreeSet<String>,
 }
 
@@ -70,24 +74,47 @@ impl LeaderIndex {
     /// Names this index in a call to the leader of `group`.
     pub(super) fn shard_ref(&self, group: &Group) -> ShardRef {
         let role = roles::leader_role(group.rule.roles.as_ref());
-        ShardRef { index: self.name.clone(), index_uuid: self.uuid.to_string(), shard: 0, role }
+        ShardRef {
+            index: self.name.clone(),
+            index_uuid: self.uuid.to_string(),
+            shard: 0,
+            role,
+        }
     }
 }
 
-/// Returns the digest of the metadata that each follower has, by leader index; zero if it needs the metadata whatever that is. Pure.
+/// Returns the digest of the metadata that each follower has, by leader index; zero if it needs the
+/// metadata whatever that is. Pure.
 pub(super) fn known(state: &ClusterState, group: &Group) -> BTreeMap<String, u64> {
     let digest = |entry: &ReplicationEntry| {
         let exists = !entry.has_failed() && state.routing.contains_key(&entry.follower_uuid);
         // Settings version 0 asks for changed overrides to be applied. A delay does that by itself.
         let has_overrides = entry.taken_over.settings > 0 || group.may_hold_back();
-        let is_kept = exists && !has_seen_restore(entry) && !needs_repair(state, group, entry, tandem_common::env::clock::wall_millis());
-        if is_kept && has_overrides && !entry.is_marked_deleted() { entry.taken.as_ref().map_or(0, |taken| taken.digest) } else { 0 }
+        let is_kept = exists
+            && !has_seen_restore(entry)
+            && !needs_repair(
+                state,
+                group,
+                entry,
+                tandem_common::env::clock::wall_millis(),
+            );
+        if is_kept && has_overrides && !entry.is_marked_deleted() {
+            entry.taken.as_ref().map_or(0, |taken| taken.digest)
+        } else {
+            0
+        }
     };
-    let followers = state.replications.iter().filter(|(name, entry)| group.would_start(name, entry));
-    followers.map(|(_, entry)| (entry.leader_uuid.to_string(), digest(entry))).collect()
+    let followers = state
+        .replications
+        .iter()
+        .filter(|(name, entry)| group.would_start(name, entry));
+    followers
+        .map(|(_, entry)| (entry.leader_uuid.to_string(), digest(entry)))
+        .collect()
 }
 
-/// Asks for the leader's metadata. Returns `None` if it is as the cursor has seen it for all of `wait`.
+/// Asks for the leader's metadata. Returns `None` if it is as the cursor has seen it for all of
+/// `wait`.
 ///
 /// # Errors
 /// The leader cannot be reached, refuses, or is another cluster than the group's.
@@ -115,9 +142,17 @@ pub(super) async fn watch(
     };
 
     let own = standby::ask(services, state, group, &mut request)?;
-    let response = services.remotes.get(state, &group.rule.leader_alias)?.watch_group(request, wait + CALL_LIMIT).await?;
+    let response = services
+        .remotes
+        .get(state, &group.rule.leader_alias)?
+        .watch_group(request, wait + CALL_LIMIT)
+        .await?;
     leader_calls::check_peer(group, &response.cluster_uuid, &response.cluster_name)?;
-    lineage::require_answered(taken, (&response.cluster_uuid, &response.cluster_name), &response.position)?;
+    lineage::require_answered(
+        taken,
+        (&response.cluster_uuid, &response.cluster_name),
+        &response.position,
+    )?;
 
     alone_after::take(services, &group.name, &response.alone_after).await?;
     prefixes::take(services, &group.name, &response.drill_prefixes).await?;
@@ -129,15 +164,45 @@ pub(super) async fn watch(
         version: response.version,
         position: lineage::read(&response.position),
         fingerprint: response.fingerprint,
-        definitions: own.map(|own| standby::read(state, own, &response)).transpose()?,
+        definitions: own
+            .map(|own| standby::read(state, own, &response))
+            .transpose()?,
         partner: Some(response.partner).filter(|name| !name.is_empty()),
-        indices: response.indices.into_iter().map(read).collect::<Result<_>>()?,
-        followed_from_here: response.followed_from_caller.into_iter().map(IndexUuid).collect(),
+        indices: response
+            .indices
+            .into_iter()
+            .map(read)
+            .collect::<Result<_>>()?,
+        followed_from_here: response
+            .followed_from_caller
+            .into_iter()
+            .map(IndexUuid)
+            .collect(),
     }))
 }
 
 fn read(index: wire::GroupIndex) -> Result<LeaderIndex> {
-    let wire::GroupIndex { uuid, name, digest, metadata, policy, leader_cluster, awaited, also_awaited } = index;
-    let metadata = (!metadata.is_empty()).then(|| leader::read_metadata(&metadata).map(Arc::new)).transpose()?;
-    Ok(LeaderIndex { uuid: IndexUuid(uuid), name, digest, metadata, policy, leader_cluster, awaited, also_awaited })
+    let wire::GroupIndex {
+        uuid,
+        name,
+        digest,
+        metadata,
+        policy,
+        leader_cluster,
+        awaited,
+        also_awaited,
+    } = index;
+    let metadata = (!metadata.is_empty())
+        .then(|| leader::read_metadata(&metadata).map(Arc::new))
+        .transpose()?;
+    Ok(LeaderIndex {
+        uuid: IndexUuid(uuid),
+        name,
+        digest,
+        metadata,
+        policy,
+        leader_cluster,
+        awaited,
+        also_awaited,
+    })
 }

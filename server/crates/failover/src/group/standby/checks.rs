@@ -1,4 +1,5 @@
-//! Decides whether a group may have the option `standby`, which reads the password hashes of one cluster and writes the users of the other.
+//! Decides whether a group may have the option `standby`, which reads the password hashes of one
+//! cluster and writes the users of the other.
 
 use tandem_action::Services;
 use tandem_action::security::caller::require_full_admin;
@@ -22,10 +23,13 @@ pub(crate) fn check_options(rule: &FollowRule, options: &GroupOptions) -> Result
     } else {
         return Ok(());
     };
-    Err(Error::invalid_request(format!("a standby group cannot have {conflict}")))
+    Err(Error::invalid_request(format!(
+        "a standby group cannot have {conflict}"
+    )))
 }
 
-/// Checks a request that makes this cluster follow `group`, if that is a standby group: its user, and its follower role.
+/// Checks a request that makes this cluster follow `group`, if that is a standby group: its user,
+/// and its follower role.
 pub(crate) fn check_request(services: &Services, context: &Context, group: &Group) -> Result<()> {
     if !group.options.standby {
         return Ok(());
@@ -34,29 +38,51 @@ pub(crate) fn check_request(services: &Services, context: &Context, group: &Grou
     roles::require_definitions(services, context, group.rule.roles.as_ref())
 }
 
-/// Checks that this cluster may exchange definitions with `peer`, in either direction. Returns whether it is secured.
+/// Checks that this cluster may exchange definitions with `peer`, in either direction. Returns
+/// whether it is secured.
 ///
 /// # Errors
-/// `peer` is not allowed; security is half on, so that secrets might travel without TLS; `admin` is missing.
-pub(crate) fn check_cluster(services: &Services, state: &ClusterState, peer: &Peer) -> Result<bool> {
+/// `peer` is not allowed; security is half on, so that secrets might travel without TLS; `admin` is
+/// missing.
+pub(crate) fn check_cluster(
+    services: &Services,
+    state: &ClusterState,
+    peer: &Peer,
+) -> Result<bool> {
     state.check_standby_consent(peer)?;
-    let unfit = |why: String| Error::illegal_argument(format!("cluster [{}] cannot have a standby group: {why}", state.cluster_name));
+    let unfit = |why: String| {
+        Error::illegal_argument(format!(
+            "cluster [{}] cannot have a standby group: {why}",
+            state.cluster_name
+        ))
+    };
     if peer.uuid == state.cluster_uuid {
         return Err(unfit("it would be its own standby".to_owned()));
     }
     let asks_for_passwords = services.authenticator.is_enabled();
-    let only_tls = services.cluster.tls().is_some_and(|tls| !tls.is_dual_mode());
+    let only_tls = services
+        .cluster
+        .tls()
+        .is_some_and(|tls| !tls.is_dual_mode());
     match &state.security {
         None if !asks_for_passwords => Ok(false),
-        Some(document) if asks_for_passwords && only_tls => match document.users.contains_key(OWN_ADMINISTRATOR) {
-            true => Ok(true),
-            false => Err(unfit(format!("it has no user [{OWN_ADMINISTRATOR}] to keep as its own administrator"))),
-        },
-        _ => Err(unfit(format!("security must be on for all of its nodes, with [{DUAL_MODE}] off, or never have been on"))),
+        Some(document) if asks_for_passwords && only_tls => {
+            match document.users.contains_key(OWN_ADMINISTRATOR) {
+                true => Ok(true),
+                false => Err(unfit(format!(
+                    "it has no user [{OWN_ADMINISTRATOR}] to keep as its own administrator"
+                ))),
+            }
+        }
+        _ => Err(unfit(format!(
+            "security must be on for all of its nodes, with [{DUAL_MODE}] off, or never have been on"
+        ))),
     }
 }
 
 /// The error for a secured and an open cluster.
 pub(super) fn mixed_security() -> Error {
-    Error::illegal_argument("a standby and its leader must both be secured, or both be open: users and their hashes travel only with TLS")
+    Error::illegal_argument(
+        "a standby and its leader must both be secured, or both be open: users and their hashes travel only with TLS",
+    )
 }

@@ -1,4 +1,5 @@
-//! The analysis files of a standby group: the leader reads them from its node, and the standby's nodes find them in the cluster state.
+//! The analysis files of a standby group: the leader reads them from its node, and the standby's
+//! nodes find them in the cluster state.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,18 +27,29 @@ pub fn offer_file_copies(cluster: &ClusterService) {
     let states = cluster.watch();
     set_file_copies(Box::new(move |path| {
         if let Some(text) = INCOMING.with_borrow(|incoming| incoming.get(path).cloned()) {
-            return Some(FileCopy { text, outdated_after_millis: i64::MAX });
+            return Some(FileCopy {
+                text,
+                outdated_after_millis: i64::MAX,
+            });
         }
         let state = states.borrow();
         let files = &state.analysis_files;
         let text = Arc::clone(files.copies.get(path)?);
-        let outdated_after_millis = if state.followed_standby_group().is_some() { i64::MAX } else { files.standby_until_millis };
-        Some(FileCopy { text, outdated_after_millis })
+        let outdated_after_millis = if state.followed_standby_group().is_some() {
+            i64::MAX
+        } else {
+            files.standby_until_millis
+        };
+        Some(FileCopy {
+            text,
+            outdated_after_millis,
+        })
     }));
 }
 
-/// Builds the analyzers of `settings` with the leader's files, which come in the same command as the index. Every node will have those.
-/// Returns `false`, and checks nothing, if the settings also name a file that each node needs for itself.
+/// Builds the analyzers of `settings` with the leader's files, which come in the same command as
+/// the index. Every node will have those. Returns `false`, and checks nothing, if the settings also
+/// name a file that each node needs for itself.
 ///
 /// # Errors
 /// An analyzer is invalid, or names a file that neither the leader has sent nor this node has.
@@ -67,14 +79,16 @@ fn build(settings: &Settings, incoming: BTreeMap<String, Arc<str>>) -> Result<()
     Ok(())
 }
 
-/// Reads the files that the members and the templates name. Blocks. A file that is too large or cannot be read is left out; the standby
-/// then names it as the reason why it does not follow an index.
+/// Reads the files that the members and the templates name. Blocks. A file that is too large or
+/// cannot be read is left out; the standby then names it as the reason why it does not follow an
+/// index.
 pub(super) fn read(state: &ClusterState, group: &Group) -> BTreeMap<String, Arc<str>> {
     let members = state.indices.values().filter(|index| group.covers(index));
     read_files(state.analysis_files_named(members.map(|index| &*index.settings)))
 }
 
-/// Reads the analysis files at these paths, except those that are too large or cannot be read. Blocks.
+/// Reads the analysis files at these paths, except those that are too large or cannot be read.
+/// Blocks.
 pub fn read_files(paths: BTreeSet<String>) -> BTreeMap<String, Arc<str>> {
     let mut files = BTreeMap::new();
     let mut room = TOTAL_BYTES_MAX;
@@ -84,7 +98,9 @@ pub fn read_files(paths: BTreeSet<String>) -> BTreeMap<String, Arc<str>> {
                 room = room.saturating_sub(text.len() as u64);
                 files.insert(path, text);
             }
-            Err(error) => log::debug!(path, error = %error.cause().unwrap_or(&error), "an analysis file is not carried"),
+            Err(error) => {
+                log::debug!(path, error = %error.cause().unwrap_or(&error), "an analysis file is not carried")
+            }
         }
     }
     files

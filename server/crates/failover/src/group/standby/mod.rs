@@ -1,7 +1,9 @@
-//! A standby of the whole cluster: the follower of a group with the option `standby` also takes its leader's definitions.
+//! A standby of the whole cluster: the follower of a group with the option `standby` also takes its
+//! leader's definitions.
 //!
-//! They travel with the metadata of the group's indices, and are applied by the same command. The leader offers them
-//! (`serve`), the standby plans the changes (`take`), and `checks` decides whether they may travel.
+//! They travel with the metadata of the group's indices, and are applied by the same command. The
+//! leader offers them (`serve`), the standby plans the changes (`take`), and `checks` decides
+//! whether they may travel.
 
 mod checks;
 mod files;
@@ -37,9 +39,13 @@ pub async fn definitions(state: &Arc<ClusterState>, group: &Group) -> Result<Def
     .await
 }
 
-/// Lists where the definitions of a follower in `state` differ from its leader's. The roles that only the follower has, and that
-/// replication runs under, are left out. Pure.
-pub fn differences(state: &ClusterState, leader: &Definitions, follower: &Definitions) -> Vec<Difference> {
+/// Lists where the definitions of a follower in `state` differ from its leader's. The roles that
+/// only the follower has, and that replication runs under, are left out. Pure.
+pub fn differences(
+    state: &ClusterState,
+    leader: &Definitions,
+    follower: &Definitions,
+) -> Vec<Difference> {
     let own = OwnEntries::of(state);
     let mut found = leader.differences(follower);
     found.retain(|one| one.mismatch != Mismatch::Extra || !own.keeps(&one.kind, &one.name));

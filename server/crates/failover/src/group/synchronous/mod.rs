@@ -1,8 +1,10 @@
-//! Synchronous followers: which followers the writes of an index wait for. A `FollowerPart` is the sync state of one such follower.
+//! Synchronous followers: which followers the writes of an index wait for. A `FollowerPart` is the
+//! sync state of one such follower.
 //!
-//! On the leader, the cluster manager (`manager`) collects reports from the primaries (`requests`), makes decisions (`decide`) and commits
-//! them. The write path reads only the committed state. A follower caches its own sync state, and asks the leader before it stops
-//! replication or replaces its copy (`follower`, served by `serve`).
+//! On the leader, the cluster manager (`manager`) collects reports from the primaries (`requests`),
+//! makes decisions (`decide`) and commits them. The write path reads only the committed state. A
+//! follower caches its own sync state, and asks the leader before it stops replication or replaces
+//! its copy (`follower`, served by `serve`).
 
 mod decide;
 mod follower;
@@ -18,7 +20,10 @@ mod stalls;
 mod status;
 mod together;
 
-pub(crate) use follower::{cache_sync_state, check_promote, check_stop, clear_sync_state, delete_rule, give_up, give_up_copy, put_rule};
+pub(crate) use follower::{
+    cache_sync_state, check_promote, check_stop, clear_sync_state, delete_rule, give_up,
+    give_up_copy, put_rule,
+};
 pub(crate) use full_disk::refuse_to_join_when_full;
 pub use manager::start;
 pub(crate) use proof::has_caught_up;

@@ -1,4 +1,5 @@
-//! The decisions of this module for the model checker, which has links instead of primaries that report.
+//! The decisions of this module for the model checker, which has links instead of primaries that
+//! report.
 
 use super::command;
 use super::manager::case;
@@ -28,8 +29,16 @@ pub(crate) fn decide(
         return Some(command(SynchronousCommand::Prune));
     }
     let mut changes = Vec::new();
-    for index in state.indices.values().filter(|index| state.is_leader_index(index)) {
-        let waited = if stalled == Some(&index.uuid) { Duration::MAX } else { Duration::ZERO };
+    for index in state
+        .indices
+        .values()
+        .filter(|index| state.is_leader_index(index))
+    {
+        let waited = if stalled == Some(&index.uuid) {
+            Duration::MAX
+        } else {
+            Duration::ZERO
+        };
         let report_link = |link: Link| LinkReport {
             follower: link.follower,
             confirmed: SeqNo(link.has_caught_up.into()),
@@ -44,13 +53,33 @@ pub(crate) fn decide(
             stalls: [(key.to_owned(), waited)].into(),
             waits: Default::default(),
         };
-        changes.extend(case(state, index, key, state.synchronous_followers(index).remove(key)).change(&index.uuid, &[report], waited));
+        changes.extend(
+            case(
+                state,
+                index,
+                key,
+                state.synchronous_followers(index).remove(key),
+            )
+            .change(&index.uuid, &[report], waited),
+        );
     }
     (!changes.is_empty()).then(|| command(SynchronousCommand::SetFollowerParts(changes)))
 }
 
 /// Returns what a leader commits when a follower abandons its copy.
-pub(crate) fn give_up(state: &ClusterState, leader_index: &IndexUuid, cluster: Peer, index_uuid: String) -> Command {
-    let follower = FollowerIndex { cluster_uuid: cluster.uuid, cluster_name: cluster.name, index: String::new(), index_uuid };
-    command(SynchronousCommand::SetFollowerParts(super::serve::ended_waits(state, leader_index, &follower)))
+pub(crate) fn give_up(
+    state: &ClusterState,
+    leader_index: &IndexUuid,
+    cluster: Peer,
+    index_uuid: String,
+) -> Command {
+    let follower = FollowerIndex {
+        cluster_uuid: cluster.uuid,
+        cluster_name: cluster.name,
+        index: String::new(),
+        index_uuid,
+    };
+    command(SynchronousCommand::SetFollowerParts(
+        super::serve::ended_waits(state, leader_index, &follower),
+    ))
 }

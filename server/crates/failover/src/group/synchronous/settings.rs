@@ -1,8 +1,9 @@
 //! Gathers the evidence for a change of index settings or group options that lifts a write fence.
 //!
-//! A strict index cannot acknowledge writes once its follower is promoted, so the two clusters never both acknowledge writes. Removing the
-//! follower or setting `alone_after` ends that guarantee. The state refuses such a change without a [`FenceRelease`]: proof that the
-//! follower still follows, or `accept_data_loss`.
+//! A strict index cannot acknowledge writes once its follower is promoted, so the two clusters
+//! never both acknowledge writes. Removing the follower or setting `alone_after` ends that
+//! guarantee. The state refuses such a change without a [`FenceRelease`]: proof that the follower
+//! still follows, or `accept_data_loss`.
 
 use super::command;
 use super::manager::case;
@@ -49,14 +50,26 @@ pub async fn update(
     if removals.is_empty() {
         Ok(acknowledged)
     } else {
-        publish(services, context, command(SynchronousCommand::SetFollowerParts(removals))).await
+        publish(
+            services,
+            context,
+            command(SynchronousCommand::SetFollowerParts(removals)),
+        )
+        .await
     }
 }
 
-/// Returns the fences that an update lifts, together with the removal of the followers that it no longer names. Pure.
-pub(crate) fn lifted_by_update(state: &ClusterState, update: &UpdateIndexSettings) -> Result<Vec<WriteFence>> {
+/// Returns the fences that an update lifts, together with the removal of the followers that it no
+/// longer names. Pure.
+pub(crate) fn lifted_by_update(
+    state: &ClusterState,
+    update: &UpdateIndexSettings,
+) -> Result<Vec<WriteFence>> {
     let updated = Command::UpdateIndexSettings(update.clone()).preview(state)?;
-    let after = command(SynchronousCommand::SetFollowerParts(removals(state, &updated, update))).preview(&updated)?;
+    let after = command(SynchronousCommand::SetFollowerParts(removals(
+        state, &updated, update,
+    )))
+    .preview(&updated)?;
     Ok(state.fences_lifted_in(&after))
 }
 
@@ -74,18 +87,30 @@ pub(crate) async fn release_group(
     let state = services.cluster.state();
     let mut fences = state.fences_lifted_in(&change.preview(&state)?);
 
-    // The limit also holds for changes of metadata. An index with a setting of its own shows as well as any whether the follower follows.
+    // The limit also holds for changes of metadata. An index with a setting of its own shows as
+    // well as any whether the follower follows.
     if fences.is_empty() {
         for index in state.members_of(group) {
             for (key, part) in state.synchronous.parts_of(&index.uuid) {
-                if part.state == PartState::Complete && part.follower.cluster_uuid == group.peer.uuid {
-                    fences.push(WriteFence { index: index.uuid.clone(), cluster: key.clone(), kind: FenceKind::InSyncFollower });
+                if part.state == PartState::Complete
+                    && part.follower.cluster_uuid == group.peer.uuid
+                {
+                    fences.push(WriteFence {
+                        index: index.uuid.clone(),
+                        cluster: key.clone(),
+                        kind: FenceKind::InSyncFollower,
+                    });
                 }
             }
         }
     }
 
-    if fences.is_empty() && group.awaited_metadata().is_some_and(|part| part.is_awaited()) && !accept_data_loss {
+    if fences.is_empty()
+        && group
+            .awaited_metadata()
+            .is_some_and(|part| part.is_awaited())
+        && !accept_data_loss
+    {
         return Err(Error::illegal_argument(format!(
             "{} has no index that shows whether [{}] was promoted; send the request there, or repeat it with \
              [accept_data_loss=true]",
@@ -97,7 +122,8 @@ pub(crate) async fn release_group(
     release(services, context, &state, &fences, accept_data_loss).await
 }
 
-/// Requires that the follower behind each fence shows that it still follows, unless `accept_data_loss` is set.
+/// Requires that the follower behind each fence shows that it still follows, unless
+/// `accept_data_loss` is set.
 async fn release(
     services: &CcrServices,
     context: &Context,
@@ -105,28 +131,51 @@ async fn release(
     fences: &[WriteFence],
     accept_data_loss: bool,
 ) -> Result<FenceRelease> {
-    let fences: Vec<_> = fences.iter().filter_map(|fence| Some((fence, state.index_by_uuid(&fence.index)?))).collect();
+    let fences: Vec<_> = fences
+        .iter()
+        .filter_map(|fence| Some((fence, state.index_by_uuid(&fence.index)?)))
+        .collect();
     if accept_data_loss {
         for (fence, index) in fences {
-            log::warn!(index = index.name, follower = follower_name(state, fence), "a synchronous index is weakened with accept_data_loss");
+            log::warn!(
+                index = index.name,
+                follower = follower_name(state, fence),
+                "a synchronous index is weakened with accept_data_loss"
+            );
         }
         return Ok(FenceRelease::DataLossAccepted);
     }
 
-    let in_sync = fences.iter().filter(|(fence, _)| fence.kind == FenceKind::InSyncFollower);
-    let mut goals: Vec<(IndexUuid, Goal)> = in_sync.map(|(fence, _)| (fence.index.clone(), Goal::Answer)).collect();
+    let in_sync = fences
+        .iter()
+        .filter(|(fence, _)| fence.kind == FenceKind::InSyncFollower);
+    let mut goals: Vec<(IndexUuid, Goal)> = in_sync
+        .map(|(fence, _)| (fence.index.clone(), Goal::Answer))
+        .collect();
     goals.dedup();
     let reports = reports(services, context, state, &goals).await;
 
     for (fence, index) in fences {
         let case = case(state, index, &fence.cluster, None);
-        let reports = reports.get(&index.uuid).map(Vec::as_slice).unwrap_or_default();
+        let reports = reports
+            .get(&index.uuid)
+            .map(Vec::as_slice)
+            .unwrap_or_default();
         let failure = match fence.kind {
-            FenceKind::InSyncFollower if !case.part.is_some_and(|part| case.has_answered(part, reports)) => {
+            FenceKind::InSyncFollower
+                if !case
+                    .part
+                    .is_some_and(|part| case.has_answered(part, reports)) =>
+            {
                 format!("of index [{}] does not answer", index.name)
             }
-            FenceKind::NewIndex if !is_followed_soon(services, context, index, state.version).await => {
-                format!("has not caught up with the restored or resized index [{}]", index.name)
+            FenceKind::NewIndex
+                if !is_followed_soon(services, context, index, state.version).await =>
+            {
+                format!(
+                    "has not caught up with the restored or resized index [{}]",
+                    index.name
+                )
             }
             // No release lifts the fence of the lease.
             FenceKind::InSyncFollower | FenceKind::NewIndex | FenceKind::Lease => continue,
@@ -140,15 +189,32 @@ async fn release(
     Ok(FenceRelease::FollowerAnswered)
 }
 
-async fn is_followed_soon(services: &CcrServices, context: &Context, index: &IndexMetadata, version: u64) -> bool {
+async fn is_followed_soon(
+    services: &CcrServices,
+    context: &Context,
+    index: &IndexMetadata,
+    version: u64,
+) -> bool {
     let is_followed = |now: &ClusterState| now.first_write_blocker(index, version).is_none();
-    clock::timeout(FOLLOW_TIMEOUT, services.cluster.wait_until(context, is_followed)).await == Some(true)
+    clock::timeout(
+        FOLLOW_TIMEOUT,
+        services.cluster.wait_until(context, is_followed),
+    )
+    .await
+        == Some(true)
 }
 
 fn follower_name<'a>(state: &'a ClusterState, fence: &'a WriteFence) -> &'a str {
-    match state.groups.values().find(|group| group.peer.uuid == fence.cluster) {
+    match state
+        .groups
+        .values()
+        .find(|group| group.peer.uuid == fence.cluster)
+    {
         Some(group) => &group.peer.name,
-        None => state.synchronous.part(&fence.index, &fence.cluster).map_or(&fence.cluster, |part| part.shown(&fence.cluster)),
+        None => state
+            .synchronous
+            .part(&fence.index, &fence.cluster)
+            .map_or(&fence.cluster, |part| part.shown(&fence.cluster)),
     }
 }
 
@@ -157,18 +223,37 @@ fn changes(update: &UpdateIndexSettings, key: &str) -> bool {
     update.changes.iter().any(|(changed, _)| changed == key)
 }
 
-/// Returns a removal for each follower that is no longer configured `after` the update. If its sync state has changed since `before`, when
-/// the follower was asked, the command skips it and leaves it to the cluster manager.
-fn removals(before: &ClusterState, after: &ClusterState, update: &UpdateIndexSettings) -> Vec<SetFollowerPart> {
+/// Returns a removal for each follower that is no longer configured `after` the update. If its sync
+/// state has changed since `before`, when the follower was asked, the command skips it and leaves
+/// it to the cluster manager.
+fn removals(
+    before: &ClusterState,
+    after: &ClusterState,
+    update: &UpdateIndexSettings,
+) -> Vec<SetFollowerPart> {
     let mut removals = Vec::new();
     if !changes(update, SYNCHRONOUS_FOLLOWERS.key) {
         return removals;
     }
-    for index in update.uuids.iter().filter_map(|uuid| after.index_by_uuid(uuid)) {
+    for index in update
+        .uuids
+        .iter()
+        .filter_map(|uuid| after.index_by_uuid(uuid))
+    {
         let wanted = after.synchronous_followers(index);
-        for (key, part) in before.synchronous.parts_of(&index.uuid).filter(|(key, _)| !wanted.contains_key(*key)) {
+        for (key, part) in before
+            .synchronous
+            .parts_of(&index.uuid)
+            .filter(|(key, _)| !wanted.contains_key(*key))
+        {
             let epoch = Some(part.epoch);
-            removals.push(SetFollowerPart { index: index.uuid.clone(), cluster: key.clone(), epoch, next: None, release: update.release });
+            removals.push(SetFollowerPart {
+                index: index.uuid.clone(),
+                cluster: key.clone(),
+                epoch,
+                next: None,
+                release: update.release,
+            });
         }
     }
     removals

@@ -25,7 +25,8 @@ use tandem_state::groups::{Group, Peer};
 const ACTION: Action = Action("internal:replication/protection/status");
 /// How long the other cluster may take to say who it is.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
-/// How long it may take to report. A standby calls its leader back, and may wait for its preflight checks.
+/// How long it may take to report. A standby calls its leader back, and may wait for its preflight
+/// checks.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(9);
 /// After this long, a node with a faulty disk names that instead of reporting.
 const FAULTY_REPORT_TIMEOUT: Duration = Duration::from_secs(8);
@@ -45,11 +46,16 @@ struct RegisteredReporter(OnceLock<ArchiveReporter>);
 
 /// Makes the archive a part of the status.
 pub fn set_archive_reporter(services: &CcrServices, reporter: ArchiveReporter) {
-    services.memory::<RegisteredReporter>().0.get_or_init(|| reporter);
+    services
+        .memory::<RegisteredReporter>()
+        .0
+        .get_or_init(|| reporter);
 }
 
 async fn archive_report(services: &CcrServices) -> ArchiveReport {
-    let Some(reporter) = services.memory::<RegisteredReporter>().0.get().copied() else { return ArchiveReport::default() };
+    let Some(reporter) = services.memory::<RegisteredReporter>().0.get().copied() else {
+        return ArchiveReport::default();
+    };
     reporter(services.clone()).await
 }
 
@@ -57,20 +63,39 @@ async fn archive_report(services: &CcrServices) -> ArchiveReport {
 #[tandem_common::boxed]
 pub async fn get(services: &CcrServices, context: &Context) -> ProtectionStatus {
     let reports = Observed::just_now(collect(services, ReportPurpose::Request).await);
-    let reader = if access::is_unlimited(&services.access, context) { Reader::Administrator } else { Reader::Limited };
+    let reader = if access::is_unlimited(&services.access, context) {
+        Reader::Administrator
+    } else {
+        Reader::Limited
+    };
     match combine(services, &reports, reader) {
         Some(status) => status,
-        None => pair::without_pair(&services.cluster.state(), archive_report(services).await, reader),
+        None => pair::without_pair(
+            &services.cluster.state(),
+            archive_report(services).await,
+            reader,
+        ),
     }
 }
 
-fn combine(services: &CcrServices, reports: &Observed<Reports>, reader: Reader) -> Option<ProtectionStatus> {
+fn combine(
+    services: &CcrServices,
+    reports: &Observed<Reports>,
+    reader: Reader,
+) -> Option<ProtectionStatus> {
     let state = services.cluster.state();
-    Some(pair::combine(&state, state.standby_group()?, reports, reader, clock::wall_millis()))
+    Some(pair::combine(
+        &state,
+        state.standby_group()?,
+        reports,
+        reader,
+        clock::wall_millis(),
+    ))
 }
 
-/// The two reports are not of one instant, so both clusters can seem to lead around a switchover, and every rollover looks like a
-/// fault for a moment. Such a verdict stands only if later reports repeat it. A good one always rests on the last reports alone.
+/// The two reports are not of one instant, so both clusters can seem to lead around a switchover,
+/// and every rollover looks like a fault for a moment. Such a verdict stands only if later reports
+/// repeat it. A good one always rests on the last reports alone.
 async fn collect(services: &CcrServices, purpose: ReportPurpose) -> Result<Reports> {
     let deadline = clock::now() + TOTAL_TIMEOUT;
     let mut reports = Observed::just_now(collect_once(services, purpose).await);
@@ -78,10 +103,19 @@ async fn collect(services: &CcrServices, purpose: ReportPurpose) -> Result<Repor
     let mut pause = SETTLE_PAUSE;
     let mut was_split = false;
     loop {
-        let both_report = reports.outcome.as_ref().is_ok_and(|reports| matches!(reports.peer, PeerAnswer::Report(_)));
-        let Some(status) = combine(services, &reports, Reader::Administrator) else { return reports.outcome };
+        let both_report = reports
+            .outcome
+            .as_ref()
+            .is_ok_and(|reports| matches!(reports.peer, PeerAnswer::Report(_)));
+        let Some(status) = combine(services, &reports, Reader::Administrator) else {
+            return reports.outcome;
+        };
         let is_split = status.state == ProtectionState::SplitBrain;
-        let asks_again = if is_split { !was_split } else { pair::may_be_transient(&status) && clock::now() + pause < settled_at };
+        let asks_again = if is_split {
+            !was_split
+        } else {
+            pair::may_be_transient(&status) && clock::now() + pause < settled_at
+        };
         if !both_report || !asks_again {
             return reports.outcome;
         }
@@ -89,7 +123,12 @@ async fn collect(services: &CcrServices, purpose: ReportPurpose) -> Result<Repor
         was_split |= is_split;
         clock::sleep(pause).await;
         pause += SETTLE_PAUSE;
-        match clock::timeout(deadline.saturating_duration_since(clock::now()), collect_once(services, purpose)).await {
+        match clock::timeout(
+            deadline.saturating_duration_since(clock::now()),
+            collect_once(services, purpose),
+        )
+        .await
+        {
             Some(later) => reports = Observed::just_now(later),
             None => return reports.outcome,
         }
@@ -98,8 +137,13 @@ async fn collect(services: &CcrServices, purpose: ReportPurpose) -> Result<Repor
 
 #[tandem_common::boxed]
 async fn collect_once(services: &CcrServices, purpose: ReportPurpose) -> Result<Reports> {
-    let Some(group) = services.cluster.state().standby_group().cloned() else { return tandem_protection::observations::not_asked() };
-    let (own, peer) = tokio::join!(own_report(services, &group, purpose), ask_peer(services, &group, purpose));
+    let Some(group) = services.cluster.state().standby_group().cloned() else {
+        return tandem_protection::observations::not_asked();
+    };
+    let (own, peer) = tokio::join!(
+        own_report(services, &group, purpose),
+        ask_peer(services, &group, purpose)
+    );
     let own = own?;
     if matches!(peer, PeerAnswer::Unreachable(_)) {
         return Ok(Reports { own, peer });
@@ -107,12 +151,20 @@ async fn collect_once(services: &CcrServices, purpose: ReportPurpose) -> Result<
 
     // The other cluster may have returned since the last poll, and then no advice may give it up.
     silence::end(services, &group.peer);
-    let own = if own.may_give_up_peer { own_report(services, &group, purpose).await? } else { own };
+    let own = if own.may_give_up_peer {
+        own_report(services, &group, purpose).await?
+    } else {
+        own
+    };
     Ok(Reports { own, peer })
 }
 
 #[tandem_common::boxed]
-async fn own_report(services: &CcrServices, group: &Group, purpose: ReportPurpose) -> Result<SiteReport> {
+async fn own_report(
+    services: &CcrServices,
+    group: &Group,
+    purpose: ReportPurpose,
+) -> Result<SiteReport> {
     let context = Context::background(ACTION);
     let (archive, nodes, lost_writes) = tokio::join!(
         archive_report(services),
@@ -132,13 +184,28 @@ async fn own_report(services: &CcrServices, group: &Group, purpose: ReportPurpos
     Ok(report)
 }
 
-/// Counting reads their files, and only gives a note. So the metrics skip it, and a request does not wait long.
-async fn pending_lost_writes(services: &CcrServices, context: &Context, purpose: ReportPurpose) -> Option<u64> {
+/// Counting reads their files, and only gives a note. So the metrics skip it, and a request does
+/// not wait long.
+async fn pending_lost_writes(
+    services: &CcrServices,
+    context: &Context,
+    purpose: ReportPurpose,
+) -> Option<u64> {
     if purpose == ReportPurpose::Metrics {
         return None;
     }
-    let listing = clock::timeout(LOST_WRITES_TIMEOUT, crate::recovery::lost_writes::list(services, context)).await?;
-    Some(listing.indices.values().map(|index| index.counts.pending).sum())
+    let listing = clock::timeout(
+        LOST_WRITES_TIMEOUT,
+        crate::recovery::lost_writes::list(services, context),
+    )
+    .await?;
+    Some(
+        listing
+            .indices
+            .values()
+            .map(|index| index.counts.pending)
+            .sum(),
+    )
 }
 
 #[tandem_common::boxed]
@@ -157,7 +224,12 @@ async fn ask_peer(services: &CcrServices, group: &Group, purpose: ReportPurpose)
         Ok(_) => {}
     }
 
-    let call = calls::call(services, (remote.alias(), &group.peer), GetSiteReport(group.name.clone(), purpose), REPORT_TIMEOUT);
+    let call = calls::call(
+        services,
+        (remote.alias(), &group.peer),
+        GetSiteReport(group.name.clone(), purpose),
+        REPORT_TIMEOUT,
+    );
     match clock::timeout(REPORT_TIMEOUT, call).await {
         Some(Ok(Some(report))) => PeerAnswer::Report(report),
         Some(Ok(None)) => PeerAnswer::NotPaired,
@@ -175,9 +247,25 @@ pub(crate) async fn answer_peer(
     purpose: ReportPurpose,
 ) -> Result<Option<Box<SiteReport>>> {
     let state = services.cluster.state();
-    let Some(group) = state.standby_group().filter(|group| group.name == name && group.peer.uuid == caller.uuid) else { return Ok(None) };
+    let Some(group) = state
+        .standby_group()
+        .filter(|group| group.name == name && group.peer.uuid == caller.uuid)
+    else {
+        return Ok(None);
+    };
     let report = own_report(services, group, purpose);
-    let Some(fault) = services.cluster.disk_fault() else { return Ok(Some(Box::new(report.await?))) };
-    let late = || Error::IllegalState { reason: format!("the disk of node [{}] {fault}", services.cluster.local_node().name) };
-    Ok(Some(Box::new(clock::timeout(FAULTY_REPORT_TIMEOUT, report).await.ok_or_else(late)??)))
+    let Some(fault) = services.cluster.disk_fault() else {
+        return Ok(Some(Box::new(report.await?)));
+    };
+    let late = || Error::IllegalState {
+        reason: format!(
+            "the disk of node [{}] {fault}",
+            services.cluster.local_node().name
+        ),
+    };
+    Ok(Some(Box::new(
+        clock::timeout(FAULTY_REPORT_TIMEOUT, report)
+            .await
+            .ok_or_else(late)??,
+    )))
 }

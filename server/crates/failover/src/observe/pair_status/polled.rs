@@ -1,4 +1,5 @@
-//! The status for the metrics. A scrape calls no other cluster: it reads what a task has polled, which runs while the node is scraped.
+//! The status for the metrics. A scrape calls no other cluster: it reads what a task has polled,
+//! which runs while the node is scraped.
 
 use crate::observe::readiness;
 use std::time::Duration;
@@ -21,10 +22,16 @@ pub(crate) fn start(services: &CcrServices) {
     let services = services.clone();
     services.tasks.clone().spawn("pair-status", async move {
         loop {
-            readiness::until_scraped(&services, || drop(services.memory::<LastPoll>().0.send_replace(None))).await;
+            readiness::until_scraped(&services, || {
+                drop(services.memory::<LastPoll>().0.send_replace(None))
+            })
+            .await;
             let asked = clock::now();
             let reports = super::collect(&services, super::ReportPurpose::Metrics).await;
-            services.memory::<LastPoll>().0.send_replace(Some((asked, reports)));
+            services
+                .memory::<LastPoll>()
+                .0
+                .send_replace(Some((asked, reports)));
             let indices = services.cluster.state().indices.len();
             clock::sleep(readiness::poll_interval(indices)).await;
         }
@@ -36,8 +43,18 @@ pub(crate) fn start(services: &CcrServices) {
 pub async fn last_polled(services: &CcrServices) -> Option<ProtectionStatus> {
     services.cluster.state().standby_group()?;
     let mut polls = services.memory::<LastPoll>().0.subscribe();
-    clock::timeout(FIRST_POLL_WAIT, async { polls.wait_for(Option::is_some).await.is_ok() }).await;
+    clock::timeout(FIRST_POLL_WAIT, async {
+        polls.wait_for(Option::is_some).await.is_ok()
+    })
+    .await;
     let last = polls.borrow().clone();
     let (asked, outcome) = last.unwrap_or_else(|| (clock::now(), not_asked()));
-    super::combine(services, &Observed { outcome, age: clock::now().saturating_duration_since(asked) }, Reader::Administrator)
+    super::combine(
+        services,
+        &Observed {
+            outcome,
+            age: clock::now().saturating_duration_since(asked),
+        },
+        Reader::Administrator,
+    )
 }

@@ -1,4 +1,5 @@
-//! Compares the definitions of this cluster with its leader's, by name and digest. No contents leave a cluster.
+//! Compares the definitions of this cluster with its leader's, by name and digest. No contents
+//! leave a cluster.
 
 use super::ASK_LIMIT;
 use super::Differences;
@@ -11,30 +12,74 @@ use tandem_state::definitions::{Difference, Digests, Kind, Mismatch, plural};
 use tandem_state::groups::Peer;
 
 /// Asks a leader for its digests under `role`, and returns the differences by kind.
-pub(super) async fn compare(services: &CcrServices, leader: (&str, &Peer), role: &str) -> Result<BTreeMap<String, Differences>> {
+pub(super) async fn compare(
+    services: &CcrServices,
+    leader: (&str, &Peer),
+    role: &str,
+) -> Result<BTreeMap<String, Differences>> {
     let state = services.cluster.state();
-    let mut found = match state.followed_standby_group().filter(|group| group.peer.uuid == leader.1.uuid) {
-        None => call(services, leader, GetDigests(role.to_owned()), ASK_LIMIT).await?.differences(&Digests::of(&state)),
+    let mut found = match state
+        .followed_standby_group()
+        .filter(|group| group.peer.uuid == leader.1.uuid)
+    {
+        None => call(services, leader, GetDigests(role.to_owned()), ASK_LIMIT)
+            .await?
+            .differences(&Digests::of(&state)),
         Some(group) => {
-            let there = call(services, leader, GetStandbyDigests(role.to_owned()), ASK_LIMIT).await?;
-            standby::differences(&state, &there, &standby::definitions(&state, group).await?.without_contents())
+            let there = call(
+                services,
+                leader,
+                GetStandbyDigests(role.to_owned()),
+                ASK_LIMIT,
+            )
+            .await?;
+            standby::differences(
+                &state,
+                &there,
+                &standby::definitions(&state, group)
+                    .await?
+                    .without_contents(),
+            )
         }
     };
     // Filters that name nodes stay with their cluster, so they make no difference.
-    let is_changed_template =
-        |one: &Difference| one.mismatch == Mismatch::Changed && Kind::TEMPLATES.iter().any(|kind| one.kind.starts_with(kind.name()));
+    let is_changed_template = |one: &Difference| {
+        one.mismatch == Mismatch::Changed
+            && Kind::TEMPLATES
+                .iter()
+                .any(|kind| one.kind.starts_with(kind.name()))
+    };
     if found.iter().any(is_changed_template) {
-        let there = call(services, leader, GetTemplateDigests(role.to_owned()), ASK_LIMIT).await?;
+        let there = call(
+            services,
+            leader,
+            GetTemplateDigests(role.to_owned()),
+            ASK_LIMIT,
+        )
+        .await?;
         let left = there.differences(&Digests::without_node_filters(&state));
-        found.retain(|one| !is_changed_template(one) || left.iter().any(|other| other.name == one.name && other.kind == plural(&one.kind)));
+        found.retain(|one| {
+            !is_changed_template(one)
+                || left
+                    .iter()
+                    .any(|other| other.name == one.name && other.kind == plural(&one.kind))
+        });
     }
     Ok(by_kind(found))
 }
 
-/// Sorts differences by kind. The progress of lifecycle policies is left out, because it changes all the time. Pure.
+/// Sorts differences by kind. The progress of lifecycle policies is left out, because it changes
+/// all the time. Pure.
 fn by_kind(found: Vec<Difference>) -> BTreeMap<String, Differences> {
     let mut all: BTreeMap<String, Differences> = BTreeMap::new();
-    for Difference { kind, name, mismatch } in found.into_iter().filter(|one| one.kind != Kind::Member.name()) {
+    for Difference {
+        kind,
+        name,
+        mismatch,
+    } in found
+        .into_iter()
+        .filter(|one| one.kind != Kind::Member.name())
+    {
         let of_kind = all.entry(plural(&kind)).or_default();
         match mismatch {
             Mismatch::Missing => of_kind.missing.push(name),
@@ -45,11 +90,18 @@ fn by_kind(found: Vec<Difference>) -> BTreeMap<String, Differences> {
     all
 }
 
-/// Replaces the names of users, roles and the like with their number. Only an administrator sees them.
+/// Replaces the names of users, roles and the like with their number. Only an administrator sees
+/// them.
 pub(super) fn withhold_security(all: &mut BTreeMap<String, Differences>) {
-    for kind in Kind::ALL.iter().filter(|kind| kind.names_security_entries()) {
+    for kind in Kind::ALL
+        .iter()
+        .filter(|kind| kind.names_security_entries())
+    {
         if let Some(found) = all.get_mut(&plural(kind.name())) {
-            *found = Differences { withheld: found.missing.len() + found.different.len(), ..Differences::default() };
+            *found = Differences {
+                withheld: found.missing.len() + found.different.len(),
+                ..Differences::default()
+            };
         }
     }
     all.retain(|_, found| *found != Differences::default());
@@ -65,10 +117,26 @@ mod tests {
         let digests = |value| serde_json::from_value::<Digests>(value).unwrap();
         let there = json!({"same": "1", "changed": "1", "missing": "1"});
         let here = digests(json!({"scripts": {"same": "1", "changed": "2", "extra": "1"}}));
-        let mut found = by_kind(digests(json!({"scripts": there, "users": there})).differences(&here));
+        let mut found =
+            by_kind(digests(json!({"scripts": there, "users": there})).differences(&here));
         withhold_security(&mut found);
-        let [missing, different, extra] = ["missing", "changed", "extra"].map(|name| vec![name.to_owned()]);
-        assert_eq!(found["scripts"], Differences { missing, different, extra, withheld: 0 });
-        assert_eq!(found["users"], Differences { withheld: 3, ..Differences::default() });
+        let [missing, different, extra] =
+            ["missing", "changed", "extra"].map(|name| vec![name.to_owned()]);
+        assert_eq!(
+            found["scripts"],
+            Differences {
+                missing,
+                different,
+                extra,
+                withheld: 0
+            }
+        );
+        assert_eq!(
+            found["users"],
+            Differences {
+                withheld: 3,
+                ..Differences::default()
+            }
+        );
     }
 }

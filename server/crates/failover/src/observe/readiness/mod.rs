@@ -1,4 +1,5 @@
-//! What would be missing if a leader were lost now. The follower answers, by comparing itself with what its leader says at that moment.
+//! What would be missing if a leader were lost now. The follower answers, by comparing itself with
+//! what its leader says at that moment.
 //!
 //! This module only asks. The assessment decides.
 
@@ -58,7 +59,8 @@ pub struct GroupReadiness {
     pub takeover: election::Takeover,
     /// The acknowledged writes that would be lost.
     pub data_loss: DataLoss,
-    /// For a standby whose leader answers: the indices that exist only here. They are no problem of a takeover.
+    /// For a standby whose leader answers: the indices that exist only here. They are no problem of
+    /// a takeover.
     pub only_in_standby: Vec<String>,
 }
 
@@ -85,46 +87,101 @@ impl LeaderReadiness {
 /// # Errors
 /// The group is unknown or led here, or the caller lacks the permission on its pattern.
 #[tandem_common::boxed]
-pub async fn of_group(services: &CcrServices, context: &Context, name: &str, lag_max: Duration) -> Result<GroupReadiness> {
+pub async fn of_group(
+    services: &CcrServices,
+    context: &Context,
+    name: &str,
+    lag_max: Duration,
+) -> Result<GroupReadiness> {
     let state = services.cluster.state();
     let (group, _) = group::get(services, context, name)?;
     state.followed_group(name)?;
-    let checked = assess_group(services, context, &group, observe_now(services, context, &group).await, lag_max);
+    let checked = assess_group(
+        services,
+        context,
+        &group,
+        observe_now(services, context, &group).await,
+        lag_max,
+    );
     Ok(kept::complete_group(services, context, lag_max, checked).await)
 }
 
-/// Returns the readiness for each cluster that this one follows, as far as the caller may see its indices.
+/// Returns the readiness for each cluster that this one follows, as far as the caller may see its
+/// indices.
 #[tandem_common::boxed]
-pub async fn of_cluster(services: &CcrServices, context: &Context, lag_max: Duration) -> Vec<LeaderReadiness> {
-    kept::complete_leaders(services, context, lag_max, check_leaders(services, context, lag_max, Source::Leader(clock::now())).await).await
+pub async fn of_cluster(
+    services: &CcrServices,
+    context: &Context,
+    lag_max: Duration,
+) -> Vec<LeaderReadiness> {
+    kept::complete_leaders(
+        services,
+        context,
+        lag_max,
+        check_leaders(services, context, lag_max, Source::Leader(clock::now())).await,
+    )
+    .await
 }
 
-/// As [`of_cluster`], from what the shards and the task behind [`remotes_as_last_seen`] last heard. It calls no leader.
+/// As [`of_cluster`], from what the shards and the task behind [`remotes_as_last_seen`] last heard.
+/// It calls no leader.
 #[tandem_common::boxed]
-pub async fn of_cluster_as_last_heard(services: &CcrServices, context: &Context) -> Vec<LeaderReadiness> {
+pub async fn of_cluster_as_last_heard(
+    services: &CcrServices,
+    context: &Context,
+) -> Vec<LeaderReadiness> {
     let stats = stats::stats_by_follower(services, context).await;
     check_leaders(services, context, LAG_MAX, Source::LastHeard(&stats)).await
 }
 
 #[tandem_common::boxed]
-async fn check_leaders(services: &CcrServices, context: &Context, lag_max: Duration, source: Source<'_>) -> Vec<LeaderReadiness> {
+async fn check_leaders(
+    services: &CcrServices,
+    context: &Context,
+    lag_max: Duration,
+    source: Source<'_>,
+) -> Vec<LeaderReadiness> {
     let state = services.cluster.state();
-    let asked = leaders_of(&state).into_iter().map(|(alias, roles)| check_leader(services, context, alias, roles, lag_max, source));
+    let asked = leaders_of(&state)
+        .into_iter()
+        .map(|(alias, roles)| check_leader(services, context, alias, roles, lag_max, source));
     tandem_common::join_all(asked).await
 }
 
 /// Returns the aliases of the clusters that are followed, each with the roles to ask it with.
 fn leaders_of(state: &ClusterState) -> BTreeMap<&String, Option<&UseRoles>> {
-    // A rule's roles come last, so that they are preferred: they reach further than those of one index.
-    let of_entries = state.replications.values().map(|entry| (&entry.leader_alias, entry.roles.as_ref()));
-    let rules = state.all_follow_rules().map(|(_, rule)| rule).filter(|rule| !rule.paused || !state.follow_rules.contains_key(&rule.key()));
-    of_entries.chain(rules.map(|rule| (&rule.leader_alias, rule.roles.as_ref()))).collect()
+    // A rule's roles come last, so that they are preferred: they reach further than those of one
+    // index.
+    let of_entries = state
+        .replications
+        .values()
+        .map(|entry| (&entry.leader_alias, entry.roles.as_ref()));
+    let rules = state
+        .all_follow_rules()
+        .map(|(_, rule)| rule)
+        .filter(|rule| !rule.paused || !state.follow_rules.contains_key(&rule.key()));
+    of_entries
+        .chain(rules.map(|rule| (&rule.leader_alias, rule.roles.as_ref())))
+        .collect()
 }
 
 #[tandem_common::boxed]
-async fn survey(services: &CcrServices, context: &Context, alias: &str, use_roles: Option<&UseRoles>) -> Result<Survey> {
-    // The connection's own permissions show more of what no follower covers than the role of one follower does.
-    let (peer, listed) = members::list(services, &Context::background(context.action), alias, None, ASK_LIMIT).await?;
+async fn survey(
+    services: &CcrServices,
+    context: &Context,
+    alias: &str,
+    use_roles: Option<&UseRoles>,
+) -> Result<Survey> {
+    // The connection's own permissions show more of what no follower covers than the role of one
+    // follower does.
+    let (peer, listed) = members::list(
+        services,
+        &Context::background(context.action),
+        alias,
+        None,
+        ASK_LIMIT,
+    )
+    .await?;
     let state = services.cluster.state();
     let role = roles::leader_role(use_roles);
     let mut differences = digests::compare(services, (alias, &peer), &role).await;
@@ -133,31 +190,64 @@ async fn survey(services: &CcrServices, context: &Context, alias: &str, use_role
     }
     let followed = groups_from(&state, alias);
     let (outcomes, reconnects) = tokio::join!(
-        tandem_common::join_all(followed.iter().map(|group| election::check_rejoin(services, group, ASK_LIMIT))),
-        tandem_common::join_all(followed.iter().map(|group| election::check_reconnects(services, group))),
+        tandem_common::join_all(
+            followed
+                .iter()
+                .map(|group| election::check_rejoin(services, group, ASK_LIMIT))
+        ),
+        tandem_common::join_all(
+            followed
+                .iter()
+                .map(|group| election::check_reconnects(services, group))
+        ),
     );
-    let reconnect_failures = followed.iter().map(|group| group.name.clone()).zip(reconnects).collect();
-    let rejoin_blockers = followed.iter().zip(outcomes).filter_map(|(group, outcome)| Some((group.name.clone(), outcome.err()?))).collect();
+    let reconnect_failures = followed
+        .iter()
+        .map(|group| group.name.clone())
+        .zip(reconnects)
+        .collect();
+    let rejoin_blockers = followed
+        .iter()
+        .zip(outcomes)
+        .filter_map(|(group, outcome)| Some((group.name.clone(), outcome.err()?)))
+        .collect();
     let mut forwarding_blockers = BTreeMap::new();
     for group in &followed {
-        forwarding_blockers.insert(group.name.clone(), missing_for_forwarding(services, group, ASK_LIMIT).await);
+        forwarding_blockers.insert(
+            group.name.clone(),
+            missing_for_forwarding(services, group, ASK_LIMIT).await,
+        );
     }
     let refuses_rule = refuses_rule(services, &state, alias).await;
-    Ok(Survey { peer, indices: listed.indices, differences, rejoin_blockers, forwarding_blockers, reconnect_failures, refuses_rule })
+    Ok(Survey {
+        peer,
+        indices: listed.indices,
+        differences,
+        rejoin_blockers,
+        forwarding_blockers,
+        reconnect_failures,
+        refuses_rule,
+    })
 }
 
-/// Lists the leader's indices as each running rule does, and returns whether the leader turns out to be put back.
+/// Lists the leader's indices as each running rule does, and returns whether the leader turns out
+/// to be put back.
 #[tandem_common::boxed]
 async fn refuses_rule(services: &CcrServices, state: &ClusterState, alias: &str) -> bool {
     let mut asked = Vec::new();
     for rule in state.follow_rules.values() {
         let position = state.position_of_rule(rule);
         if rule.leader_alias == alias && !rule.paused && position.is_some() {
-            asked.push(clock::timeout(ASK_LIMIT, listing::current(services, alias, rule.roles.as_ref(), position)));
+            asked.push(clock::timeout(
+                ASK_LIMIT,
+                listing::current(services, alias, rule.roles.as_ref(), position),
+            ));
         }
     }
     let answers = tandem_common::join_all(asked).await;
-    answers.iter().any(|answer| matches!(answer, Some(Err(error)) if lineage::is_mismatch(error)))
+    answers
+        .iter()
+        .any(|answer| matches!(answer, Some(Err(error)) if lineage::is_mismatch(error)))
 }
 
 #[tandem_common::boxed]
@@ -170,46 +260,85 @@ async fn check_leader(
     source: Source<'_>,
 ) -> LeaderReadiness {
     let leader = match source {
-        Source::Leader(_) | Source::Poll(..) => Observed::just_now(survey(services, context, alias, use_roles).await),
+        Source::Leader(_) | Source::Poll(..) => {
+            Observed::just_now(survey(services, context, alias, use_roles).await)
+        }
         Source::LastHeard(_) => last_seen::last_survey(services, context, alias),
     };
     let state = services.cluster.state();
     let is_shown = roles::shown(services, context);
-    let mut seen =
-        Observations { leader, lag_max, is_shown: &is_shown, ..Observations::new(clock::wall_millis(), election::lease(services, "")) };
+    let mut seen = Observations {
+        leader,
+        lag_max,
+        is_shown: &is_shown,
+        ..Observations::new(clock::wall_millis(), election::lease(services, ""))
+    };
     let singles = findings::single_followers(&state, alias);
     if !singles.is_empty() {
         seen.streams = streams(services, &singles, source).await;
-        seen.preflight = preflights::last_result(services, context, alias, None, source, seen.leader.evidence().is_ok()).await;
+        seen.preflight = preflights::last_result(
+            services,
+            context,
+            alias,
+            None,
+            source,
+            seen.leader.evidence().is_ok(),
+        )
+        .await;
     }
     let (mut findings, not_covered) = findings::outside_groups(&state, alias, &seen);
     let followed = groups_from(&state, alias);
-    let asked = followed.iter().map(|group| observe::follower(services, context, group, seen.leader.clone(), source));
+    let asked = followed
+        .iter()
+        .map(|group| observe::follower(services, context, group, seen.leader.clone(), source));
     let mut groups = Vec::new();
     for (group, seen) in followed.iter().zip(tandem_common::join_all(asked).await) {
         let checked = assess_group(services, context, group, seen, lag_max);
         if is_shown(&group.local_pattern()) {
             groups.push(checked);
         } else if let Some(problem) = checked.findings.problems.first() {
-            findings.add(problem.kind.clone(), "a group that this user may not see is not ready".into());
+            findings.add(
+                problem.kind.clone(),
+                "a group that this user may not see is not ready".into(),
+            );
         }
     }
-    LeaderReadiness { findings, not_covered, groups }
+    LeaderReadiness {
+        findings,
+        not_covered,
+        groups,
+    }
 }
 
-fn assess_group(services: &CcrServices, context: &Context, asked: &Group, seen: Observations<'_>, lag_max: Duration) -> GroupReadiness {
+fn assess_group(
+    services: &CcrServices,
+    context: &Context,
+    asked: &Group,
+    seen: Observations<'_>,
+    lag_max: Duration,
+) -> GroupReadiness {
     let state = services.cluster.state();
     let group = state.followed_group(&asked.name).map_or(asked, |now| now);
-    let seen = Observations { lag_max, is_shown: &roles::shown(services, context), ..seen };
+    let seen = Observations {
+        lag_max,
+        is_shown: &roles::shown(services, context),
+        ..seen
+    };
     let assessment = assess(&state, group, &seen);
     let only_in_standby = match seen.group_survey(group) {
-        Ok(survey) if group.options.standby => coverage::in_standby(&state, group, &survey.indices, seen.is_shown),
+        Ok(survey) if group.options.standby => {
+            coverage::in_standby(&state, group, &survey.indices, seen.is_shown)
+        }
         Ok(_) | Err(_) => Vec::new(),
     };
     GroupReadiness {
         name: group.name.clone(),
         findings: assessment.readiness.unwrap_or_default(),
-        synchronous: if group.options.synchronous { assessment.sync.map(|sync| sync.weakest.state) } else { None },
+        synchronous: if group.options.synchronous {
+            assessment.sync.map(|sync| sync.weakest.state)
+        } else {
+            None
+        },
         takeover: assessment.failover,
         data_loss: assessment.data_loss,
         only_in_standby,

@@ -1,4 +1,5 @@
-//! A cluster's description of itself, so that the others can trust it, reach it, and tell what it has.
+//! A cluster's description of itself, so that the others can trust it, reach it, and tell what it
+//! has.
 
 use super::inventory::Inventory;
 use super::tiers::{self, TierDemand};
@@ -23,7 +24,8 @@ pub struct Introduction {
     pub cluster_uuid: String,
     /// The transport addresses of some of its nodes. A client may replace them.
     pub seeds: Vec<String>,
-    /// The CA that its REST clients trust, in PEM; `None` unless it has made the certificate of that port itself.
+    /// The CA that its REST clients trust, in PEM; `None` unless it has made the certificate of
+    /// that port itself.
     pub authority: Option<String>,
     /// What its group does with writes while the standby is away, if it has a synchronous one.
     pub without_standby: Option<WithoutStandby>,
@@ -34,7 +36,8 @@ pub struct Introduction {
     pub facts: Facts,
 }
 
-/// The part of an [`Introduction`] that a client passes on unread. It travels between releases, so a new field needs a default.
+/// The part of an [`Introduction`] that a client passes on unread. It travels between releases, so
+/// a new field needs a default.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Facts {
@@ -51,13 +54,15 @@ pub struct Facts {
     pub(super) subject: String,
     /// The seeds that it has named itself.
     pub(super) published_seeds: Vec<String>,
-    /// Set by the command line when the operator has given the seeds, which may equal the published ones.
+    /// Set by the command line when the operator has given the seeds, which may equal the published
+    /// ones.
     pub(super) has_given_seeds: bool,
     /// The number of its indices, without those of saved objects.
     pub(super) indices: usize,
     /// The indices that the group would cover.
     pub(super) inventory: Option<Inventory>,
-    /// The allocation filters of its policies and templates. The command line of 0.13 takes a cluster without them for an older one.
+    /// The allocation filters of its policies and templates. The command line of 0.13 takes a
+    /// cluster without them for an older one.
     pub(super) tier_demands: Option<Vec<TierDemand>>,
     pub(super) definitions: Option<Digests>,
     pub(super) group: Option<Standing>,
@@ -76,11 +81,15 @@ pub(super) struct Standing {
 impl Introduction {
     /// Whether the seeds are the operator's choice.
     pub(super) fn has_given_seeds(&self) -> bool {
-        self.facts.has_given_seeds || (!self.facts.published_seeds.is_empty() && self.facts.published_seeds != self.seeds)
+        self.facts.has_given_seeds
+            || (!self.facts.published_seeds.is_empty() && self.facts.published_seeds != self.seeds)
     }
 
     pub(super) fn peer(&self) -> Peer {
-        Peer { uuid: self.cluster_uuid.clone(), name: self.cluster_name.clone() }
+        Peer {
+            uuid: self.cluster_uuid.clone(),
+            name: self.cluster_name.clone(),
+        }
     }
 }
 
@@ -110,10 +119,19 @@ pub async fn introduce(services: &CcrServices, context: &Context) -> Result<Intr
             .first()
             .map(|own| own.subject_dn.clone())
             .unwrap_or_default(),
-        published_seeds: state.nodes.values().take(SEEDS_MAX).map(|node| node.transport_address.clone()).collect(),
+        published_seeds: state
+            .nodes
+            .values()
+            .take(SEEDS_MAX)
+            .map(|node| node.transport_address.clone())
+            .collect(),
         has_given_seeds: false,
         nodes_dn: certificates.nodes_dn,
-        indices: state.indices.values().filter(|index| whole.covers(index) && !whole.rule.takes_saved_objects(&index.name)).count(),
+        indices: state
+            .indices
+            .values()
+            .filter(|index| whole.covers(index) && !whole.rule.takes_saved_objects(&index.name))
+            .count(),
         inventory,
         tier_demands: Some(tiers::demands(&state)),
         definitions: Some(Digests::of(&state)),
@@ -130,8 +148,11 @@ pub async fn introduce(services: &CcrServices, context: &Context) -> Result<Intr
         cluster_uuid: state.cluster_uuid.clone(),
         seeds: facts.published_seeds.clone(),
         authority: tls.and_then(|tls| tls.authority_for_clients()),
-        without_standby: own.filter(|own| own.options.synchronous).map(|own| WithoutStandby::of(&own.options)),
-        asynchronous: own.is_some_and(|own| own.options.forward_requests && !own.options.synchronous),
+        without_standby: own
+            .filter(|own| own.options.synchronous)
+            .map(|own| WithoutStandby::of(&own.options)),
+        asynchronous: own
+            .is_some_and(|own| own.options.forward_requests && !own.options.synchronous),
         facts,
     })
 }

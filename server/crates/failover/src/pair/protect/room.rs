@@ -1,7 +1,8 @@
 //! Decides whether the disks of a standby hold the copies that it lacks. Pure.
 //!
-//! The copies are placed largest first, each on the emptiest node that may take it. That can miss a placement that exists, so the shortage
-//! is called certain only if a sum or a single shard proves it.
+//! The copies are placed largest first, each on the emptiest node that may take it. That can miss a
+//! placement that exists, so the shortage is called certain only if a sum or a single shard proves
+//! it.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -23,7 +24,11 @@ pub(super) struct WantedShard {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Shortage {
     /// A shard without any copy is larger than the room of every node that may take it.
-    Shard { index: String, bytes: u64, largest_room: u64 },
+    Shard {
+        index: String,
+        bytes: u64,
+        largest_room: u64,
+    },
     /// One copy of each shard is more than the room of all nodes.
     Primaries { needed: u64, room: u64 },
     /// Some of the `needed` bytes found no node.
@@ -33,13 +38,20 @@ pub(super) enum Shortage {
 impl WantedShard {
     /// How many copies have no node yet. A node takes one copy at most.
     fn missing_copies(&self) -> usize {
-        let free_nodes = self.allowed_nodes.iter().filter(|node| !self.holders.contains_key(node)).count();
-        self.copies.saturating_sub(self.holders.len()).min(free_nodes)
+        let free_nodes = self
+            .allowed_nodes
+            .iter()
+            .filter(|node| !self.holders.contains_key(node))
+            .count();
+        self.copies
+            .saturating_sub(self.holders.len())
+            .min(free_nodes)
     }
 
     /// Whether it takes any more room.
     pub(super) fn needs_room(&self) -> bool {
-        self.bytes > 0 && (self.missing_copies() > 0 || self.holders.values().any(|lacking| *lacking > 0))
+        self.bytes > 0
+            && (self.missing_copies() > 0 || self.holders.values().any(|lacking| *lacking > 0))
     }
 }
 
@@ -53,11 +65,21 @@ pub(super) fn shortage(rooms: &[u64], shards: &[WantedShard]) -> Option<Shortage
 fn certain_shortage(rooms: &[u64], shards: &[&WantedShard]) -> Option<Shortage> {
     let mut needed = 0u64;
     for shard in shards {
-        let largest_room = shard.allowed_nodes.iter().map(|node| rooms[*node]).max().unwrap_or(0);
+        let largest_room = shard
+            .allowed_nodes
+            .iter()
+            .map(|node| rooms[*node])
+            .max()
+            .unwrap_or(0);
         if shard.holders.is_empty() && shard.bytes > largest_room {
-            return Some(Shortage::Shard { index: shard.index.clone(), bytes: shard.bytes, largest_room });
+            return Some(Shortage::Shard {
+                index: shard.index.clone(),
+                bytes: shard.bytes,
+                largest_room,
+            });
         }
-        needed = needed.saturating_add(shard.holders.values().copied().min().unwrap_or(shard.bytes));
+        needed =
+            needed.saturating_add(shard.holders.values().copied().min().unwrap_or(shard.bytes));
     }
     let room = total(rooms);
     (needed > room).then_some(Shortage::Primaries { needed, room })
@@ -82,7 +104,12 @@ fn placement_shortage(mut rooms: Vec<u64>, shards: &[&WantedShard]) -> Option<Sh
     let mut shards = shards.to_vec();
     shards.sort_by_key(|shard| shard.allowed_nodes.len());
     for shard in shards {
-        let mut nodes: Vec<usize> = shard.allowed_nodes.iter().copied().filter(|node| !shard.holders.contains_key(node)).collect();
+        let mut nodes: Vec<usize> = shard
+            .allowed_nodes
+            .iter()
+            .copied()
+            .filter(|node| !shard.holders.contains_key(node))
+            .collect();
         nodes.sort_by_key(|node| Reverse(rooms[*node]));
         for node in nodes.into_iter().take(shard.missing_copies()) {
             place(&mut rooms[node], shard.bytes);
@@ -102,29 +129,104 @@ mod tests {
 
     #[test]
     fn only_the_copies_that_the_standby_will_have_and_lacks_count() {
-        let shard = |bytes, copies, allowed_nodes: &[usize], holders: &[(usize, u64)]| WantedShard {
-            index: "a".to_owned(),
-            bytes,
-            copies,
-            allowed_nodes: allowed_nodes.to_vec(),
-            holders: holders.iter().copied().collect(),
+        let shard =
+            |bytes, copies, allowed_nodes: &[usize], holders: &[(usize, u64)]| WantedShard {
+                index: "a".to_owned(),
+                bytes,
+                copies,
+                allowed_nodes: allowed_nodes.to_vec(),
+                holders: holders.iter().copied().collect(),
+            };
+        let too_large = |bytes, largest_room| {
+            Some(Shortage::Shard {
+                index: "a".to_owned(),
+                bytes,
+                largest_room,
+            })
         };
-        let too_large = |bytes, largest_room| Some(Shortage::Shard { index: "a".to_owned(), bytes, largest_room });
         let copies = |needed, unplaced| Some(Shortage::Copies { needed, unplaced });
         for (case, rooms, shards, expected) in [
-            ("nothing to copy", vec![0], vec![shard(0, 1, &[0], &[])], None),
-            ("an exact fit", vec![10], vec![shard(10, 1, &[0], &[])], None),
-            ("one node has no replicas", vec![10], vec![shard(10, 3, &[0], &[])], None),
-            ("the sum", vec![10], vec![shard(6, 1, &[0], &[]); 2], Some(Shortage::Primaries { needed: 12, room: 10 })),
-            ("one shard", vec![6, 7], vec![shard(10, 1, &[0, 1], &[])], too_large(10, 7)),
-            ("a small tier", vec![5, 100], vec![shard(10, 1, &[0], &[])], too_large(10, 5)),
-            ("a full tier", vec![10, 100], vec![shard(6, 1, &[0], &[]); 2], copies(12, 6)),
-            ("the tier first", vec![11, 10], vec![shard(10, 1, &[0, 1], &[]), shard(9, 1, &[0], &[])], None),
-            ("a replica needs another node", vec![100, 5], vec![shard(10, 2, &[0, 1], &[])], copies(20, 10)),
-            ("a second run", vec![0, 0], vec![shard(10, 2, &[0, 1], &[(0, 0), (1, 0)])], None),
-            ("a copy under way", vec![3], vec![shard(10, 1, &[0], &[(0, 3)])], None),
-            ("its rest", vec![2], vec![shard(10, 1, &[0], &[(0, 3)])], Some(Shortage::Primaries { needed: 3, room: 2 })),
-            ("a missing replica", vec![50, 9], vec![shard(10, 2, &[0, 1], &[(0, 0)])], copies(10, 10)),
+            (
+                "nothing to copy",
+                vec![0],
+                vec![shard(0, 1, &[0], &[])],
+                None,
+            ),
+            (
+                "an exact fit",
+                vec![10],
+                vec![shard(10, 1, &[0], &[])],
+                None,
+            ),
+            (
+                "one node has no replicas",
+                vec![10],
+                vec![shard(10, 3, &[0], &[])],
+                None,
+            ),
+            (
+                "the sum",
+                vec![10],
+                vec![shard(6, 1, &[0], &[]); 2],
+                Some(Shortage::Primaries {
+                    needed: 12,
+                    room: 10,
+                }),
+            ),
+            (
+                "one shard",
+                vec![6, 7],
+                vec![shard(10, 1, &[0, 1], &[])],
+                too_large(10, 7),
+            ),
+            (
+                "a small tier",
+                vec![5, 100],
+                vec![shard(10, 1, &[0], &[])],
+                too_large(10, 5),
+            ),
+            (
+                "a full tier",
+                vec![10, 100],
+                vec![shard(6, 1, &[0], &[]); 2],
+                copies(12, 6),
+            ),
+            (
+                "the tier first",
+                vec![11, 10],
+                vec![shard(10, 1, &[0, 1], &[]), shard(9, 1, &[0], &[])],
+                None,
+            ),
+            (
+                "a replica needs another node",
+                vec![100, 5],
+                vec![shard(10, 2, &[0, 1], &[])],
+                copies(20, 10),
+            ),
+            (
+                "a second run",
+                vec![0, 0],
+                vec![shard(10, 2, &[0, 1], &[(0, 0), (1, 0)])],
+                None,
+            ),
+            (
+                "a copy under way",
+                vec![3],
+                vec![shard(10, 1, &[0], &[(0, 3)])],
+                None,
+            ),
+            (
+                "its rest",
+                vec![2],
+                vec![shard(10, 1, &[0], &[(0, 3)])],
+                Some(Shortage::Primaries { needed: 3, room: 2 }),
+            ),
+            (
+                "a missing replica",
+                vec![50, 9],
+                vec![shard(10, 2, &[0, 1], &[(0, 0)])],
+                copies(10, 10),
+            ),
         ] {
             assert_eq!(shortage(&rooms, &shards), expected, "{case}");
         }

@@ -1,4 +1,5 @@
-//! The cluster metadata that this cluster discarded to follow after a failover, each item beside the one that it has now.
+//! The cluster metadata that this cluster discarded to follow after a failover, each item beside
+//! the one that it has now.
 
 use super::{definitions, parts};
 use serde_json::Value;
@@ -46,8 +47,15 @@ pub struct LostDefinition {
 /// Returns those that the caller may restore, oldest first.
 pub fn lost_definitions(services: &CcrServices, context: &Context) -> Vec<LostDefinition> {
     let state = services.cluster.state();
-    let is_listed = |one: &&Arc<DeletedDefinition>| one.is_lost && definitions::is_shown(services, context, &one.definition);
-    let records: Vec<&Arc<DeletedDefinition>> = state.deleted_definitions.0.iter().filter(is_listed).collect();
+    let is_listed = |one: &&Arc<DeletedDefinition>| {
+        one.is_lost && definitions::is_shown(services, context, &one.definition)
+    };
+    let records: Vec<&Arc<DeletedDefinition>> = state
+        .deleted_definitions
+        .0
+        .iter()
+        .filter(is_listed)
+        .collect();
     if records.is_empty() {
         return Vec::new();
     }
@@ -67,8 +75,16 @@ pub fn lost_definitions(services: &CcrServices, context: &Context) -> Vec<LostDe
 
         let lost = contents(&record.definition);
         let current = contents(&other);
-        let differs = lost.as_ref().zip(current.as_ref()).map(|(lost, current)| differing_fields(lost, current)).unwrap_or_default();
-        let (lost, current) = if may_read(services, context, &other) { (lost, current) } else { (None, None) };
+        let differs = lost
+            .as_ref()
+            .zip(current.as_ref())
+            .map(|(lost, current)| differing_fields(lost, current))
+            .unwrap_or_default();
+        let (lost, current) = if may_read(services, context, &other) {
+            (lost, current)
+        } else {
+            (None, None)
+        };
         found.push(LostDefinition {
             record: Arc::clone(record),
             is_conflict: other.text.is_some(),
@@ -82,7 +98,9 @@ pub fn lost_definitions(services: &CcrServices, context: &Context) -> Vec<LostDe
 }
 
 fn may_read(services: &CcrServices, context: &Context, definition: &Change) -> bool {
-    let Some(kind) = Kind::named(&definition.kind).filter(|kind| SHOWN.contains(kind)) else { return false };
+    let Some(kind) = Kind::named(&definition.kind).filter(|kind| SHOWN.contains(kind)) else {
+        return false;
+    };
     Caller::of(&services.access, context).is_none_or(|caller| match kind.guard() {
         Guard::Permission(prefix, ..) => caller.grants.allows_cluster(&format!("{prefix}/get")),
         Guard::Endpoint(_) | Guard::FullAdmin | Guard::NoRequest => caller.grants.is_unlimited(),
@@ -101,6 +119,14 @@ fn contents(definition: &Change) -> Option<Value> {
 }
 
 fn differing_fields(one: &Value, other: &Value) -> Vec<String> {
-    let names: BTreeSet<&String> = [one, other].into_iter().filter_map(Value::as_object).flat_map(|fields| fields.keys()).collect();
-    names.into_iter().filter(|name| one.get(name.as_str()) != other.get(name.as_str())).cloned().collect()
+    let names: BTreeSet<&String> = [one, other]
+        .into_iter()
+        .filter_map(Value::as_object)
+        .flat_map(|fields| fields.keys())
+        .collect();
+    names
+        .into_iter()
+        .filter(|name| one.get(name.as_str()) != other.get(name.as_str()))
+        .cloned()
+        .collect()
 }

@@ -1,5 +1,5 @@
-//! Lists, restores and purges what replication has deleted. Whoever may create such a thing sees it and may restore it, and whoever may
-//! delete it may purge it.
+//! Lists, restores and purges what replication has deleted. Whoever may create such a thing sees it
+//! and may restore it, and whoever may delete it may purge it.
 
 mod definitions;
 mod expiry;
@@ -56,30 +56,57 @@ enum Found<'a> {
 #[tandem_common::boxed]
 pub async fn list(services: &CcrServices, context: &Context) -> Deleted {
     let state = services.cluster.state();
-    let indices = state.deleted_indices().filter(|(_, one)| access::allows_index(&services.access, context, &[CREATE], one.name()));
-    let definitions = state.deleted_definitions.0.iter().filter(|one| definitions::is_shown(services, context, &one.definition));
+    let indices = state
+        .deleted_indices()
+        .filter(|(_, one)| access::allows_index(&services.access, context, &[CREATE], one.name()));
+    let definitions = state
+        .deleted_definitions
+        .0
+        .iter()
+        .filter(|one| definitions::is_shown(services, context, &one.definition));
     let definitions = definitions.filter(|one| !one.is_note()).cloned().collect();
-    Deleted { indices: retired::with_sizes(services, context, &state, indices.collect()).await, definitions }
+    Deleted {
+        indices: retired::with_sizes(services, context, &state, indices.collect()).await,
+        definitions,
+    }
 }
 
 fn find<'a>(state: &'a ClusterState, id: &str) -> Result<Found<'a>> {
     resolve::refuse_read_only(state)?;
-    let index = state.deleted_indices().find(|(uuid, _)| uuid.as_str() == id).map(|(uuid, index)| Found::Index(uuid, index));
-    let found = index.or_else(|| state.deleted_definitions.0.iter().find(|one| one.id == id).map(|one| Found::Definition(one)));
-    found.ok_or_else(|| Error::ResourceNotFound { reason: format!("nothing that was deleted has the id [{id}]") })
+    let index = state
+        .deleted_indices()
+        .find(|(uuid, _)| uuid.as_str() == id)
+        .map(|(uuid, index)| Found::Index(uuid, index));
+    let found = index.or_else(|| {
+        state
+            .deleted_definitions
+            .0
+            .iter()
+            .find(|one| one.id == id)
+            .map(|one| Found::Definition(one))
+    });
+    found.ok_or_else(|| Error::ResourceNotFound {
+        reason: format!("nothing that was deleted has the id [{id}]"),
+    })
 }
 
-/// Restores an index as a regular one, or a definition. A standby has its leader restore the definition. Returns the type and the name.
+/// Restores an index as a regular one, or a definition. A standby has its leader restore the
+/// definition. Returns the type and the name.
 ///
 /// # Errors
 /// The id is unknown; the name is invalid or taken; a permission is missing.
 #[tandem_common::boxed]
-pub async fn restore(services: &CcrServices, context: &Context, id: &str, request: RestoreRequest) -> Result<(String, String)> {
+pub async fn restore(
+    services: &CcrServices,
+    context: &Context,
+    id: &str,
+    request: RestoreRequest,
+) -> Result<(String, String)> {
     let state = services.cluster.read_index(context).await?;
     match find(&state, id)? {
-        Found::Index(_, _) if request.overwrite || request.if_digest.is_some() => {
-            Err(Error::illegal_argument("an index replaces no other; restore it under another name"))
-        }
+        Found::Index(_, _) if request.overwrite || request.if_digest.is_some() => Err(
+            Error::illegal_argument("an index replaces no other; restore it under another name"),
+        ),
         Found::Index(uuid, deleted) => {
             roles::require_each(services, context, CREATE, &[deleted.name().to_owned()])?;
             if let Some(warning) = deleted.warning()
@@ -99,17 +126,33 @@ pub async fn restore(services: &CcrServices, context: &Context, id: &str, reques
                     access::require_alias_name(&services.access, context, alias)?;
                 }
             }
-            let name = retired::reinstate(services, context, deleted, RestoreRetired { uuid: uuid.clone(), name, with_aliases }).await?;
+            let name = retired::reinstate(
+                services,
+                context,
+                deleted,
+                RestoreRetired {
+                    uuid: uuid.clone(),
+                    name,
+                    with_aliases,
+                },
+            )
+            .await?;
             Ok(("index".to_owned(), name))
         }
         Found::Definition(_) if request.index.is_some() || request.include_aliases.is_some() => {
-            Err(Error::illegal_argument("[index] and [include_aliases] do not apply to a definition"))
+            Err(Error::illegal_argument(
+                "[index] and [include_aliases] do not apply to a definition",
+            ))
         }
         Found::Definition(record @ DeletedDefinition { definition, .. }) => {
-            context.audit.add_subject(&definition.kind, &definition.name);
+            context
+                .audit
+                .add_subject(&definition.kind, &definition.name);
             match LostPart::in_state(definition, &state) {
                 Some(found) => parts::restore(services, context, record, found, request).await?,
-                None => definitions::restore(services, context, &state, definition, request).await?,
+                None => {
+                    definitions::restore(services, context, &state, definition, request).await?
+                }
             }
             Ok((definition.kind.clone(), definition.name.clone()))
         }
@@ -125,13 +168,28 @@ pub async fn purge(services: &CcrServices, context: &Context, id: &str) -> Resul
     let state = services.cluster.read_index(context).await?;
     let (command, name) = match find(&state, id)? {
         Found::Index(uuid, deleted) => {
-            roles::require_each(services, context, "indices:admin/delete", &[deleted.name().to_owned()])?;
-            (Command::DeleteIndex(DeleteIndex { uuids: vec![uuid.clone()] }), &deleted.index)
+            roles::require_each(
+                services,
+                context,
+                "indices:admin/delete",
+                &[deleted.name().to_owned()],
+            )?;
+            (
+                Command::DeleteIndex(DeleteIndex {
+                    uuids: vec![uuid.clone()],
+                }),
+                &deleted.index,
+            )
         }
         Found::Definition(DeletedDefinition { definition, .. }) => {
-            context.audit.add_subject(&definition.kind, &definition.name);
+            context
+                .audit
+                .add_subject(&definition.kind, &definition.name);
             definitions::require(services, context, definition, Need::Delete)?;
-            (Command::PurgeDefinitions(vec![id.to_owned()]), &definition.name)
+            (
+                Command::PurgeDefinitions(vec![id.to_owned()]),
+                &definition.name,
+            )
         }
     };
 

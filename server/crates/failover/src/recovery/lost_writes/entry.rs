@@ -1,4 +1,5 @@
-//! What nodes tell each other of their files, and how the answers for several copies become one. Pure.
+//! What nodes tell each other of their files, and how the answers for several copies become one.
+//! Pure.
 
 use crate::peers::replay::ForkPoint;
 use serde::{Deserialize, Serialize};
@@ -9,7 +10,8 @@ use tandem_common::NodeId;
 pub(super) enum Branch {
     /// By the lowest op term that was dropped, in a file that does not record its fork.
     Term(u64),
-    /// By the fork, and by the op term: a shard can lose writes twice at one fork, but not twice under one term.
+    /// By the fork, and by the op term: a shard can lose writes twice at one fork, but not twice
+    /// under one term.
     Fork {
         /// The sequence number of the fork.
         seq_no: i64,
@@ -20,20 +22,23 @@ pub(super) enum Branch {
     },
 }
 
-/// Operations on a document have one key only if their files show that they were lost together. Then the last stands for all.
+/// Operations on a document have one key only if their files show that they were lost together.
+/// Then the last stands for all.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Key {
     pub id: String,
     pub shard: u32,
     pub branch: Branch,
-    /// The sequence number and a hash of the line, if the file does not record its fork. Only the same line is a copy then.
+    /// The sequence number and a hash of the line, if the file does not record its fork. Only the
+    /// same line is a copy then.
     pub line: Option<(i64, u64)>,
 }
 
 /// Orders the operations of one key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub(super) struct Rank {
-    /// Such a line has the numbers of the leader's version, and stands for a deletion that came last.
+    /// Such a line has the numbers of the leader's version, and stands for a deletion that came
+    /// last.
     pub is_brought_back: bool,
     pub op_term: u64,
     pub seq_no: i64,
@@ -79,7 +84,10 @@ impl Counts {
 
 /// One file of a node.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[allow(unreachable_pub, reason = "the response type of a request between nodes must be public")]
+#[allow(
+    unreachable_pub,
+    reason = "the response type of a request between nodes must be public"
+)]
 pub struct FileSummary {
     /// The name of the node.
     pub node: String,
@@ -106,7 +114,10 @@ pub(super) struct Place {
 
 /// The last lost operation on a document, without its source.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[allow(unreachable_pub, reason = "the response type of a request between nodes must be public")]
+#[allow(
+    unreachable_pub,
+    reason = "the response type of a request between nodes must be public"
+)]
 pub struct Entry {
     pub key: Key,
     pub rank: Rank,
@@ -120,9 +131,14 @@ pub struct Entry {
     pub place: Place,
 }
 
-/// Returns the first `size` keys, each with its last operation, and with the highest mark that a copy has for that operation.
+/// Returns the first `size` keys, each with its last operation, and with the highest mark that a
+/// copy has for that operation.
 pub(super) fn merge(mut entries: Vec<Entry>, size: usize) -> Vec<Entry> {
-    entries.sort_by(|one, other| one.key.cmp(&other.key).then((other.rank, other.mark).cmp(&(one.rank, one.mark))));
+    entries.sort_by(|one, other| {
+        one.key
+            .cmp(&other.key)
+            .then((other.rank, other.mark).cmp(&(one.rank, one.mark)))
+    });
     entries.dedup_by(|copy, kept| {
         let is_copy = copy.key == kept.key;
         if is_copy {
@@ -141,24 +157,48 @@ mod tests {
 
     fn entry(id: &str, seq_no: i64, mark: Mark) -> Entry {
         Entry {
-            key: Key { id: id.into(), shard: 0, branch: Branch::Fork { seq_no: 3, op_term: 1, history: 0 }, line: None },
-            rank: Rank { is_brought_back: false, op_term: 1, seq_no },
+            key: Key {
+                id: id.into(),
+                shard: 0,
+                branch: Branch::Fork {
+                    seq_no: 3,
+                    op_term: 1,
+                    history: 0,
+                },
+                line: None,
+            },
+            rank: Rank {
+                is_brought_back: false,
+                op_term: 1,
+                seq_no,
+            },
             mark,
             operations: 1,
             is_new: false,
             fork: ForkPoint::Unrelated,
             saved_at_millis: 0,
             node: NodeId("n".into()),
-            place: Place { file: String::new(), offset: 0, length: 0 },
+            place: Place {
+                file: String::new(),
+                offset: 0,
+                length: 0,
+            },
         }
     }
 
     #[test]
     fn copies_count_once_and_a_mark_does_not_cover_a_later_operation() {
-        let one = [entry("a", 4, Mark::Pending), entry("b", 5, Mark::Replayed), entry("c", 6, Mark::Pending)];
+        let one = [
+            entry("a", 4, Mark::Pending),
+            entry("b", 5, Mark::Replayed),
+            entry("c", 6, Mark::Pending),
+        ];
         let other = [entry("a", 4, Mark::Replayed), entry("b", 7, Mark::Pending)];
         let merged = merge(one.into_iter().chain(other).collect(), 2);
-        let merged: Vec<_> = merged.iter().map(|entry| (entry.key.id.as_str(), entry.rank.seq_no, entry.mark)).collect();
+        let merged: Vec<_> = merged
+            .iter()
+            .map(|entry| (entry.key.id.as_str(), entry.rank.seq_no, entry.mark))
+            .collect();
         assert_eq!(merged, [("a", 4, Mark::Replayed), ("b", 7, Mark::Pending)]);
     }
 }

@@ -1,6 +1,7 @@
 //! The files of lost writes on this node, and the requests with which other nodes reach them.
 //!
-//! A saved file never changes. Its marks are in a file beside it, one byte for each line, so a crash cannot tear one.
+//! A saved file never changes. Its marks are in a file beside it, one byte for each line, so a
+//! crash cannot tear one.
 
 use super::entry::{Counts, Entry, FileSummary, Key, Mark, Place, Rank, merge};
 use super::leader;
@@ -55,9 +56,15 @@ struct Memory {
     turn: Arc<Mutex<()>>,
 }
 
-/// Runs one job on the files at a time. A job outlives its request, so the table of a large file is there for the next one.
-async fn in_turn<T: Send + 'static>(services: &CcrServices, work: impl FnOnce(&CcrServices) -> Result<T> + Send + 'static) -> Result<T> {
-    let turn = Arc::clone(&services.memory::<Memory>().turn).lock_owned().await;
+/// Runs one job on the files at a time. A job outlives its request, so the table of a large file is
+/// there for the next one.
+async fn in_turn<T: Send + 'static>(
+    services: &CcrServices,
+    work: impl FnOnce(&CcrServices) -> Result<T> + Send + 'static,
+) -> Result<T> {
+    let turn = Arc::clone(&services.memory::<Memory>().turn)
+        .lock_owned()
+        .await;
     let services = services.clone();
     blocking::run_in(Lane::Express, move || {
         let _turn = turn;
@@ -83,26 +90,55 @@ impl Saved {
         let bytes = fs::file_len(&path)?;
         let saved_at_millis = fs::modified_millis(&path)?;
         let read = || -> Result<Table> { Ok(Table::of(&fs::contents(&path)?)) };
-        let table = services.memory::<Memory>().tables.get_version(path.clone(), (bytes, saved_at_millis), Table::bytes, read)?;
+        let table = services.memory::<Memory>().tables.get_version(
+            path.clone(),
+            (bytes, saved_at_millis),
+            Table::bytes,
+            read,
+        )?;
         let marks = fs::read_if_exists(&marks_of(&path))?.unwrap_or_default();
-        let shard = name.split(['-', '.']).nth(1).and_then(|number| number.parse().ok()).unwrap_or(0);
-        Ok(Saved { path, name, shard, bytes, saved_at_millis, table, marks })
+        let shard = name
+            .split(['-', '.'])
+            .nth(1)
+            .and_then(|number| number.parse().ok())
+            .unwrap_or(0);
+        Ok(Saved {
+            path,
+            name,
+            shard,
+            bytes,
+            saved_at_millis,
+            table,
+            marks,
+        })
     }
 
-    /// The file of a delta resync is named after a time and a hexadecimal number, that of a rollback after a history.
+    /// The file of a delta resync is named after a time and a hexadecimal number, that of a
+    /// rollback after a history.
     fn is_rolled_back(&self) -> bool {
-        !self.name.trim_start_matches("shard").trim_end_matches(".ndjson").chars().all(|letter| letter.is_ascii_hexdigit() || letter == '-')
+        !self
+            .name
+            .trim_start_matches("shard")
+            .trim_end_matches(".ndjson")
+            .chars()
+            .all(|letter| letter.is_ascii_hexdigit() || letter == '-')
     }
 
     fn mark_of(&self, row: &Row) -> Mark {
         let stored = self.marks.get(row.line).copied();
-        [Mark::Discarded, Mark::Replayed].into_iter().find(|mark| stored == Some(*mark as u8)).unwrap_or(Mark::Pending)
+        [Mark::Discarded, Mark::Replayed]
+            .into_iter()
+            .find(|mark| stored == Some(*mark as u8))
+            .unwrap_or(Mark::Pending)
     }
 
     fn set_marks(&self, marks: &[(Key, Rank, Mark)]) -> Result<()> {
         let mut changes = Vec::new();
         for (key, rank, mark) in marks {
-            let row = self.table.find(&key.id).filter(|row| self.table.key(row, self.shard) == *key);
+            let row = self
+                .table
+                .find(&key.id)
+                .filter(|row| self.table.key(row, self.shard) == *key);
             let row = row.filter(|row| row.rank <= *rank && self.mark_of(row) < *mark);
             changes.extend(row.map(|row| (row.line as u64, *mark as u8)));
         }
@@ -110,8 +146,14 @@ impl Saved {
             return Ok(());
         }
         let path = marks_of(&self.path);
-        let file = if fs::exists(&path) { File::open(&path)? } else { File::create_new(&path)? };
-        changes.into_iter().try_for_each(|(line, mark)| file.write_all_at(&[mark], line))?;
+        let file = if fs::exists(&path) {
+            File::open(&path)?
+        } else {
+            File::create_new(&path)?
+        };
+        changes
+            .into_iter()
+            .try_for_each(|(line, mark)| file.write_all_at(&[mark], line))?;
         file.sync_all()?;
         Ok(path.parent().map_or(Ok(()), fs::sync_folder)?)
     }
@@ -135,7 +177,11 @@ fn names_in(folder: &Path) -> Result<Vec<String>> {
 
 fn open_all(services: &CcrServices, index: &str) -> Result<Vec<Saved>> {
     let folder = folder_of(services, index);
-    names_in(&folder)?.into_iter().filter(|name| name.ends_with(".ndjson")).map(|name| Saved::open(services, &folder, name)).collect()
+    names_in(&folder)?
+        .into_iter()
+        .filter(|name| name.ends_with(".ndjson"))
+        .map(|name| Saved::open(services, &folder, name))
+        .collect()
 }
 
 fn summaries(services: &CcrServices, index: Option<String>) -> Result<Vec<FileSummary>> {
@@ -172,15 +218,28 @@ fn summaries(services: &CcrServices, index: Option<String>) -> Result<Vec<FileSu
 }
 
 /// `ids` are sorted.
-fn entries(services: &CcrServices, index: &str, ids: &[String], after: Option<&Key>, size: usize) -> Result<Vec<Entry>> {
+fn entries(
+    services: &CcrServices,
+    index: &str,
+    ids: &[String],
+    after: Option<&Key>,
+    size: usize,
+) -> Result<Vec<Entry>> {
     let mut found: Vec<Entry> = Vec::new();
     for file in open_all(services, index)? {
         let table = &*file.table;
         let is_before = |row: &Row| after.is_some_and(|key| table.key(row, file.shard) <= *key);
         let rows: Vec<&Row> = if ids.is_empty() {
-            table.rows[table.rows.partition_point(is_before)..].iter().take(size).collect()
+            table.rows[table.rows.partition_point(is_before)..]
+                .iter()
+                .take(size)
+                .collect()
         } else {
-            ids.iter().filter_map(|id| table.find(id)).filter(|row| !is_before(row)).take(size).collect()
+            ids.iter()
+                .filter_map(|id| table.find(id))
+                .filter(|row| !is_before(row))
+                .take(size)
+                .collect()
         };
         found.extend(rows.into_iter().map(|row| Entry {
             key: table.key(row, file.shard),
@@ -191,7 +250,11 @@ fn entries(services: &CcrServices, index: &str, ids: &[String], after: Option<&K
             fork: table.fork.clone(),
             saved_at_millis: file.saved_at_millis,
             node: services.cluster.local_node().id.clone(),
-            place: Place { file: file.name.clone(), offset: row.offset, length: row.length },
+            place: Place {
+                file: file.name.clone(),
+                offset: row.offset,
+                length: row.length,
+            },
         }));
         found = merge(found, size);
     }
@@ -203,7 +266,9 @@ fn read_write(folder: &Path, entry: Entry) -> Result<LostWrite> {
     let mut bytes = vec![0; entry.place.length];
     File::open_read(&path)?.read_exact_at(&mut bytes, entry.place.offset)?;
     let line = Line::parse(&bytes).filter(|line| line.id == entry.key.id);
-    let line = line.ok_or_else(|| Error::Corrupt { reason: format!("the file of lost writes [{}] has changed", entry.place.file) })?;
+    let line = line.ok_or_else(|| Error::Corrupt {
+        reason: format!("the file of lost writes [{}] has changed", entry.place.file),
+    })?;
     let is_deletion = line.reason != Reason::Dropped;
     Ok(LostWrite {
         id: line.id,
@@ -212,7 +277,11 @@ fn read_write(folder: &Path, entry: Entry) -> Result<LostWrite> {
         primary_term: line.op_term,
         version: line.version,
         is_deletion,
-        source: if is_deletion { None } else { line.source.map(|source| source.get().to_owned()) },
+        source: if is_deletion {
+            None
+        } else {
+            line.source.map(|source| source.get().to_owned())
+        },
         is_new: entry.is_new,
         fork: entry.fork,
     })

@@ -100,7 +100,8 @@ pub struct Report {
     pub failures: Vec<NodeFailure>,
 }
 
-/// Returns up to `size` writes whose mark is at most `highest`. The leader compares those that are pending.
+/// Returns up to `size` writes whose mark is at most `highest`. The leader compares those that are
+/// pending.
 ///
 /// # Errors
 /// A permission is missing; the index has no lost writes.
@@ -116,7 +117,9 @@ pub async fn read(
     require(services, context, index, &READ)?;
     tandem_security::audit::index_read(&services.cluster.state(), context, context.action.0, index);
     if !(1..=ENTRIES_MAX).contains(&size) {
-        return Err(Error::illegal_argument(format!("[size] must be between 1 and {ENTRIES_MAX}")));
+        return Err(Error::illegal_argument(format!(
+            "[size] must be between 1 and {ENTRIES_MAX}"
+        )));
     }
     let mut nodes = Nodes::of(services, context);
     files_of(&mut nodes, index).await?;
@@ -124,31 +127,51 @@ pub async fn read(
     let page = walk.writes(&mut nodes, size, highest).await;
     let state = services.cluster.state();
     let pending = page.iter().filter(|(entry, _)| entry.mark == Mark::Pending);
-    let writes: Vec<LostWrite> = pending.map(|(entry, write)| as_sent(&state, (index, index), entry, write)).collect();
+    let writes: Vec<LostWrite> = pending
+        .map(|(entry, write)| as_sent(&state, (index, index), entry, write))
+        .collect();
     let count = writes.len();
     let mut outcomes = Vec::new();
     if count > 0 {
         // The files can be read while the leader is away.
-        let batch = Batch { index: index.to_owned(), writes, lost_fields: lost_fields(&state, index), ..Batch::default() };
+        let batch = Batch {
+            index: index.to_owned(),
+            writes,
+            lost_fields: lost_fields(&state, index),
+            ..Batch::default()
+        };
         let compared = leader::submit(services, context, batch).await;
-        outcomes = compared.unwrap_or_else(|error| vec![Outcome::from(Verdict::Failed(error)); count]);
+        outcomes =
+            compared.unwrap_or_else(|error| vec![Outcome::from(Verdict::Failed(error)); count]);
     }
     let mut outcomes = outcomes.into_iter();
     let mut items = Vec::new();
     for (entry, write) in page {
-        let outcome = if entry.mark == Mark::Pending { outcomes.next() } else { None };
+        let outcome = if entry.mark == Mark::Pending {
+            outcomes.next()
+        } else {
+            None
+        };
         items.push(item(&state, (index, index), &entry, write, outcome));
     }
-    Ok(Page { items, next: walk.cursor(), failures: nodes.failures })
+    Ok(Page {
+        items,
+        next: walk.cursor(),
+        failures: nodes.failures,
+    })
 }
 
 /// Replays lost writes in the cluster that leads their index.
 ///
 /// # Errors
-/// For a request that names its index: a permission is missing, there are no lost writes, or the leader is unreachable or refuses. What was
-/// replayed until then stays so.
+/// For a request that names its index: a permission is missing, there are no lost writes, or the
+/// leader is unreachable or refuses. What was replayed until then stays so.
 #[tandem_common::boxed]
-pub async fn replay(services: &CcrServices, context: &Context, request: ReplayRequest) -> Result<Report> {
+pub async fn replay(
+    services: &CcrServices,
+    context: &Context,
+    request: ReplayRequest,
+) -> Result<Report> {
     let mut nodes = Nodes::of(services, context);
     let mut report = Report::default();
     let Selection { ids, after } = &request.selection;
@@ -160,7 +183,9 @@ pub async fn replay(services: &CcrServices, context: &Context, request: ReplayRe
         indices.push(index.clone());
     } else {
         for (index, files) in readable_files(&mut nodes).await {
-            let has_work = files.iter().any(|file| file.counts.pending > 0 || (request.includes_discarded && file.counts.discarded > 0));
+            let has_work = files.iter().any(|file| {
+                file.counts.pending > 0 || (request.includes_discarded && file.counts.discarded > 0)
+            });
             if has_work && after.as_ref().is_none_or(|after| index >= after.index) {
                 indices.push(index);
             }
@@ -185,9 +210,17 @@ pub async fn replay(services: &CcrServices, context: &Context, request: ReplayRe
         }
     }
     if !request.is_dry_run && report.written + report.discarded > 0 {
-        log::info!(written = report.written, discarded = report.discarded, conflicts = report.conflicts, "lost writes are replayed");
+        log::info!(
+            written = report.written,
+            discarded = report.discarded,
+            conflicts = report.conflicts,
+            "lost writes are replayed"
+        );
     }
-    Ok(Report { failures: nodes.failures, ..report })
+    Ok(Report {
+        failures: nodes.failures,
+        ..report
+    })
 }
 
 /// Marks pending writes as not wanted. Their files stay.
@@ -195,7 +228,12 @@ pub async fn replay(services: &CcrServices, context: &Context, request: ReplayRe
 /// # Errors
 /// A permission is missing; the index has no lost writes.
 #[tandem_common::boxed]
-pub async fn discard(services: &CcrServices, context: &Context, index: &str, selection: Selection) -> Result<Report> {
+pub async fn discard(
+    services: &CcrServices,
+    context: &Context,
+    index: &str,
+    selection: Selection,
+) -> Result<Report> {
     require(services, context, index, &[READ[0], READ[1], INDEX])?;
     let mut nodes = Nodes::of(services, context);
     let mut discarded = 0u64;
@@ -205,14 +243,27 @@ pub async fn discard(services: &CcrServices, context: &Context, index: &str, sel
     while !walk.is_done && clock::now() < deadline {
         let entries = walk.entries(&mut nodes, ENTRIES_MAX, Mark::Pending).await;
         discarded += entries.len() as u64;
-        let marks = entries.into_iter().map(|entry| (entry.key, entry.rank, Mark::Discarded)).collect();
+        let marks = entries
+            .into_iter()
+            .map(|entry| (entry.key, entry.rank, Mark::Discarded))
+            .collect();
         nodes.ask_all(SetMarks(index.to_owned(), marks)).await;
     }
     log::info!(index, discarded, "lost writes are discarded");
-    Ok(Report { discarded, next: walk.cursor(), failures: nodes.failures, ..Report::default() })
+    Ok(Report {
+        discarded,
+        next: walk.cursor(),
+        failures: nodes.failures,
+        ..Report::default()
+    })
 }
 
-async fn replay_page(nodes: &mut Nodes<'_>, walk: &mut Walk, request: &ReplayRequest, report: &mut Report) -> Result<()> {
+async fn replay_page(
+    nodes: &mut Nodes<'_>,
+    walk: &mut Walk,
+    request: &ReplayRequest,
+    report: &mut Report,
+) -> Result<()> {
     let services = nodes.services;
     let context = nodes.context;
     let index = walk.index.clone();
@@ -222,7 +273,9 @@ async fn replay_page(nodes: &mut Nodes<'_>, walk: &mut Walk, request: &ReplayReq
         access::require_index(&services.access, context, &[INDEX], name)?;
         let found = index_names::write_index(&state, name)?;
         if found.is_branch() {
-            let reason = format!("[{name}] is in the branch of a drill, with which the writes would be lost again");
+            let reason = format!(
+                "[{name}] is in the branch of a drill, with which the writes would be lost again"
+            );
             return Err(Error::illegal_argument(reason));
         }
         target.clone_from(&found.name);
@@ -231,7 +284,17 @@ async fn replay_page(nodes: &mut Nodes<'_>, walk: &mut Walk, request: &ReplayReq
     for name in [&index, &target] {
         require(services, context, name, &[READ[0], READ[1], INDEX])?;
     }
-    let page = walk.writes(nodes, ENTRIES_MAX, if request.includes_discarded { Mark::Discarded } else { Mark::Pending }).await;
+    let page = walk
+        .writes(
+            nodes,
+            ENTRIES_MAX,
+            if request.includes_discarded {
+                Mark::Discarded
+            } else {
+                Mark::Pending
+            },
+        )
+        .await;
     if page.is_empty() {
         return Ok(());
     }
@@ -240,11 +303,27 @@ async fn replay_page(nodes: &mut Nodes<'_>, walk: &mut Walk, request: &ReplayReq
     }
     let batch = Batch {
         index: target.clone(),
-        writes: page.iter().map(|(entry, write)| as_sent(&state, (&index, &target), entry, write)).collect(),
-        mode: if request.is_dry_run { Mode::DryRun } else { Mode::Write },
+        writes: page
+            .iter()
+            .map(|(entry, write)| as_sent(&state, (&index, &target), entry, write))
+            .collect(),
+        mode: if request.is_dry_run {
+            Mode::DryRun
+        } else {
+            Mode::Write
+        },
         overwrite: request.overwrite,
-        lost_fields: if target == index { lost_fields(&state, &index) } else { Vec::new() },
-        may_add_fields: access::allows_index(&services.access, context, &["indices:admin/mapping/put"], &target),
+        lost_fields: if target == index {
+            lost_fields(&state, &index)
+        } else {
+            Vec::new()
+        },
+        may_add_fields: access::allows_index(
+            &services.access,
+            context,
+            &["indices:admin/mapping/put"],
+            &target,
+        ),
         ..Batch::default()
     };
     let outcomes = leader::submit(services, context, batch).await?;
@@ -253,15 +332,25 @@ async fn replay_page(nodes: &mut Nodes<'_>, walk: &mut Walk, request: &ReplayReq
         let (count, mark) = match outcome.verdict {
             Verdict::Written => (&mut report.written, Mark::Replayed),
             Verdict::Present => (&mut report.present, Mark::Replayed),
-            Verdict::Conflict(_) if request.discards_conflicts => (&mut report.discarded, Mark::Discarded),
+            Verdict::Conflict(_) if request.discards_conflicts => {
+                (&mut report.discarded, Mark::Discarded)
+            }
             Verdict::Conflict(_) => (&mut report.conflicts, Mark::Pending),
             Verdict::Ready | Verdict::Failed(_) => (&mut report.failed, Mark::Pending),
         };
         *count += 1;
         if mark != Mark::Pending {
             marks.push((entry.key, entry.rank, mark));
-        } else if report.items.len() < SHOWN_MAX && report.items.iter().map(Item::bytes).sum::<usize>() < SHOWN_BYTES {
-            report.items.push(item(&state, (&index, &target), &entry, write, Some(outcome)));
+        } else if report.items.len() < SHOWN_MAX
+            && report.items.iter().map(Item::bytes).sum::<usize>() < SHOWN_BYTES
+        {
+            report.items.push(item(
+                &state,
+                (&index, &target),
+                &entry,
+                write,
+                Some(outcome),
+            ));
         }
     }
     if !request.is_dry_run && !marks.is_empty() {
@@ -271,10 +360,18 @@ async fn replay_page(nodes: &mut Nodes<'_>, walk: &mut Walk, request: &ReplayReq
 }
 
 /// Returns a write of `index` as the leader of `target` is to judge it.
-fn as_sent(state: &ClusterState, (index, target): (&str, &str), entry: &Entry, write: &LostWrite) -> LostWrite {
+fn as_sent(
+    state: &ClusterState,
+    (index, target): (&str, &str),
+    entry: &Entry,
+    write: &LostWrite,
+) -> LostWrite {
     let mut write = write.clone();
     // Only the time shows that an index was made anew, if the file does not name its history.
-    let is_younger = state.indices.get(index).is_some_and(|index| index.creation_date > entry.saved_at_millis);
+    let is_younger = state
+        .indices
+        .get(index)
+        .is_some_and(|index| index.creation_date > entry.saved_at_millis);
     if index != target || (is_younger && matches!(write.fork, ForkPoint::Before(_))) {
         write.fork = ForkPoint::Unrelated;
     }
@@ -282,19 +379,44 @@ fn as_sent(state: &ClusterState, (index, target): (&str, &str), entry: &Entry, w
     write
 }
 
-fn item(state: &ClusterState, (index, target): (&str, &str), entry: &Entry, mut write: LostWrite, mut outcome: Option<Outcome>) -> Item {
-    let current = outcome.as_mut().and_then(|outcome| outcome.current.as_mut()).map(|current| (target, &mut current.source));
+fn item(
+    state: &ClusterState,
+    (index, target): (&str, &str),
+    entry: &Entry,
+    mut write: LostWrite,
+    mut outcome: Option<Outcome>,
+) -> Item {
+    let current = outcome
+        .as_mut()
+        .and_then(|outcome| outcome.current.as_mut())
+        .map(|current| (target, &mut current.source));
     for (name, source) in current.into_iter().chain([(index, &mut write.source)]) {
         if let Some(index) = state.indices.get(name) {
-            *source = source.as_deref().and_then(|source| visible_source(index, source));
+            *source = source
+                .as_deref()
+                .and_then(|source| visible_source(index, source));
         }
     }
-    Item { index: index.to_owned(), write, operations: entry.operations, saved_at_millis: entry.saved_at_millis, mark: entry.mark, outcome }
+    Item {
+        index: index.to_owned(),
+        write,
+        operations: entry.operations,
+        saved_at_millis: entry.saved_at_millis,
+        mark: entry.mark,
+        outcome,
+    }
 }
 
 impl Item {
     fn bytes(&self) -> usize {
-        let current = self.outcome.as_ref().and_then(|outcome| outcome.current.as_ref()?.source.as_ref());
-        current.into_iter().chain(&self.write.source).map(String::len).sum()
+        let current = self
+            .outcome
+            .as_ref()
+            .and_then(|outcome| outcome.current.as_ref()?.source.as_ref());
+        current
+            .into_iter()
+            .chain(&self.write.source)
+            .map(String::len)
+            .sum()
     }
 }

@@ -1,4 +1,5 @@
-//! Reads a file of lost writes, of any release, into a table of its documents that is sorted by id. Pure.
+//! Reads a file of lost writes, of any release, into a table of its documents that is sorted by id.
+//! Pure.
 
 use super::entry::{Branch, Key, Rank};
 use crate::peers::replay::ForkPoint;
@@ -40,7 +41,9 @@ pub(super) struct Line<'a> {
 impl<'a> Line<'a> {
     /// Returns `None` for a damaged line.
     pub(super) fn parse(bytes: &'a [u8]) -> Option<Self> {
-        serde_json::from_slice::<Self>(bytes).ok().filter(|line| line.reason != Reason::Dropped || line.source.is_some())
+        serde_json::from_slice::<Self>(bytes)
+            .ok()
+            .filter(|line| line.reason != Reason::Dropped || line.source.is_some())
     }
 }
 
@@ -80,20 +83,47 @@ impl Table {
                 unreadable_lines += u64::from(!bytes.trim_ascii().is_empty());
                 continue;
             };
-            let rank = Rank { is_brought_back: line.reason == Reason::BroughtBack, op_term: line.op_term, seq_no: line.seq_no };
+            let rank = Rank {
+                is_brought_back: line.reason == Reason::BroughtBack,
+                op_term: line.op_term,
+                seq_no: line.seq_no,
+            };
             let is_new = line.created || (line.reason == Reason::Dropped && line.version == 1);
             recorded = recorded.or(line.fork);
             let digest = murmur3(bytes.trim_ascii());
-            rows.push(Row { id: line.id, rank, operations: 1, is_new, digest, line: number, offset, length: bytes.len() });
+            rows.push(Row {
+                id: line.id,
+                rank,
+                operations: 1,
+                is_new,
+                digest,
+                line: number,
+                offset,
+                length: bytes.len(),
+            });
         }
-        let first = rows.iter().map(|row| row.rank).filter(|rank| !rank.is_brought_back).min();
+        let first = rows
+            .iter()
+            .map(|row| row.rank)
+            .filter(|rank| !rank.is_brought_back)
+            .min();
         let op_term = first.map_or(0, |rank| rank.op_term);
         let (branch, fork) = match recorded {
             Some(fork) => {
                 let history = murmur3(fork.history.as_str().as_bytes());
-                (Branch::Fork { seq_no: fork.seq_no.0, op_term, history }, ForkPoint::At(fork))
+                (
+                    Branch::Fork {
+                        seq_no: fork.seq_no.0,
+                        op_term,
+                        history,
+                    },
+                    ForkPoint::At(fork),
+                )
             }
-            None => (Branch::Term(op_term), ForkPoint::Before(first.map_or(i64::MAX, |rank| rank.seq_no))),
+            None => (
+                Branch::Term(op_term),
+                ForkPoint::Before(first.map_or(i64::MAX, |rank| rank.seq_no)),
+            ),
         };
         rows.sort_unstable_by(|one, other| one.id.cmp(&other.id).then(other.rank.cmp(&one.rank)));
         rows.dedup_by(|earlier, last| {
@@ -105,20 +135,36 @@ impl Table {
             is_earlier
         });
         rows.shrink_to_fit();
-        Table { rows, branch, fork, unreadable_lines }
+        Table {
+            rows,
+            branch,
+            fork,
+            unreadable_lines,
+        }
     }
 
     pub(super) fn key(&self, row: &Row, shard: u32) -> Key {
         let line = matches!(self.branch, Branch::Term(_)).then_some((row.rank.seq_no, row.digest));
-        Key { id: row.id.clone(), shard, branch: self.branch, line }
+        Key {
+            id: row.id.clone(),
+            shard,
+            branch: self.branch,
+            line,
+        }
     }
 
     pub(super) fn find(&self, id: &str) -> Option<&Row> {
-        self.rows.binary_search_by(|row| row.id.as_str().cmp(id)).ok().map(|position| &self.rows[position])
+        self.rows
+            .binary_search_by(|row| row.id.as_str().cmp(id))
+            .ok()
+            .map(|position| &self.rows[position])
     }
 
     pub(super) fn bytes(&self) -> usize {
-        self.rows.iter().map(|row| size_of::<Row>() + row.id.len()).sum()
+        self.rows
+            .iter()
+            .map(|row| size_of::<Row>() + row.id.len())
+            .sum()
     }
 }
 
@@ -136,9 +182,16 @@ mod tests {
         ];
         let contents = lines.join("\n") + "\n\n";
         let table = Table::of(contents.as_bytes());
-        let rows: Vec<_> = table.rows.iter().map(|row| (row.id.as_str(), row.line, row.operations, row.is_new)).collect();
+        let rows: Vec<_> = table
+            .rows
+            .iter()
+            .map(|row| (row.id.as_str(), row.line, row.operations, row.is_new))
+            .collect();
         assert_eq!(rows, [("a", 1, 1, false), ("b", 3, 2, true)]);
-        assert_eq!((table.branch, &table.fork, table.unreadable_lines), (Branch::Term(2), &ForkPoint::Before(7), 1));
+        assert_eq!(
+            (table.branch, &table.fork, table.unreadable_lines),
+            (Branch::Term(2), &ForkPoint::Before(7), 1)
+        );
         let row = table.find("b").unwrap();
         let line = Line::parse(&contents.as_bytes()[row.offset as usize..][..row.length]).unwrap();
         assert_eq!(line.source.unwrap().get(), r#"{"n": 2.50}"#);

@@ -32,36 +32,63 @@ pub(super) struct Walk {
 }
 
 impl Walk {
-    /// Walks the documents with these ids, or all if there are none. A cursor of another index is ignored.
+    /// Walks the documents with these ids, or all if there are none. A cursor of another index is
+    /// ignored.
     pub(super) fn new(index: &str, ids: &[String], cursor: Option<&Cursor>) -> Self {
         let mut ids = ids.to_vec();
         ids.sort_unstable();
         ids.dedup();
-        let after = cursor.filter(|cursor| cursor.index == index).and_then(|cursor| cursor.after.clone());
-        Self { index: index.to_owned(), ids, after, is_done: false }
+        let after = cursor
+            .filter(|cursor| cursor.index == index)
+            .and_then(|cursor| cursor.after.clone());
+        Self {
+            index: index.to_owned(),
+            ids,
+            after,
+            is_done: false,
+        }
     }
 
     pub(super) fn cursor(&self) -> Option<Cursor> {
-        (!self.is_done).then(|| Cursor { index: self.index.clone(), after: self.after.clone() })
+        (!self.is_done).then(|| Cursor {
+            index: self.index.clone(),
+            after: self.after.clone(),
+        })
     }
 
     /// Counts what is left.
     pub(super) async fn count(mut self, nodes: &mut Nodes<'_>) -> Counts {
         let mut counts = Counts::default();
         while !self.is_done {
-            self.entries(nodes, ENTRIES_MAX, Mark::Replayed).await.iter().for_each(|entry| counts.count(entry.mark));
+            self.entries(nodes, ENTRIES_MAX, Mark::Replayed)
+                .await
+                .iter()
+                .for_each(|entry| counts.count(entry.mark));
         }
         counts
     }
 
     /// Returns the next entries whose mark is at most `highest`.
-    pub(super) async fn entries(&mut self, nodes: &mut Nodes<'_>, size: usize, highest: Mark) -> Vec<Entry> {
+    pub(super) async fn entries(
+        &mut self,
+        nodes: &mut Nodes<'_>,
+        size: usize,
+        highest: Mark,
+    ) -> Vec<Entry> {
         let mut page = Vec::new();
         let mut bytes = 0;
         let deadline = clock::now() + SKIP_LIMIT;
         while !self.is_done && clock::now() < deadline {
-            let request = ListEntries(self.index.clone(), self.ids.clone(), self.after.clone(), ENTRIES_MAX);
-            let listed = merge(nodes.ask_all(request).await.into_iter().flatten().collect(), ENTRIES_MAX);
+            let request = ListEntries(
+                self.index.clone(),
+                self.ids.clone(),
+                self.after.clone(),
+                ENTRIES_MAX,
+            );
+            let listed = merge(
+                nodes.ask_all(request).await.into_iter().flatten().collect(),
+                ENTRIES_MAX,
+            );
             let is_last = listed.len() < ENTRIES_MAX;
             for entry in listed {
                 let is_wanted = entry.mark <= highest;
@@ -79,8 +106,14 @@ impl Walk {
         page
     }
 
-    /// As [`Self::entries`], each with its write. If a node fails in between, the page is made again without it.
-    pub(super) async fn writes(&mut self, nodes: &mut Nodes<'_>, size: usize, highest: Mark) -> Vec<(Entry, LostWrite)> {
+    /// As [`Self::entries`], each with its write. If a node fails in between, the page is made
+    /// again without it.
+    pub(super) async fn writes(
+        &mut self,
+        nodes: &mut Nodes<'_>,
+        size: usize,
+        highest: Mark,
+    ) -> Vec<(Entry, LostWrite)> {
         let start = self.after.clone();
         'page: loop {
             let mut by_node: BTreeMap<NodeId, Vec<Entry>> = BTreeMap::new();
@@ -89,7 +122,10 @@ impl Walk {
             }
             let mut page: Vec<(Entry, LostWrite)> = Vec::new();
             for (node, entries) in by_node {
-                let Some(writes) = nodes.ask_one(&node, ReadWrites(self.index.clone(), entries.clone())).await else {
+                let Some(writes) = nodes
+                    .ask_one(&node, ReadWrites(self.index.clone(), entries.clone()))
+                    .await
+                else {
                     (self.after, self.is_done) = (start.clone(), false);
                     continue 'page;
                 };

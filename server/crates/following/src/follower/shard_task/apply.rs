@@ -34,7 +34,8 @@ impl ShardTask {
             let mut batch = feed.take().await?;
             backoff.reset();
 
-            // The epoch, the roles and the room on the disk may all have changed since the last batch.
+            // The epoch, the roles and the room on the disk may all have changed since the last
+            // batch.
             let Some(entry) = self.running_entry() else {
                 return Ok(());
             };
@@ -51,7 +52,9 @@ impl ShardTask {
 
             if !batch.operations.is_empty() {
                 self.refuse_blocked()?;
-                let written = write_operations(shard, batch.operations, batch.leader_checkpoint, progress).await;
+                let written =
+                    write_operations(shard, batch.operations, batch.leader_checkpoint, progress)
+                        .await;
                 written.inspect_err(|_| progress.count_failed_write())?;
             }
 
@@ -68,21 +71,26 @@ impl ShardTask {
         let state = self.services.cluster.state();
         let entry = state.replications.get(&self.index);
         let index = state.indices.get(&self.index);
-        let mut index_blocks = index.map(|index| state.write_blocks(index)).unwrap_or_default();
+        let mut index_blocks = index
+            .map(|index| state.write_blocks(index))
+            .unwrap_or_default();
 
-        // A member of a group has its leader's blocks, which are for clients. Operations from before
-        // a block may arrive after it.
+        // A member of a group has its leader's blocks, which are for clients. Operations from
+        // before a block may arrive after it.
         if let Some(entry) = entry
             && entry.is_in_group()
         {
-            let is_blocked_here = BLOCKS_WRITE.get(&entry.overrides) || BLOCKS_READ_ONLY.get(&entry.overrides);
+            let is_blocked_here =
+                BLOCKS_WRITE.get(&entry.overrides) || BLOCKS_READ_ONLY.get(&entry.overrides);
             if !is_blocked_here {
                 index_blocks.retain(|block| block.id == DISK_BLOCK);
             }
         }
 
         let all_blocks = state.global_blocks().into_iter().chain(index_blocks);
-        let blocks: Vec<_> = all_blocks.filter(|block| block.id != REPLICATION_BLOCK).collect();
+        let blocks: Vec<_> = all_blocks
+            .filter(|block| block.id != REPLICATION_BLOCK)
+            .collect();
 
         // A pending settings sync, run by shard 0's task, may be about to lift the blocks.
         let awaits_settings = entry.is_some_and(|entry| entry.taken_over.settings == 0);
@@ -105,12 +113,18 @@ async fn write_operations(
 ) -> Result<()> {
     while let Some(first) = operations.first() {
         let last_writable = progress.wait_until_writable(first.seq_no).await;
-        let writable_count = operations.partition_point(|operation| operation.seq_no <= last_writable);
+        let writable_count =
+            operations.partition_point(|operation| operation.seq_no <= last_writable);
         let held = operations.split_off(writable_count);
 
         let began = clock::now();
-        let reached = shard.append_replicated(operations, began + WRITE_TIMEOUT).await?;
-        progress.count_written(writable_count, clock::now().saturating_duration_since(began));
+        let reached = shard
+            .append_replicated(operations, began + WRITE_TIMEOUT)
+            .await?;
+        progress.count_written(
+            writable_count,
+            clock::now().saturating_duration_since(began),
+        );
         progress.note(leader_checkpoint, reached);
 
         operations = held;

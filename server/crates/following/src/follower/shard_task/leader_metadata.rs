@@ -31,16 +31,24 @@ type LeaderDescription = (IndexMetadata, Option<StatePosition>);
 
 impl ShardTask {
     /// Syncs the leader's metadata if it is newer, even if no document needs it yet.
-    pub(super) async fn catch_up_metadata(&self, entry: &ReplicationEntry, shard: &IndexShard, batch: &Batch) -> Result<()> {
+    pub(super) async fn catch_up_metadata(
+        &self,
+        entry: &ReplicationEntry,
+        shard: &IndexShard,
+        batch: &Batch,
+    ) -> Result<()> {
         if self.gets_metadata_from_group(entry) {
             planted!(MappingNotFetched, return Ok(()));
             if batch.operations.is_empty() {
                 return Ok(());
             }
-            return self.wait_for_group(shard, batch.mapping_version, batch.leader.settings).await;
+            return self
+                .wait_for_group(shard, batch.mapping_version, batch.leader.settings)
+                .await;
         }
 
-        let (mut mapping_version, received) = self.services.cluster.state().received_versions(entry);
+        let (mut mapping_version, received) =
+            self.services.cluster.state().received_versions(entry);
         planted!(MappingNotFetched, mapping_version = u64::MAX);
         let has_new_settings = self.acts_for_index() && !has_versions(received, batch.leader);
         if mapping_version >= batch.mapping_version && !has_new_settings {
@@ -49,7 +57,12 @@ impl ShardTask {
 
         let (mut leader, position) = self.describe_announced(entry, batch).await?;
         if !entry.is_in_group() {
-            roles::drop_foreign_aliases(&self.services, entry.roles.as_ref(), &self.index, &mut leader);
+            roles::drop_foreign_aliases(
+                &self.services,
+                entry.roles.as_ref(),
+                &self.index,
+                &mut leader,
+            );
         }
 
         // A delayed follower only puts the metadata into its journal.
@@ -60,13 +73,26 @@ impl ShardTask {
 
         // Settings go first, because the mapping may refer to an analyzer.
         if has_new_settings && !entry.is_in_group() {
-            metadata::sync_from_leader(&self.services, &context, &self.index, &leader, position.clone()).await?;
+            metadata::sync_from_leader(
+                &self.services,
+                &context,
+                &self.index,
+                &leader,
+                position.clone(),
+            )
+            .await?;
         }
-        self.replace_mapping(&entry.follower_uuid, shard, &leader, position).await
+        self.replace_mapping(&entry.follower_uuid, shard, &leader, position)
+            .await
     }
 
     /// Ensures that the cluster state has at least this version of the leader's mapping.
-    pub(in crate::follower) async fn catch_up_mapping(&self, entry: &ReplicationEntry, shard: &IndexShard, version: u64) -> Result<()> {
+    pub(in crate::follower) async fn catch_up_mapping(
+        &self,
+        entry: &ReplicationEntry,
+        shard: &IndexShard,
+        version: u64,
+    ) -> Result<()> {
         if self.gets_metadata_from_group(entry) {
             return self.wait_for_group(shard, version, 0).await;
         }
@@ -75,7 +101,8 @@ impl ShardTask {
         }
 
         let (leader, position) = self.describe_leader(entry).await?;
-        self.replace_mapping(&entry.follower_uuid, shard, &leader, position).await
+        self.replace_mapping(&entry.follower_uuid, shard, &leader, position)
+            .await
     }
 
     /// Whether the group brings the metadata of the index. A delayed member also fetches it by
@@ -86,9 +113,14 @@ impl ShardTask {
         entry.is_in_group() && index.is_some_and(|index| !state.holds_back(index))
     }
 
-    /// Waits until the group has applied these versions of the leader's metadata, and the shard runs
-    /// with them.
-    pub(in crate::follower) async fn wait_for_group(&self, shard: &IndexShard, mapping_version: u64, settings_version: u64) -> Result<()> {
+    /// Waits until the group has applied these versions of the leader's metadata, and the shard
+    /// runs with them.
+    pub(in crate::follower) async fn wait_for_group(
+        &self,
+        shard: &IndexShard,
+        mapping_version: u64,
+        settings_version: u64,
+    ) -> Result<()> {
         let deadline = clock::now() + CALL_LIMIT;
         let mut states = self.services.cluster.watch();
         let uuid = &shard.shard_id().index_uuid;
@@ -102,15 +134,16 @@ impl ShardTask {
 
             let state = states.borrow_and_update().clone();
             let entry = state.replications.get(&self.index);
-            let has_settings = entry.is_some_and(|entry| entry.taken_over.settings >= settings_version);
+            let has_settings =
+                entry.is_some_and(|entry| entry.taken_over.settings >= settings_version);
 
             match state.index_by_uuid(uuid) {
                 Some(index) if has_settings && index.mapping.version >= mapping_version => {
                     if self.services.indices.runs_with(&key, index) {
                         return Ok(());
                     }
-                    // The shard gets the metadata shortly after the cluster state does, and no state
-                    // change announces that.
+                    // The shard gets the metadata shortly after the cluster state does, and no
+                    // state change announces that.
                     clock::sleep(SHARD_POLL_INTERVAL).await;
                 }
                 _ => {
@@ -125,18 +158,28 @@ impl ShardTask {
     /// may lag behind the primary's node, a stream announces each version only once, and an
     /// operation must not be confirmed without its mapping.
     #[tandem_common::boxed]
-    async fn describe_announced(&self, entry: &ReplicationEntry, batch: &Batch) -> Result<LeaderDescription> {
-        let is_current =
-            |leader: &IndexMetadata| leader.mapping.version >= batch.mapping_version && has_versions(leader.versions(), batch.leader);
+    async fn describe_announced(
+        &self,
+        entry: &ReplicationEntry,
+        batch: &Batch,
+    ) -> Result<LeaderDescription> {
+        let is_current = |leader: &IndexMetadata| {
+            leader.mapping.version >= batch.mapping_version
+                && has_versions(leader.versions(), batch.leader)
+        };
         let is_final = |described: &Result<LeaderDescription>| match described {
             Ok((leader, _)) => is_current(leader),
             Err(_) => true,
         };
         let describe = || self.describe_leader(entry);
 
-        let (leader, position) = poll_until(LEADER_POLL_INTERVAL, CALL_LIMIT, describe, is_final).await?;
+        let (leader, position) =
+            poll_until(LEADER_POLL_INTERVAL, CALL_LIMIT, describe, is_final).await?;
         if !is_current(&leader) {
-            let reason = format!("[{}] describes an old state of [{}]", entry.leader_alias, entry.leader_index);
+            let reason = format!(
+                "[{}] describes an old state of [{}]",
+                entry.leader_alias, entry.leader_index
+            );
             return Err(Error::Timeout { reason });
         }
         Ok((leader, position))
@@ -160,7 +203,9 @@ impl ShardTask {
         // Another index of the same name is not followed.
         let leader = leader::metadata_of(&response)?;
         if leader.uuid != entry.leader_uuid {
-            return Err(Error::IndexNotFound { index: entry.leader_index.clone() });
+            return Err(Error::IndexNotFound {
+                index: entry.leader_index.clone(),
+            });
         }
 
         // A group records the position for all its members.
@@ -188,11 +233,18 @@ impl ShardTask {
             mapping: Mapping::clone(&leader.mapping),
             leader_position: leader_position.map(Box::new),
         });
-        let state = self.services.cluster.submit(&Context::background(ACTION), command).await?;
+        let state = self
+            .services
+            .cluster
+            .submit(&Context::background(ACTION), command)
+            .await?;
 
-        // The next batch needs the mapping, and does not wait for the reconcile loop to hand it over.
+        // The next batch needs the mapping, and does not wait for the reconcile loop to hand it
+        // over.
         let Some(index) = state.index_by_uuid(uuid) else {
-            return Err(Error::IndexNotFound { index: self.index.clone() });
+            return Err(Error::IndexNotFound {
+                index: self.index.clone(),
+            });
         };
         shard.set_mapping(Arc::clone(&index.mapping));
         Ok(())
@@ -200,6 +252,8 @@ impl ShardTask {
 
     fn has_mapping_version(&self, uuid: &IndexUuid, version: u64) -> bool {
         let state = self.services.cluster.state();
-        state.index_by_uuid(uuid).is_some_and(|index| index.mapping.version >= version)
+        state
+            .index_by_uuid(uuid)
+            .is_some_and(|index| index.mapping.version >= version)
     }
 }

@@ -40,7 +40,11 @@ impl ShardTask {
     }
 
     /// Moves the lease to the shard's confirmed checkpoint, and returns when the leader answered.
-    pub(super) async fn renew_lease(&self, entry: &ReplicationEntry, shard: &IndexShard) -> Result<Instant> {
+    pub(super) async fn renew_lease(
+        &self,
+        entry: &ReplicationEntry,
+        shard: &IndexShard,
+    ) -> Result<Instant> {
         let state = self.services.cluster.state();
         let index = state.index(&self.index)?;
 
@@ -49,7 +53,16 @@ impl ShardTask {
         let lineage = state.holds_back(index).then(|| shard.history().lineage);
         let checkpoint = shard.confirmed_checkpoint();
 
-        calls::renew_lease(&self.services, &state, entry, index, self.number, checkpoint, lineage.as_ref()).await?;
+        calls::renew_lease(
+            &self.services,
+            &state,
+            entry,
+            index,
+            self.number,
+            checkpoint,
+            lineage.as_ref(),
+        )
+        .await?;
         Ok(clock::now())
     }
 }

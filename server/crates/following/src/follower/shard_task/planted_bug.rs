@@ -13,7 +13,11 @@ use tandem_state::ReplicationEntry;
 
 /// Waits for the promotion of the shard, and then confirms whatever its old leader sends.
 #[tandem_common::boxed]
-pub(super) async fn go_on_confirming(services: CcrServices, entry: Arc<ReplicationEntry>, shard: Arc<IndexShard>) {
+pub(super) async fn go_on_confirming(
+    services: CcrServices,
+    entry: Arc<ReplicationEntry>,
+    shard: Arc<IndexShard>,
+) {
     let followed = shard.history().history;
     let mut changes = services.indices.changes();
     while !shard.is_closed() {
@@ -25,7 +29,11 @@ pub(super) async fn go_on_confirming(services: CcrServices, entry: Arc<Replicati
 }
 
 #[tandem_common::boxed]
-async fn confirm_all(services: &CcrServices, entry: &ReplicationEntry, shard: &IndexShard) -> Option<()> {
+async fn confirm_all(
+    services: &CcrServices,
+    entry: &ReplicationEntry,
+    shard: &IndexShard,
+) -> Option<()> {
     let fork = shard.history().lineage.forks.pop()?;
     let id = shard.shard_id();
     let begin = wire::ReadOperationsRequest {
@@ -34,17 +42,37 @@ async fn confirm_all(services: &CcrServices, entry: &ReplicationEntry, shard: &I
         history_id: fork.parent.to_string(),
         ..wire::ReadOperationsRequest::default()
     };
-    let follower = wire::FollowerRef { index: id.index.clone(), index_uuid: id.index_uuid.to_string(), ..wire::FollowerRef::default() };
-    let up_to = |last| wire::FollowRequest { confirmed: last, taken: last, bytes_max: feed::BATCH_BYTES, ..wire::FollowRequest::default() };
+    let follower = wire::FollowerRef {
+        index: id.index.clone(),
+        index_uuid: id.index_uuid.to_string(),
+        ..wire::FollowerRef::default()
+    };
+    let up_to = |last| wire::FollowRequest {
+        confirmed: last,
+        taken: last,
+        bytes_max: feed::BATCH_BYTES,
+        ..wire::FollowRequest::default()
+    };
     let mut last = fork.fork.0;
-    let (requests, sent) = feed::requests(wire::FollowRequest { begin: Some(begin), follower: Some(follower), ..up_to(last) });
-    let remote = services.remotes.get(&services.cluster.state(), &entry.leader_alias).ok()?;
+    let (requests, sent) = feed::requests(wire::FollowRequest {
+        begin: Some(begin),
+        follower: Some(follower),
+        ..up_to(last)
+    });
+    let remote = services
+        .remotes
+        .get(&services.cluster.state(), &entry.leader_alias)
+        .ok()?;
     let calls = remote.calls().await.ok()?;
     let opened = calls.follow_operations(sent, CALL_LIMIT).await;
     let mut responses = remote.noted(&calls, opened).await.ok()?;
     loop {
         if let Some(response) = clock::timeout(HEARTBEAT, responses.next()).await {
-            last = response?.ok()?.operations.last().map_or(last, |operation| operation.seq_no);
+            last = response?
+                .ok()?
+                .operations
+                .last()
+                .map_or(last, |operation| operation.seq_no);
         }
         requests.send_replace(up_to(last));
     }

@@ -56,7 +56,10 @@ impl ShardWork for ShardTask {
 
     /// A group applies a deletion or a closing in order, with the rest of the metadata.
     fn is_handled_elsewhere(&self, error: &Error) -> bool {
-        if !matches!(error, Error::IndexNotFound { .. } | Error::IndexClosed { .. }) {
+        if !matches!(
+            error,
+            Error::IndexNotFound { .. } | Error::IndexClosed { .. }
+        ) {
             return false;
         }
         self.running_entry().is_none_or(|entry| entry.is_in_group())
@@ -69,8 +72,8 @@ impl ShardWork for ShardTask {
             backoff.reset();
         }
 
-        // Writes on the leader wait for this index, so it retries quickly, and logs only at the pace
-        // of the backoff.
+        // Writes on the leader wait for this index, so it retries quickly, and logs only at the
+        // pace of the backoff.
         if error.is_absence() && self.leader_waits_for_index() {
             if clock::now() >= self.backoff_ends {
                 self.backoff_ends = clock::now() + backoff.step();
@@ -96,8 +99,9 @@ impl ShardTask {
         Some(shard.history().history)
     }
 
-    /// Follows the fork of the leader's history that caused `error`; otherwise returns the error. So
-    /// when an index is promoted, or fails back and becomes a follower, its own followers come along.
+    /// Follows the fork of the leader's history that caused `error`; otherwise returns the error.
+    /// So when an index is promoted, or fails back and becomes a follower, its own followers come
+    /// along.
     async fn follow_fork(&self, error: Error) -> Result<()> {
         if !has_diverged(&error) {
             return Err(error);
@@ -124,7 +128,8 @@ impl ShardTask {
         if !matches!(error, Error::Rejected { .. }) {
             return false;
         }
-        self.running_entry().is_some_and(|entry| resync::waits(&entry, self.number))
+        self.running_entry()
+            .is_some_and(|entry| resync::waits(&entry, self.number))
     }
 
     fn log_retry(&self, error: &Error, wait: Duration) {
@@ -160,7 +165,12 @@ impl ShardTask {
 
 /// Whether the leader cannot continue the history of this shard, which a fork may explain.
 fn has_diverged(error: &Error) -> bool {
-    matches!(error, Error::HistoryMismatch { .. } | Error::HistoryNotAvailable { .. } | Error::RetentionLeaseNotFound { .. })
+    matches!(
+        error,
+        Error::HistoryMismatch { .. }
+            | Error::HistoryNotAvailable { .. }
+            | Error::RetentionLeaseNotFound { .. }
+    )
 }
 
 #[cfg(test)]
@@ -172,13 +182,30 @@ mod tests {
     fn only_permanent_errors_pause_replication() {
         for (error, expected) in [
             (Error::IndexNotFound { index: "l".into() }, OnError::Pause),
-            (Error::RetentionLeaseNotFound { id: "x".into(), ended: None }, OnError::Pause),
-            (Error::HistoryMismatch { seq_no: 1, detail: String::new() }, OnError::Pause),
+            (
+                Error::RetentionLeaseNotFound {
+                    id: "x".into(),
+                    ended: None,
+                },
+                OnError::Pause,
+            ),
+            (
+                Error::HistoryMismatch {
+                    seq_no: 1,
+                    detail: String::new(),
+                },
+                OnError::Pause,
+            ),
             (Error::named("security_exception", 403, ""), OnError::Pause),
             (Error::named("status_exception", 429, ""), OnError::Retry),
             (Error::internal(""), OnError::Retry),
             (Error::unreachable(""), OnError::Retry),
-            (Error::Timeout { reason: String::new() }, OnError::Retry),
+            (
+                Error::Timeout {
+                    reason: String::new(),
+                },
+                OnError::Retry,
+            ),
         ] {
             assert_eq!(RETRIES.on_error(&error), expected, "{error:?}");
         }

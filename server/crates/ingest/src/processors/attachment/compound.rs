@@ -1,5 +1,5 @@
-//! The binary formats of Word, Excel and PowerPoint, which are streams in a compound file. Offsets and record types are those of
-//! Microsoft's \[MS-DOC\], \[MS-XLS\], \[MS-PPT\] and \[MS-OLEPS\].
+//! The binary formats of Word, Excel and PowerPoint, which are streams in a compound file. Offsets
+//! and record types are those of Microsoft's \[MS-DOC\], \[MS-XLS\], \[MS-PPT\] and \[MS-OLEPS\].
 
 use super::cell_dates::CellDates;
 use super::extracted::{Extracted, Metered, code_page, encrypted, unreadable};
@@ -13,39 +13,52 @@ pub(super) type File<'a> = CompoundFile<Metered<'a, Cursor<&'a [u8]>>>;
 
 /// Returns `None` if the file has no such stream.
 pub(super) fn read_stream(file: &mut File<'_>, path: &str) -> Result<Option<Vec<u8>>> {
-    let (Ok(mut stream), mut bytes) = (file.open_stream(path), Vec::new()) else { return Ok(None) };
+    let (Ok(mut stream), mut bytes) = (file.open_stream(path), Vec::new()) else {
+        return Ok(None);
+    };
     stream.read_to_end(&mut bytes).map_err(unreadable)?;
     Ok(Some(bytes))
 }
 
 pub(super) fn read(bytes: &[u8], out: &mut Extracted) -> Result<()> {
     let unpacked = out.unpacked.clone();
-    let mut file = CompoundFile::open(Metered(Cursor::new(bytes), &unpacked)).map_err(unreadable)?;
+    let mut file =
+        CompoundFile::open(Metered(Cursor::new(bytes), &unpacked)).map_err(unreadable)?;
     if outlook::is_message(&file) {
         return outlook::read(&mut file, out);
     }
     let mut stream = |name: &str| read_stream(&mut file, name);
     let damaged = || unreadable("the file is damaged");
-    let content_type = if stream("EncryptionInfo")?.is_some() || stream("EncryptedSummary")?.is_some() {
-        return Err(encrypted());
-    } else if let Some(document) = stream("WordDocument")? {
-        let flags = number::<2>(&document, 0x0a).ok_or_else(damaged)?;
-        if flags & 0x100 != 0 {
+    let content_type =
+        if stream("EncryptionInfo")?.is_some() || stream("EncryptedSummary")?.is_some() {
             return Err(encrypted());
-        }
-        let table = stream(if flags & 0x200 == 0 { "0Table" } else { "1Table" })?;
-        let table = table.ok_or_else(|| unreadable("documents from before Word 97 are not supported"))?;
-        word(&document, &pieces(&document, &table).ok_or_else(damaged)?, out)?;
-        "application/msword"
-    } else if let Some(workbook) = stream("Workbook")? {
-        excel(&workbook, out)?;
-        "application/vnd.ms-excel"
-    } else if let Some(presentation) = stream("PowerPoint Document")? {
-        power_point(&presentation, out);
-        "application/vnd.ms-powerpoint"
-    } else {
-        "application/x-ole-storage"
-    };
+        } else if let Some(document) = stream("WordDocument")? {
+            let flags = number::<2>(&document, 0x0a).ok_or_else(damaged)?;
+            if flags & 0x100 != 0 {
+                return Err(encrypted());
+            }
+            let table = stream(if flags & 0x200 == 0 {
+                "0Table"
+            } else {
+                "1Table"
+            })?;
+            let table = table
+                .ok_or_else(|| unreadable("documents from before Word 97 are not supported"))?;
+            word(
+                &document,
+                &pieces(&document, &table).ok_or_else(damaged)?,
+                out,
+            )?;
+            "application/msword"
+        } else if let Some(workbook) = stream("Workbook")? {
+            excel(&workbook, out)?;
+            "application/vnd.ms-excel"
+        } else if let Some(presentation) = stream("PowerPoint Document")? {
+            power_point(&presentation, out);
+            "application/vnd.ms-powerpoint"
+        } else {
+            "application/x-ole-storage"
+        };
     content_type.clone_into(&mut out.content_type);
     if let Some(summary) = stream("\u{5}SummaryInformation")? {
         properties(&summary, out);
@@ -55,7 +68,14 @@ pub(super) fn read(bytes: &[u8], out: &mut Extracted) -> Result<()> {
 
 /// Reads a little-endian number of up to four bytes.
 pub(super) fn number<const BYTES: usize>(bytes: &[u8], at: usize) -> Option<usize> {
-    Some(bytes.get(at..)?.first_chunk::<BYTES>()?.iter().rev().fold(0, |number, byte| (number << 8) | usize::from(*byte)))
+    Some(
+        bytes
+            .get(at..)?
+            .first_chunk::<BYTES>()?
+            .iter()
+            .rev()
+            .fold(0, |number, byte| (number << 8) | usize::from(*byte)),
+    )
 }
 
 fn slice(bytes: &[u8], at: usize, length: usize) -> Option<&[u8]> {
@@ -87,11 +107,20 @@ fn pieces(document: &[u8], table: &[u8]) -> Option<Vec<Piece>> {
     let count = list.len().saturating_sub(4) / 12;
     let piece = |position: usize| {
         budget::tick();
-        let chars = number::<4>(list, 4 * position + 4)?.checked_sub(number::<4>(list, 4 * position)?)?;
+        let chars =
+            number::<4>(list, 4 * position + 4)?.checked_sub(number::<4>(list, 4 * position)?)?;
         let place = number::<4>(list, 4 * count + 4 + 8 * position + 2)?;
         Some(match place & 0x4000_0000 {
-            0 => Piece { at: place, length: 2 * chars, encoding: UTF_16LE },
-            _ => Piece { at: (place & 0x3fff_ffff) / 2, length: chars, encoding: WINDOWS_1252 },
+            0 => Piece {
+                at: place,
+                length: 2 * chars,
+                encoding: UTF_16LE,
+            },
+            _ => Piece {
+                at: (place & 0x3fff_ffff) / 2,
+                length: chars,
+                encoding: WINDOWS_1252,
+            },
         })
     };
     (0..count).map(piece).collect()
@@ -110,7 +139,10 @@ fn word(document: &[u8], pieces: &[Piece], out: &mut Extracted) -> Result<()> {
         for letter in decoded(bytes, piece.encoding).chars() {
             match letter {
                 '\u{13}' => fields.push(true),
-                '\u{14}' => fields.last_mut().into_iter().for_each(|is_instruction| *is_instruction = false),
+                '\u{14}' => fields
+                    .last_mut()
+                    .into_iter()
+                    .for_each(|is_instruction| *is_instruction = false),
                 '\u{15}' => drop(fields.pop()),
                 _ if fields.last() == Some(&true) => {}
                 '\r' | '\u{b}' | '\u{c}' => out.separate('\n'),
@@ -147,33 +179,64 @@ fn excel(workbook: &[u8], out: &mut Extracted) -> Result<()> {
     {
         substreams.count(kind, data);
         // A number follows the style of its cell.
-        let shown = |style: usize, value: f64| dates.shown(style, value).unwrap_or_else(|| value.to_string());
-        let double = |at: usize| Some(shown(number::<2>(data, at - 2)?, f64::from_le_bytes(*data.get(at..)?.first_chunk()?)));
+        let shown = |style: usize, value: f64| {
+            dates
+                .shown(style, value)
+                .unwrap_or_else(|| value.to_string())
+        };
+        let double = |at: usize| {
+            Some(shown(
+                number::<2>(data, at - 2)?,
+                f64::from_le_bytes(*data.get(at..)?.first_chunk()?),
+            ))
+        };
         let short = |cell: &[u8]| Some(shown(number::<2>(cell, 0)?, short_number(&cell[2..])?));
-        let text = |at: usize, chars: Option<usize>| Strings { parts: vec![data.get(at..)?] }.string(chars?);
+        let text = |at: usize, chars: Option<usize>| {
+            Strings {
+                parts: vec![data.get(at..)?],
+            }
+            .string(chars?)
+        };
         let values: Vec<String> = match kind {
             0x2f => return Err(encrypted()),
             // The name of a sheet, and the text that a formula gives.
             0x85 | 0x207 => {
                 out.separate('\n');
-                out.push(&if kind == 0x85 { text(7, number::<1>(data, 6)) } else { text(2, number::<2>(data, 0)) }.unwrap_or_default());
+                out.push(
+                    &if kind == 0x85 {
+                        text(7, number::<1>(data, 6))
+                    } else {
+                        text(2, number::<2>(data, 0))
+                    }
+                    .unwrap_or_default(),
+                );
                 continue;
             }
             // The first year, a format of numbers, and the style of cells.
             0x22 | 0x41e | 0xe0 => {
                 match (kind, number::<2>(data, 0).unwrap_or(0)) {
                     (0x22, flag) => dates.is_from_1904 = flag == 1,
-                    (0x41e, format) => dates.add_format(format, &text(4, number::<2>(data, 2)).unwrap_or_default()),
+                    (0x41e, format) => {
+                        dates.add_format(format, &text(4, number::<2>(data, 2)).unwrap_or_default())
+                    }
                     _ => dates.add_style(number::<2>(data, 2).unwrap_or(0)),
                 }
                 continue;
             }
             0xfc => {
                 let mut parts = vec![data.get(8..).unwrap_or_default()];
-                parts.extend(std::iter::from_fn(|| records.next_if(|(kind, _)| *kind == CONTINUE)).map(|(_, data)| data));
+                parts.extend(
+                    std::iter::from_fn(|| records.next_if(|(kind, _)| *kind == CONTINUE))
+                        .map(|(_, data)| data),
+                );
                 parts.reverse();
                 let mut strings = Strings { parts };
-                shared = std::iter::from_fn(|| strings.number::<2>().and_then(|chars| strings.string(chars))).collect();
+                shared = std::iter::from_fn(|| {
+                    strings
+                        .number::<2>()
+                        .and_then(|chars| strings.string(chars))
+                })
+                .collect();
                 continue;
             }
             0xfd => {
@@ -186,7 +249,12 @@ fn excel(workbook: &[u8], out: &mut Extracted) -> Result<()> {
             0x204 => text(8, number::<2>(data, 6)).into_iter().collect(),
             0x203 => double(6).into_iter().collect(),
             0x06 if number::<2>(data, 12) != Some(0xffff) => double(6).into_iter().collect(),
-            0x27e | 0xbd => data.get(4..).unwrap_or_default().chunks_exact(6).filter_map(short).collect(),
+            0x27e | 0xbd => data
+                .get(4..)
+                .unwrap_or_default()
+                .chunks_exact(6)
+                .filter_map(short)
+                .collect(),
             _ => continue,
         };
         if last_row != number::<2>(data, 0) {
@@ -205,7 +273,8 @@ fn excel(workbook: &[u8], out: &mut Extracted) -> Result<()> {
     Ok(())
 }
 
-/// Follows the substreams of a workbook: the global one, and one for each sheet. The format has no checksums.
+/// Follows the substreams of a workbook: the global one, and one for each sheet. The format has no
+/// checksums.
 #[derive(Default)]
 struct Substreams {
     begun: usize,
@@ -234,7 +303,11 @@ impl Substreams {
 /// An `RkNumber`.
 fn short_number(bytes: &[u8]) -> Option<f64> {
     let bits = u32::from_le_bytes(*bytes.first_chunk()?);
-    let value = if bits & 2 == 0 { f64::from_bits(u64::from(bits & !3) << 32) } else { f64::from(bits.cast_signed() >> 2) };
+    let value = if bits & 2 == 0 {
+        f64::from_bits(u64::from(bits & !3) << 32)
+    } else {
+        f64::from(bits.cast_signed() >> 2)
+    };
     Some(if bits & 1 == 0 { value } else { value / 100.0 })
 }
 
@@ -265,8 +338,16 @@ impl<'a> Strings<'a> {
     /// Reads what follows the length of a string.
     fn string(&mut self, mut chars: usize) -> Option<String> {
         let mut flags = self.number::<1>()?;
-        let mut trailing = if flags & 8 == 0 { 0 } else { 4 * self.number::<2>()? };
-        trailing += if flags & 4 == 0 { 0 } else { self.number::<4>()? };
+        let mut trailing = if flags & 8 == 0 {
+            0
+        } else {
+            4 * self.number::<2>()?
+        };
+        trailing += if flags & 4 == 0 {
+            0
+        } else {
+            self.number::<4>()?
+        };
         let mut text = String::new();
         while chars > 0 {
             // The rest of a string in the next record has flags of its own.
@@ -276,7 +357,11 @@ impl<'a> Strings<'a> {
             let width = 1 + (flags & 1);
             let bytes = self.take(width * chars)?;
             chars -= bytes.len() / width;
-            text.push_str(&if width == 2 { decoded(bytes, UTF_16LE) } else { widened(bytes) });
+            text.push_str(&if width == 2 {
+                decoded(bytes, UTF_16LE)
+            } else {
+                widened(bytes)
+            });
         }
         while trailing > 0 {
             trailing -= self.take(trailing)?.len();
@@ -293,7 +378,11 @@ fn power_point(presentation: &[u8], out: &mut Extracted) -> Option<()> {
         let kind = number::<2>(presentation, at + 2)?;
         let is_container = presentation[at] & 0xf == 0xf;
         let data = slice(presentation, at + 8, number::<4>(presentation, at + 4)?)?;
-        at += if is_container && kind != MAIN_MASTER { 8 } else { 8 + data.len() };
+        at += if is_container && kind != MAIN_MASTER {
+            8
+        } else {
+            8 + data.len()
+        };
         let text = match kind {
             0xfa0 => decoded(data, UTF_16LE),
             0xfa8 => widened(data),
@@ -310,13 +399,36 @@ fn power_point(presentation: &[u8], out: &mut Extracted) -> Option<()> {
 
 fn properties(summary: &[u8], out: &mut Extracted) -> Option<()> {
     let section = summary.get(number::<4>(summary, 44)?..)?;
-    let entries = section.get(8..)?.chunks_exact(8).take(number::<4>(section, 4)?);
-    let value = |id: usize| section.get(number::<4>(entries.clone().find(|entry| number::<4>(entry, 0) == Some(id))?, 4)?..);
-    let encoding = code_page(value(1).and_then(|value| u32::try_from(number::<2>(value, 4)?).ok()).unwrap_or(1252));
+    let entries = section
+        .get(8..)?
+        .chunks_exact(8)
+        .take(number::<4>(section, 4)?);
+    let value = |id: usize| {
+        section.get(
+            number::<4>(
+                entries
+                    .clone()
+                    .find(|entry| number::<4>(entry, 0) == Some(id))?,
+                4,
+            )?..,
+        )
+    };
+    let encoding = code_page(
+        value(1)
+            .and_then(|value| u32::try_from(number::<2>(value, 4)?).ok())
+            .unwrap_or(1252),
+    );
     let text = |id: usize| {
         let value = value(id)?;
-        let (width, encoding) = if number::<2>(value, 0)? == 0x1f { (2, UTF_16LE) } else { (1, encoding) };
-        Some(decoded(slice(value, 8, width * number::<4>(value, 4)?)?, encoding))
+        let (width, encoding) = if number::<2>(value, 0)? == 0x1f {
+            (2, UTF_16LE)
+        } else {
+            (1, encoding)
+        };
+        Some(decoded(
+            slice(value, 8, width * number::<4>(value, 4)?)?,
+            encoding,
+        ))
     };
     [out.title, out.author, out.keywords] = [2, 4, 5].map(|id| text(id).unwrap_or_default());
     out.date = file_time(value(12)?.get(4..)?)?;
@@ -327,5 +439,9 @@ fn properties(summary: &[u8], out: &mut Extracted) -> Option<()> {
 pub(super) fn file_time(bytes: &[u8]) -> Option<String> {
     const SECONDS_FROM_1601_TO_1970: i64 = 11_644_473_600;
     let ticks = Some(i64::from_le_bytes(*bytes.first_chunk()?)).filter(|ticks| *ticks > 0)?;
-    Some(jiff::Timestamp::from_second(ticks / 10_000_000 - SECONDS_FROM_1601_TO_1970).ok()?.to_string())
+    Some(
+        jiff::Timestamp::from_second(ticks / 10_000_000 - SECONDS_FROM_1601_TO_1970)
+            .ok()?
+            .to_string(),
+    )
 }

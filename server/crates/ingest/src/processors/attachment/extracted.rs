@@ -1,6 +1,9 @@
 //! What is taken from a file, and the limits on taking it.
 
-use encoding_rs::{BIG5, EUC_JP, EUC_KR, Encoding, GBK, ISO_2022_JP, KOI8_R, MACINTOSH, SHIFT_JIS, UTF_8, UTF_16LE, WINDOWS_1252};
+use encoding_rs::{
+    BIG5, EUC_JP, EUC_KR, Encoding, GBK, ISO_2022_JP, KOI8_R, MACINTOSH, SHIFT_JIS, UTF_8,
+    UTF_16LE, WINDOWS_1252,
+};
 use std::cell::Cell;
 use std::fmt::Display;
 use std::io::{self, Read, Seek, SeekFrom};
@@ -35,9 +38,11 @@ pub(super) struct Extracted {
     pub(super) damage: Option<String>,
     /// The first sign of damage that viewers tolerate. It fails the file if no text is found.
     pub(super) flaw: Option<String>,
-    /// Whether a page of a PDF is neither blank nor a picture, so that a lack of text is unexplained.
+    /// Whether a page of a PDF is neither blank nor a picture, so that a lack of text is
+    /// unexplained.
     pub(super) has_obscure_pages: bool,
-    /// The first reason to think that the bytes hold text which was not read, although the file does not fail.
+    /// The first reason to think that the bytes hold text which was not read, although the file
+    /// does not fail.
     pub(super) loss: Option<String>,
     /// It is shared with the files within this one.
     pub(super) unpacked: Unpacked,
@@ -46,7 +51,10 @@ pub(super) struct Extracted {
 
 impl Extracted {
     pub(super) fn new(chars_max: usize) -> Self {
-        Self { chars_max, ..Self::default() }
+        Self {
+            chars_max,
+            ..Self::default()
+        }
     }
 
     pub(super) fn content(&self) -> &str {
@@ -63,14 +71,22 @@ impl Extracted {
     }
 
     pub(super) fn push(&mut self, text: &str) {
-        text.chars().take(self.chars_max.saturating_sub(self.chars)).for_each(|letter| self.push_char(letter));
+        text.chars()
+            .take(self.chars_max.saturating_sub(self.chars))
+            .for_each(|letter| self.push_char(letter));
     }
 
     pub(super) fn push_char(&mut self, letter: char) {
         budget::tick();
         if !self.is_full() {
             self.chars += letter.len_utf16();
-            self.content.push(if letter.is_ascii_control() && !letter.is_ascii_whitespace() { ' ' } else { letter });
+            self.content.push(
+                if letter.is_ascii_control() && !letter.is_ascii_whitespace() {
+                    ' '
+                } else {
+                    letter
+                },
+            );
         }
     }
 
@@ -100,20 +116,32 @@ impl Extracted {
         self.loss.get_or_insert_with(|| reason.to_owned());
     }
 
-    /// Adds the text of a part or of a file within this one, but not its properties. `name` may be empty.
-    pub(super) fn embed(&mut self, name: &str, read: impl FnOnce(&mut Extracted) -> Result<()>) -> Result<()> {
+    /// Adds the text of a part or of a file within this one, but not its properties. `name` may be
+    /// empty.
+    pub(super) fn embed(
+        &mut self,
+        name: &str,
+        read: impl FnOnce(&mut Extracted) -> Result<()>,
+    ) -> Result<()> {
         if self.depth == NESTING_MAX {
-            return Err(unreadable(format!("parts are nested more than [{NESTING_MAX}] levels deep")));
+            return Err(unreadable(format!(
+                "parts are nested more than [{NESTING_MAX}] levels deep"
+            )));
         }
         self.unpacked.add(PART_BYTES)?;
         self.push_line(name);
         if self.is_full() {
             return Ok(());
         }
-        let mut inner = Extracted { unpacked: self.unpacked.clone(), depth: self.depth + 1, ..Extracted::new(self.chars_max - self.chars) };
+        let mut inner = Extracted {
+            unpacked: self.unpacked.clone(),
+            depth: self.depth + 1,
+            ..Extracted::new(self.chars_max - self.chars)
+        };
         let damage = match read(&mut inner) {
             Ok(()) => inner.damage.take(),
-            // The limits are those of the outermost file, whose remaining text would be missing too.
+            // The limits are those of the outermost file, whose remaining text would be missing
+            // too.
             Err(error) if error.status() == 429 || self.unpacked.left() == 0 => return Err(error),
             Err(error) => Some(error.to_string()),
         };
@@ -123,7 +151,13 @@ impl Extracted {
         }
 
         self.push_line(&inner.content);
-        let named = |reason: String| if name.is_empty() { reason } else { format!("[{name}]: {reason}") };
+        let named = |reason: String| {
+            if name.is_empty() {
+                reason
+            } else {
+                format!("[{name}]: {reason}")
+            }
+        };
         for reason in inner.unread {
             self.note(&named(reason));
         }
@@ -154,11 +188,17 @@ impl Unpacked {
     pub(super) fn add(&self, bytes: usize) -> Result<()> {
         budget::spend(bytes / 16 + 1);
         self.0.set(self.0.get().saturating_add(bytes));
-        if self.left() == 0 { Err(Self::exceeded()) } else { Ok(()) }
+        if self.left() == 0 {
+            Err(Self::exceeded())
+        } else {
+            Ok(())
+        }
     }
 
     pub(super) fn exceeded() -> Error {
-        Error::illegal_argument(format!("the file unpacks to more than [{UNPACKED_BYTES_MAX}] bytes; a lower [indexed_chars] may help"))
+        Error::illegal_argument(format!(
+            "the file unpacks to more than [{UNPACKED_BYTES_MAX}] bytes; a lower [indexed_chars] may help"
+        ))
     }
 }
 
@@ -168,7 +208,10 @@ pub(super) struct Metered<'a, R>(pub(super) R, pub(super) &'a Unpacked);
 impl<R: Read> Read for Metered<'_, R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.0.read(buffer)?;
-        self.1.add(count).map(|()| count).map_err(|error| io::Error::other(error.to_string()))
+        self.1
+            .add(count)
+            .map(|()| count)
+            .map_err(|error| io::Error::other(error.to_string()))
     }
 }
 
@@ -185,7 +228,11 @@ pub(super) fn unreadable(reason: impl Display) -> Error {
 
 /// Returns the error for a file that needs a password.
 pub(super) fn encrypted() -> Error {
-    Error::named("encrypted_document_exception", 400, "Unable to process: document is encrypted")
+    Error::named(
+        "encrypted_document_exception",
+        400,
+        "Unable to process: document is encrypted",
+    )
 }
 
 /// Returns the encoding of a Windows code page.
@@ -198,7 +245,8 @@ pub(super) fn code_page(number: u32) -> &'static Encoding {
         1200 => UTF_16LE,
         10_000 => MACINTOSH,
         20_866 => KOI8_R,
-        28_592..=28_606 => Encoding::for_label(format!("iso-8859-{}", number - 28_590).as_bytes()).unwrap_or(WINDOWS_1252),
+        28_592..=28_606 => Encoding::for_label(format!("iso-8859-{}", number - 28_590).as_bytes())
+            .unwrap_or(WINDOWS_1252),
         50_220..=50_222 => ISO_2022_JP,
         51_932 => EUC_JP,
         65_001 => UTF_8,

@@ -5,8 +5,8 @@ use html5gum::{DefaultEmitter, IoReader, StartTag, Token, Tokenizer};
 
 /// The elements that do not end a word.
 const INLINE: [&str; 26] = [
-    "a", "abbr", "b", "bdi", "bdo", "big", "cite", "code", "del", "em", "font", "i", "ins", "kbd", "mark", "q", "s", "small", "span",
-    "strike", "strong", "sub", "sup", "tt", "u", "wbr",
+    "a", "abbr", "b", "bdi", "bdo", "big", "cite", "code", "del", "em", "font", "i", "ins", "kbd",
+    "mark", "q", "s", "small", "span", "strike", "strong", "sub", "sup", "tt", "u", "wbr",
 ];
 /// The elements whose text is not content.
 const HIDDEN: [&str; 6] = ["title", "script", "style", "noscript", "iframe", "noembed"];
@@ -16,10 +16,15 @@ pub(super) fn read(text: &str, out: &mut Extracted) {
     let read = Unpacked::default();
     emitter.naively_switch_states(true);
     let mut hidden: Option<&str> = None;
-    for token in Tokenizer::new_with_emitter(IoReader::new(Metered(text.as_bytes(), &read)), emitter).map_while(Result::ok) {
+    for token in
+        Tokenizer::new_with_emitter(IoReader::new(Metered(text.as_bytes(), &read)), emitter)
+            .map_while(Result::ok)
+    {
         match token {
             Token::StartTag(tag) => {
-                hidden = HIDDEN.into_iter().find(|name| name.as_bytes() == tag.name.as_slice());
+                hidden = HIDDEN
+                    .into_iter()
+                    .find(|name| name.as_bytes() == tag.name.as_slice());
                 if tag.name.as_slice() == b"meta" {
                     read_meta(&tag, out);
                 }
@@ -31,7 +36,9 @@ pub(super) fn read(text: &str, out: &mut Extracted) {
             }
             Token::String(text) => match hidden {
                 None => push_collapsed(&String::from_utf8_lossy(&text.value), out),
-                Some("title") if out.title.is_empty() => out.title = String::from_utf8_lossy(&text.value).into_owned(),
+                Some("title") if out.title.is_empty() => {
+                    out.title = String::from_utf8_lossy(&text.value).into_owned()
+                }
                 Some(_) => {}
             },
             _ => {}
@@ -45,19 +52,35 @@ pub(super) fn read(text: &str, out: &mut Extracted) {
 
 fn separate(name: &[u8], out: &mut Extracted) {
     if !INLINE.iter().any(|inline| inline.as_bytes() == name) {
-        out.separate(if matches!(name, b"td" | b"th" | b"img") { '\t' } else { '\n' });
+        out.separate(if matches!(name, b"td" | b"th" | b"img") {
+            '\t'
+        } else {
+            '\n'
+        });
     }
 }
 
 pub(super) fn push_collapsed(text: &str, out: &mut Extracted) {
     for letter in text.chars() {
-        if letter.is_ascii_whitespace() { out.separate(' ') } else { out.push_char(letter) }
+        if letter.is_ascii_whitespace() {
+            out.separate(' ')
+        } else {
+            out.push_char(letter)
+        }
     }
 }
 
 fn read_meta(tag: &StartTag<()>, out: &mut Extracted) {
-    let attribute = |name: &str| tag.attributes.get(name.as_bytes()).map(|value| String::from_utf8_lossy(&value.value).into_owned());
-    let property = match attribute("name").unwrap_or_default().to_ascii_lowercase().as_str() {
+    let attribute = |name: &str| {
+        tag.attributes
+            .get(name.as_bytes())
+            .map(|value| String::from_utf8_lossy(&value.value).into_owned())
+    };
+    let property = match attribute("name")
+        .unwrap_or_default()
+        .to_ascii_lowercase()
+        .as_str()
+    {
         "author" => &mut out.author,
         "keywords" => &mut out.keywords,
         _ => return,

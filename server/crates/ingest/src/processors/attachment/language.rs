@@ -10,6 +10,12 @@ const CODES: &str = "afr:af aka:ak amh:am ara:ar aze:az bel:be ben:bn bul:bg cat
 
 /// Returns a code of ISO 639-1, or nothing for a text without letters.
 pub(super) fn detect(text: &str) -> &'static str {
-    let Some(language) = whatlang::detect_lang(&text[..text.floor_char_boundary(SAMPLE_BYTES)]) else { return "" };
-    CODES.split(' ').find_map(|pair| pair.strip_prefix(language.code())?.strip_prefix(':')).unwrap_or_else(|| language.code())
+    let Some(language) = whatlang::detect_lang(&text[..text.floor_char_boundary(SAMPLE_BYTES)])
+    else {
+        return "";
+    };
+    CODES
+        .split(' ')
+        .find_map(|pair| pair.strip_prefix(language.code())?.strip_prefix(':'))
+        .unwrap_or_else(|| language.code())
 }

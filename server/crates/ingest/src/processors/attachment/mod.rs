@@ -1,8 +1,9 @@
 //! `attachment`: the text and the properties of a file in a base64 field.
 //!
-//! Libraries read the containers: ZIP, compound files, PDF objects, XML, HTML and the headers of mail. The walks through their contents are ours, because they
-//! must stop at `indexed_chars` and stay within the budget of the request. A damaged or encrypted file fails its
-//! document. What has no text, and a damaged file within a message, is named in `tandem.unread`.
+//! Libraries read the containers: ZIP, compound files, PDF objects, XML, HTML and the headers of
+//! mail. The walks through their contents are ours, because they must stop at `indexed_chars` and
+//! stay within the budget of the request. A damaged or encrypted file fails its document. What has
+//! no text, and a damaged file within a message, is named in `tandem.unread`.
 
 mod cell_dates;
 mod compound;
@@ -35,12 +36,23 @@ use tandem_common::json::Options;
 use tandem_common::{Error, Result, budget};
 use tandem_script::Value;
 
-const PROPERTIES: [&str; 8] = ["content", "title", "author", "keywords", "date", "content_type", "content_length", "language"];
+const PROPERTIES: [&str; 8] = [
+    "content",
+    "title",
+    "author",
+    "keywords",
+    "date",
+    "content_type",
+    "content_length",
+    "language",
+];
 const INDEXED_CHARS: i32 = 100_000;
 /// Java's decoder needs no padding, and ignores the bits that are left over.
 const BASE64: GeneralPurpose = GeneralPurpose::new(
     &STANDARD,
-    GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent).with_decode_allow_trailing_bits(true),
+    GeneralPurposeConfig::new()
+        .with_decode_padding_mode(DecodePaddingMode::Indifferent)
+        .with_decode_allow_trailing_bits(true),
 );
 /// The first bytes of files that have no text, and their types.
 const WITHOUT_TEXT: [(&[u8], &str); 7] = [
@@ -62,16 +74,34 @@ pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
     let chars_field = chars_field.map(str::to_owned);
     let removes_binary = config.flag("remove_binary")?;
     let named = config.optional_texts("properties")?;
-    if let Some(unknown) = named.iter().flatten().find(|name| !PROPERTIES.iter().any(|known| known.eq_ignore_ascii_case(name))) {
+    if let Some(unknown) = named.iter().flatten().find(|name| {
+        !PROPERTIES
+            .iter()
+            .any(|known| known.eq_ignore_ascii_case(name))
+    }) {
         let valid = PROPERTIES.join(", ").to_uppercase();
-        return Err(config.refuse("properties", &format!("illegal field option [{unknown}]. valid values are [{valid}]")));
+        return Err(config.refuse(
+            "properties",
+            &format!("illegal field option [{unknown}]. valid values are [{valid}]"),
+        ));
     }
-    let is_wanted = |known: &&str| named.as_ref().is_none_or(|names| names.iter().any(|name| name.eq_ignore_ascii_case(known)));
+    let is_wanted = |known: &&str| {
+        named
+            .as_ref()
+            .is_none_or(|names| names.iter().any(|name| name.eq_ignore_ascii_case(known)))
+    };
     let wanted: Vec<&str> = PROPERTIES.into_iter().filter(is_wanted).collect();
     change(move |document| {
-        let Some(bytes) = file_bytes(&field, document)? else { return Ok(()) };
-        let chars = match chars_field.as_ref().and_then(|path| Some((path, document.find(path).filter(|value| !value.is_null())?))) {
-            Some((path, value)) => value.as_i64().ok_or_else(|| cannot_cast(path, &value, "java.lang.Integer"))?,
+        let Some(bytes) = file_bytes(&field, document)? else {
+            return Ok(());
+        };
+        let chars = match chars_field
+            .as_ref()
+            .and_then(|path| Some((path, document.find(path).filter(|value| !value.is_null())?)))
+        {
+            Some((path, value)) => value
+                .as_i64()
+                .ok_or_else(|| cannot_cast(path, &value, "java.lang.Integer"))?,
             None => chars.into(),
         };
         let mut extracted = extract(&bytes, usize::try_from(chars).unwrap_or(usize::MAX));
@@ -80,7 +110,10 @@ pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
         }
         let extracted = extracted.map_err(|cause| match cause.status() {
             429 => cause,
-            _ => Error::Parse { reason: format!("Error parsing document in field [{}]", field.path), cause: Some(Box::new(cause)) },
+            _ => Error::Parse {
+                reason: format!("Error parsing document in field [{}]", field.path),
+                cause: Some(Box::new(cause)),
+            },
         })?;
         drop(bytes);
         if removes_binary {
@@ -95,13 +128,28 @@ pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
 }
 
 fn file_bytes(field: &Field, document: &Document) -> Result<Option<Vec<u8>>> {
-    let Some(value) = field.value(document, "parse")? else { return Ok(None) };
+    let Some(value) = field.value(document, "parse")? else {
+        return Ok(None);
+    };
     let Some(text) = value.as_str() else {
-        return fail(format!("Content field [{}] of unknown type [{}], must be string or byte array", field.path, value.class_name()));
+        return fail(format!(
+            "Content field [{}] of unknown type [{}], must be string or byte array",
+            field.path,
+            value.class_name()
+        ));
     };
     // `base64` without `-w0` breaks its lines.
-    let decoded = if text.contains('\n') { BASE64.decode(text.replace(['\n', '\r'], "")) } else { BASE64.decode(text) };
-    decoded.map(Some).map_err(|error| because(format!("field [{}] is not base64", field.path), Error::illegal_argument(error.to_string())))
+    let decoded = if text.contains('\n') {
+        BASE64.decode(text.replace(['\n', '\r'], ""))
+    } else {
+        BASE64.decode(text)
+    };
+    decoded.map(Some).map_err(|error| {
+        because(
+            format!("field [{}] is not base64", field.path),
+            Error::illegal_argument(error.to_string()),
+        )
+    })
 }
 
 fn extract(bytes: &[u8], chars_max: usize) -> Result<Extracted> {
@@ -110,10 +158,13 @@ fn extract(bytes: &[u8], chars_max: usize) -> Result<Extracted> {
     Ok(out)
 }
 
-/// Fails if the file holds something that could not be read, since that would be lost with its bytes.
+/// Fails if the file holds something that could not be read, since that would be lost with its
+/// bytes.
 fn refuse_unread_parts(extracted: Extracted) -> Result<Extracted> {
     match &extracted.loss {
-        Some(reason) => fail(format!("{reason}, and [remove_binary] would drop its bytes")),
+        Some(reason) => fail(format!(
+            "{reason}, and [remove_binary] would drop its bytes"
+        )),
         None => Ok(extracted),
     }
 }
@@ -125,10 +176,20 @@ fn read_file(bytes: &[u8], out: &mut Extracted) -> Result<()> {
         [b'P', b'K', 3, 4, ..] => package::read(bytes, out),
         [0xd0, 0xcf, 0x11, 0xe0, ..] => compound::read(bytes, out),
         _ if bytes.starts_with(b"{\\rtf") => rtf::read(bytes, out),
-        _ if bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes).trim_ascii_start().starts_with(b"%PDF-") => pdf::read(bytes, out),
+        _ if bytes
+            .strip_prefix(b"\xef\xbb\xbf")
+            .unwrap_or(bytes)
+            .trim_ascii_start()
+            .starts_with(b"%PDF-") =>
+        {
+            pdf::read(bytes, out)
+        }
         _ if mail::is_mail(bytes) => mail::read(bytes, out),
         _ => {
-            match WITHOUT_TEXT.iter().find(|(magic, _)| bytes.starts_with(magic)) {
+            match WITHOUT_TEXT
+                .iter()
+                .find(|(magic, _)| bytes.starts_with(magic))
+            {
                 Some((_, content_type)) => (*content_type).clone_into(&mut out.content_type),
                 None => plain::read(bytes, out),
             }
@@ -174,7 +235,10 @@ fn properties(extracted: &Extracted, wanted: &[&str]) -> Result<Value> {
             "content_type" => &extracted.content_type,
             "language" => language::detect(content),
             _ => {
-                map.set_entry(property, Some(i64::try_from(extracted.chars()).unwrap_or(i64::MAX)).into())?;
+                map.set_entry(
+                    property,
+                    Some(i64::try_from(extracted.chars()).unwrap_or(i64::MAX)).into(),
+                )?;
                 continue;
             }
         };

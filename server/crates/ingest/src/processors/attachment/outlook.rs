@@ -1,5 +1,5 @@
-//! The messages of Outlook: a compound file with a stream for each text. Names and numbers are those of Microsoft's \[MS-OXMSG\] and
-//! \[MS-OXPROPS\].
+//! The messages of Outlook: a compound file with a stream for each text. Names and numbers are
+//! those of Microsoft's \[MS-OXMSG\] and \[MS-OXPROPS\].
 
 use super::compound::{File, decoded, file_time, number, read_stream};
 use super::extracted::{Extracted, code_page, unreadable};
@@ -35,7 +35,10 @@ const ATTACHED_FIXED_START: usize = 24;
 const RTF_GROWTH_MAX: usize = 9;
 
 pub(super) fn is_message(file: &File<'_>) -> bool {
-    file.is_stream(FIXED) || file.read_root_storage().any(|entry| entry.name().starts_with("__substg1.0_"))
+    file.is_stream(FIXED)
+        || file
+            .read_root_storage()
+            .any(|entry| entry.name().starts_with("__substg1.0_"))
 }
 
 pub(super) fn read(file: &mut File<'_>, out: &mut Extracted) -> Result<()> {
@@ -54,7 +57,10 @@ struct Storage<'s, 'a> {
 
 impl Storage<'_, '_> {
     fn stream(&mut self, id: u16, kind: &str) -> Result<Option<Vec<u8>>> {
-        read_stream(self.file, &format!("{}__substg1.0_{id:04X}{kind}", self.path))
+        read_stream(
+            self.file,
+            &format!("{}__substg1.0_{id:04X}{kind}", self.path),
+        )
     }
 
     fn bytes(&mut self, id: u16) -> Result<Option<Vec<u8>>> {
@@ -66,7 +72,10 @@ impl Storage<'_, '_> {
         for id in ids {
             let text = match self.stream(*id, "001F")? {
                 Some(wide) => decoded(&wide, UTF_16LE),
-                None => self.stream(*id, "001E")?.map(|narrow| guessed(&narrow, self.encoding)).unwrap_or_default(),
+                None => self
+                    .stream(*id, "001E")?
+                    .map(|narrow| guessed(&narrow, self.encoding))
+                    .unwrap_or_default(),
             };
             let text = text.trim_end_matches('\0').trim();
             if !text.is_empty() {
@@ -83,23 +92,52 @@ fn guessed(bytes: &[u8], named: Option<&'static Encoding>) -> String {
 
 fn message(file: &mut File<'_>, path: &str, fixed_start: usize, out: &mut Extracted) -> Result<()> {
     let fixed = read_stream(file, &format!("{path}{FIXED}"))?.unwrap_or_default();
-    let entries = fixed.get(fixed_start..).unwrap_or_default().chunks_exact(16);
-    let value = |id: u16| entries.clone().find(|entry| number::<2>(entry, 2) == Some(id.into())).map(|entry| &entry[8..]);
+    let entries = fixed
+        .get(fixed_start..)
+        .unwrap_or_default()
+        .chunks_exact(16);
+    let value = |id: u16| {
+        entries
+            .clone()
+            .find(|entry| number::<2>(entry, 2) == Some(id.into()))
+            .map(|entry| &entry[8..])
+    };
     let encoding = |id: u16| Some(code_page(u32::from_le_bytes(*value(id)?.first_chunk()?)));
-    let mut storage = Storage { file, path, encoding: encoding(CODE_PAGE) };
+    let mut storage = Storage {
+        file,
+        path,
+        encoding: encoding(CODE_PAGE),
+    };
     let subject = storage.text(&[SUBJECT])?;
-    let sender = name_and_address(&storage.text(&[SENDER_NAME])?, &storage.text(&[SENDER_SMTP_ADDRESS, SENDER_ADDRESS])?);
-    for line in [&subject, &sender, &storage.text(&[DISPLAY_TO])?, &storage.text(&[DISPLAY_CC])?] {
+    let sender = name_and_address(
+        &storage.text(&[SENDER_NAME])?,
+        &storage.text(&[SENDER_SMTP_ADDRESS, SENDER_ADDRESS])?,
+    );
+    for line in [
+        &subject,
+        &sender,
+        &storage.text(&[DISPLAY_TO])?,
+        &storage.text(&[DISPLAY_CC])?,
+    ] {
         out.push_line(line);
     }
     (out.title, out.author) = (subject, sender);
-    out.date = [SUBMIT_TIME, DELIVERY_TIME].into_iter().find_map(|id| file_time(value(id)?)).unwrap_or_default();
-    out.embed("", |inner| body(&mut storage, encoding(INTERNET_CODE_PAGE), inner))?;
+    out.date = [SUBMIT_TIME, DELIVERY_TIME]
+        .into_iter()
+        .find_map(|id| file_time(value(id)?))
+        .unwrap_or_default();
+    out.embed("", |inner| {
+        body(&mut storage, encoding(INTERNET_CODE_PAGE), inner)
+    })?;
     attachments(storage, out)
 }
 
 /// A message has its body in one or more of three forms.
-fn body(storage: &mut Storage<'_, '_>, html_encoding: Option<&'static Encoding>, out: &mut Extracted) -> Result<()> {
+fn body(
+    storage: &mut Storage<'_, '_>,
+    html_encoding: Option<&'static Encoding>,
+    out: &mut Extracted,
+) -> Result<()> {
     out.push(&storage.text(&[BODY])?);
     if out.chars() == 0 {
         let page = match storage.bytes(HTML)? {
@@ -111,33 +149,60 @@ fn body(storage: &mut Storage<'_, '_>, html_encoding: Option<&'static Encoding>,
     if out.chars() > 0 {
         return Ok(());
     }
-    let Some(packed) = storage.bytes(COMPRESSED_RTF)? else { return Ok(()) };
+    let Some(packed) = storage.bytes(COMPRESSED_RTF)? else {
+        return Ok(());
+    };
     // The library allocates the size that the stream claims.
-    let size = number::<4>(&packed, 4).filter(|size| packed.len() >= 16 && *size <= RTF_GROWTH_MAX * packed.len());
+    let size = number::<4>(&packed, 4)
+        .filter(|size| packed.len() >= 16 && *size <= RTF_GROWTH_MAX * packed.len());
     let size = size.ok_or_else(|| unreadable("the body of the message is damaged"))?;
     out.unpacked.add(size)?;
     budget::require(4 * (RTF_GROWTH_MAX * packed.len()) as u64)?;
     let text = compressed_rtf::decompress_rtf(&packed).map_err(unreadable)?;
     // It gives each byte as a character.
-    rtf::read(&text.chars().map(|letter| letter as u8).collect::<Vec<u8>>(), out)
+    rtf::read(
+        &text.chars().map(|letter| letter as u8).collect::<Vec<u8>>(),
+        out,
+    )
 }
 
-fn attachments(Storage { file, path, encoding }: Storage<'_, '_>, out: &mut Extracted) -> Result<()> {
-    let entries = file.read_storage(path).map_err(unreadable)?.inspect(|_| budget::tick());
-    let attached = entries.filter(|entry| entry.is_storage() && entry.name().starts_with("__attach_version1.0_"));
-    let paths: Vec<String> = attached.map(|entry| format!("{path}{}/", entry.name())).collect();
+fn attachments(
+    Storage {
+        file,
+        path,
+        encoding,
+    }: Storage<'_, '_>,
+    out: &mut Extracted,
+) -> Result<()> {
+    let entries = file
+        .read_storage(path)
+        .map_err(unreadable)?
+        .inspect(|_| budget::tick());
+    let attached = entries
+        .filter(|entry| entry.is_storage() && entry.name().starts_with("__attach_version1.0_"));
+    let paths: Vec<String> = attached
+        .map(|entry| format!("{path}{}/", entry.name()))
+        .collect();
     for path in &paths {
         if out.is_full() {
             break;
         }
-        let mut storage = Storage { file: &mut *file, path, encoding };
+        let mut storage = Storage {
+            file: &mut *file,
+            path,
+            encoding,
+        };
         let name = storage.text(&[FILE_NAME, SHORT_FILE_NAME])?;
         let data = storage.bytes(ATTACHED_DATA)?;
         let inner_path = format!("{path}__substg1.0_{ATTACHED_DATA:04X}000D/");
         out.embed(&name, |inner| match data {
             Some(bytes) => read_file(&bytes, inner),
-            None if file.is_stream(format!("{inner_path}{FIXED}")) => message(file, &inner_path, ATTACHED_FIXED_START, inner),
-            None => Err(unreadable("the attachment is a link or an object of another program")),
+            None if file.is_stream(format!("{inner_path}{FIXED}")) => {
+                message(file, &inner_path, ATTACHED_FIXED_START, inner)
+            }
+            None => Err(unreadable(
+                "the attachment is a link or an object of another program",
+            )),
         })?;
     }
     Ok(())

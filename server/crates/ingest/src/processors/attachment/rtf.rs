@@ -7,7 +7,17 @@ use tandem_common::{Result, budget};
 
 const NESTING_MAX: usize = 1_000;
 /// The groups that have no text of the document, apart from those marked with `\*`.
-const HIDDEN: [&[u8]; 9] = [b"fonttbl", b"colortbl", b"stylesheet", b"info", b"pict", b"objdata", b"fldinst", b"listtext", b"pntext"];
+const HIDDEN: [&[u8]; 9] = [
+    b"fonttbl",
+    b"colortbl",
+    b"stylesheet",
+    b"info",
+    b"pict",
+    b"objdata",
+    b"fldinst",
+    b"listtext",
+    b"pntext",
+];
 /// The values of `\fcharset`, each with its code page.
 const CHARSETS: [(i32, u32); 13] = [
     (77, 10_000),
@@ -49,7 +59,8 @@ struct Parser<'a> {
     group: Group,
     encoding: &'static Encoding,
     font_encodings: HashMap<i32, &'static Encoding>,
-    /// Text that waits to be decoded, since a character may take several bytes or code units. One of the two is empty.
+    /// Text that waits to be decoded, since a character may take several bytes or code units. One
+    /// of the two is empty.
     bytes: Vec<u8>,
     units: Vec<u16>,
     skipped_chars: i32,
@@ -57,9 +68,20 @@ struct Parser<'a> {
 
 pub(super) fn read(mut rest: &[u8], out: &mut Extracted) -> Result<()> {
     "application/rtf".clone_into(&mut out.content_type);
-    let group = Group { fallback_chars: 1, ..Group::default() };
+    let group = Group {
+        fallback_chars: 1,
+        ..Group::default()
+    };
     let font_encodings = HashMap::new();
-    let mut parser = Parser { out, group, encoding: WINDOWS_1252, font_encodings, bytes: Vec::new(), units: Vec::new(), skipped_chars: 0 };
+    let mut parser = Parser {
+        out,
+        group,
+        encoding: WINDOWS_1252,
+        font_encodings,
+        bytes: Vec::new(),
+        units: Vec::new(),
+        skipped_chars: 0,
+    };
     let mut outer = Vec::new();
     while let Some(&byte) = rest.split_off_first()
         && !parser.out.is_full()
@@ -67,7 +89,9 @@ pub(super) fn read(mut rest: &[u8], out: &mut Extracted) -> Result<()> {
         budget::tick();
         match byte {
             b'{' if outer.len() == NESTING_MAX => {
-                return Err(unreadable(format!("groups are nested more than [{NESTING_MAX}] levels deep")));
+                return Err(unreadable(format!(
+                    "groups are nested more than [{NESTING_MAX}] levels deep"
+                )));
             }
             b'{' => outer.push(parser.group),
             b'}' => {
@@ -100,28 +124,37 @@ impl Parser<'_> {
         if word.is_empty() {
             return self.symbol(rest);
         }
-        let is_negative = matches!(rest, [b'-', b'0'..=b'9', ..]) && rest.split_off_first().is_some();
-        let number: i32 =
-            std::str::from_utf8(take_while(rest, u8::is_ascii_digit)).ok().and_then(|digits| digits.parse().ok()).unwrap_or(0);
+        let is_negative =
+            matches!(rest, [b'-', b'0'..=b'9', ..]) && rest.split_off_first().is_some();
+        let number: i32 = std::str::from_utf8(take_while(rest, u8::is_ascii_digit))
+            .ok()
+            .and_then(|digits| digits.parse().ok())
+            .unwrap_or(0);
         *rest = rest.strip_prefix(b" ").unwrap_or(rest);
         if word == b"u" {
             if !self.bytes.is_empty() {
                 self.flush();
             }
             // The number is a signed code unit.
-            self.units.push((if is_negative { -number } else { number }) as u16);
+            self.units
+                .push((if is_negative { -number } else { number }) as u16);
             self.skipped_chars = self.group.fallback_chars;
             return;
         }
         self.flush();
         match word {
-            b"bin" => *rest = rest.get(usize::try_from(number).unwrap_or(0)..).unwrap_or_default(),
+            b"bin" => {
+                *rest = rest
+                    .get(usize::try_from(number).unwrap_or(0)..)
+                    .unwrap_or_default()
+            }
             b"uc" => self.group.fallback_chars = number,
             b"f" => self.group.font = number,
             b"ansicpg" => self.encoding = code_page(number.unsigned_abs()),
             b"fcharset" => {
                 let page = CHARSETS.iter().find(|(charset, _)| *charset == number);
-                self.font_encodings.extend(page.map(|(_, page)| (self.group.font, code_page(*page))));
+                self.font_encodings
+                    .extend(page.map(|(_, page)| (self.group.font, code_page(*page))));
             }
             b"title" => self.begin_property(Destination::Title),
             b"author" => self.begin_property(Destination::Author),
@@ -143,8 +176,14 @@ impl Parser<'_> {
     fn symbol(&mut self, rest: &mut &[u8]) {
         let text = match rest.split_off_first() {
             Some(b'\'') => {
-                let digits = rest.split_off(..2).and_then(|digits| std::str::from_utf8(digits).ok());
-                return self.byte(digits.and_then(|digits| u8::from_str_radix(digits, 16).ok()).unwrap_or(b'?'));
+                let digits = rest
+                    .split_off(..2)
+                    .and_then(|digits| std::str::from_utf8(digits).ok());
+                return self.byte(
+                    digits
+                        .and_then(|digits| u8::from_str_radix(digits, 16).ok())
+                        .unwrap_or(b'?'),
+                );
             }
             Some(&byte @ (b'\\' | b'{' | b'}')) => return self.byte(byte),
             Some(b'*') => {
@@ -191,8 +230,16 @@ impl Parser<'_> {
         if self.bytes.is_empty() && self.units.is_empty() {
             return;
         }
-        let encoding = self.font_encodings.get(&self.group.font).copied().unwrap_or(self.encoding);
-        let text = encoding.decode_without_bom_handling(&self.bytes).0.into_owned() + &String::from_utf16_lossy(&self.units);
+        let encoding = self
+            .font_encodings
+            .get(&self.group.font)
+            .copied()
+            .unwrap_or(self.encoding);
+        let text = encoding
+            .decode_without_bom_handling(&self.bytes)
+            .0
+            .into_owned()
+            + &String::from_utf16_lossy(&self.units);
         self.bytes.clear();
         self.units.clear();
         self.text(&text);

@@ -1,5 +1,5 @@
-//! The 14 fonts that every reader of PDF has, so that a file need not give their widths. Without them, narrow letters would hide the gap
-//! after a word, and wide ones would open gaps within it.
+//! The 14 fonts that every reader of PDF has, so that a file need not give their widths. Without
+//! them, narrow letters would hide the gap after a word, and wide ones would open gaps within it.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -10,10 +10,21 @@ const COURIER_WIDTH: f64 = 0.6;
 static METRICS: LazyLock<HashMap<(&str, u32), Vec<u16>>> = LazyLock::new(|| {
     let row = |line: &'static str| {
         let mut words = line.split(' ');
-        let key = (words.next().filter(|kind| *kind != "#")?, words.next()?.parse::<u32>().ok()?);
-        Some((key, words.filter_map(|word| word.parse().ok()).collect::<Vec<u16>>()))
+        let key = (
+            words.next().filter(|kind| *kind != "#")?,
+            words.next()?.parse::<u32>().ok()?,
+        );
+        Some((
+            key,
+            words
+                .filter_map(|word| word.parse().ok())
+                .collect::<Vec<u16>>(),
+        ))
     };
-    include_str!("standard_fonts.txt").lines().filter_map(row).collect()
+    include_str!("standard_fonts.txt")
+        .lines()
+        .filter_map(row)
+        .collect()
 });
 
 #[derive(Clone, Copy)]
@@ -41,7 +52,8 @@ impl StandardFont {
         })
     }
 
-    /// Returns the UTF-16 unit of a code in a font that has an encoding of its own. An ornament is a space.
+    /// Returns the UTF-16 unit of a code in a font that has an encoding of its own. An ornament is
+    /// a space.
     pub(super) fn own_letter(self, code: u8) -> Option<u16> {
         let Self::Signs(kind) = self else { return None };
         number(kind, code.into(), 0)

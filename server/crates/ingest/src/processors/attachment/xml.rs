@@ -11,14 +11,17 @@ pub(super) fn root_name(head: &str) -> Option<String> {
     let mut reader = Reader::from_str(head);
     loop {
         match reader.read_event().ok()? {
-            Event::Start(element) | Event::Empty(element) => return String::from_utf8(element.local_name().into_inner().to_vec()).ok(),
+            Event::Start(element) | Event::Empty(element) => {
+                return String::from_utf8(element.local_name().into_inner().to_vec()).ok();
+            }
             Event::Eof => return None,
             _ => {}
         }
     }
 }
 
-/// Whether a text consists of elements that are all closed. Other text that begins with `<`, such as a line of syslog, is no XML.
+/// Whether a text consists of elements that are all closed. Other text that begins with `<`, such
+/// as a line of syslog, is no XML.
 pub(super) fn is_well_formed(text: &str) -> bool {
     let mut reader = Reader::from_str(text);
     let mut depth = 0_usize;
@@ -35,12 +38,17 @@ pub(super) fn is_well_formed(text: &str) -> bool {
     }
 }
 
-/// Reads on past tags that do not match. Entities that the file defines are not expanded, so none can multiply or name another file.
+/// Reads on past tags that do not match. Entities that the file defines are not expanded, so none
+/// can multiply or name another file.
 pub(super) fn read(text: &str, out: &mut Extracted) {
     "application/xml".clone_into(&mut out.content_type);
     let mut reader = Reader::from_str(text);
     let config = reader.config_mut();
-    (config.check_end_names, config.allow_unmatched_ends, config.allow_dangling_amp) = (false, true, true);
+    (
+        config.check_end_names,
+        config.allow_unmatched_ends,
+        config.allow_dangling_amp,
+    ) = (false, true, true);
     while !out.is_full() {
         budget::tick();
         match reader.read_event() {

@@ -1,4 +1,5 @@
-//! Expands `%{NAME:field:type}`, and translates the parts of Oniguruma's Ruby dialect that the regex library interprets differently.
+//! Expands `%{NAME:field:type}`, and translates the parts of Oniguruma's Ruby dialect that the
+//! regex library interprets differently.
 //!
 //! Fields become numbered groups, because their names may repeat and may hold any character.
 
@@ -45,18 +46,29 @@ struct Expander<'a> {
     open: Vec<&'a str>,
 }
 
-/// Expands patterns. Custom definitions override those of the library. The error is only the reason, without context.
+/// Expands patterns. Custom definitions override those of the library. The error is only the
+/// reason, without context.
 pub(super) fn expand<'a>(
     patterns: &'a [String],
     own: &'a BTreeMap<String, String>,
     library: &'a BTreeMap<&'static str, &'static str>,
 ) -> Result<Expanded, String> {
-    let mut expander = Expander { own, library, out: Expanded::default(), groups: 0, open: Vec::new() };
+    let mut expander = Expander {
+        own,
+        library,
+        out: Expanded::default(),
+        groups: 0,
+        open: Vec::new(),
+    };
     if let [only] = patterns {
         return expander.text(only).map(|()| expander.out);
     }
     for pattern in patterns {
-        expander.push(if expander.out.alternatives.is_empty() { "" } else { "|" });
+        expander.push(if expander.out.alternatives.is_empty() {
+            ""
+        } else {
+            "|"
+        });
         let group = expander.group();
         expander.out.alternatives.push(group);
         expander.text(pattern)?;
@@ -89,18 +101,28 @@ impl<'a> Expander<'a> {
             _ => Kind::Text,
         };
         let group = self.group();
-        self.out.captures.push(Capture { field: field.to_owned(), group, kind });
+        self.out.captures.push(Capture {
+            field: field.to_owned(),
+            group,
+            kind,
+        });
     }
 
     fn text(&mut self, text: &'a str) -> Result<(), String> {
-        // Unnamed groups capture only if the text has backreferences. `plain` holds their numbers in the whole expression.
-        let has_references = text.as_bytes().windows(2).any(|pair| matches!(pair, [b'\\', b'1'..=b'9']));
+        // Unnamed groups capture only if the text has backreferences. `plain` holds their numbers
+        // in the whole expression.
+        let has_references = text
+            .as_bytes()
+            .windows(2)
+            .any(|pair| matches!(pair, [b'\\', b'1'..=b'9']));
         let mut rest = text;
         let mut classes = 0_usize;
         let mut plain = Vec::new();
         while let Some(letter) = rest.chars().next() {
             if self.out.expression.len() > EXPRESSION_BYTES_MAX {
-                return Err(format!("the expanded patterns exceed the limit of [{EXPRESSION_BYTES_MAX}] bytes"));
+                return Err(format!(
+                    "the expanded patterns exceed the limit of [{EXPRESSION_BYTES_MAX}] bytes"
+                ));
             }
             let after = &rest[letter.len_utf8()..];
             rest = match letter {
@@ -114,7 +136,10 @@ impl<'a> Expander<'a> {
                 '$' if classes == 0 => self.copied("(?:$|(?Rm:$))", after),
                 '[' => {
                     // A `]` at the start of a character class is a literal.
-                    let start = ["^]", "^", "]"].into_iter().find(|start| after.starts_with(start)).unwrap_or_default();
+                    let start = ["^]", "^", "]"]
+                        .into_iter()
+                        .find(|start| after.starts_with(start))
+                        .unwrap_or_default();
                     self.push(&format!("[{}", start.replace(']', r"\]")));
                     classes += 1;
                     &after[start.len()..]
@@ -150,13 +175,19 @@ impl<'a> Expander<'a> {
         let library = self.library;
         let definition: &'a str = match own.get(name) {
             Some(definition) => definition,
-            None => library.get(name).copied().ok_or_else(|| format!("Unable to find pattern [{name}] in Grok's pattern dictionary"))?,
+            None => library.get(name).copied().ok_or_else(|| {
+                format!("Unable to find pattern [{name}] in Grok's pattern dictionary")
+            })?,
         };
         if self.open.contains(&name) {
-            return Err(format!("circular reference in pattern [{name}][{definition}]"));
+            return Err(format!(
+                "circular reference in pattern [{name}][{definition}]"
+            ));
         }
         if self.open.len() >= DEPTH_MAX {
-            return Err(format!("patterns refer to each other more than [{DEPTH_MAX}] levels deep"));
+            return Err(format!(
+                "patterns refer to each other more than [{DEPTH_MAX}] levels deep"
+            ));
         }
         match field {
             Some(field) => self.capture(field),
@@ -173,21 +204,33 @@ impl<'a> Expander<'a> {
     fn special_group(&mut self, text: &'a str) -> &'a str {
         let body = &text[1..];
         let named = match body.chars().next() {
-            Some('<') if !body.starts_with("<=") && !body.starts_with("<!") => body[1..].split_once('>'),
+            Some('<') if !body.starts_with("<=") && !body.starts_with("<!") => {
+                body[1..].split_once('>')
+            }
             Some('\'') => body[1..].split_once('\''),
-            _ => body.strip_prefix("P<").and_then(|rest| rest.split_once('>')),
+            _ => body
+                .strip_prefix("P<")
+                .and_then(|rest| rest.split_once('>')),
         };
         if let Some((name, rest)) = named {
             self.capture(name);
             return rest;
         }
         // Ruby's `m` lets the dot match a line break.
-        let (flags, rest) = body.split_at(body.find(|letter| !matches!(letter, 'i' | 'm' | 'x' | '-')).unwrap_or(body.len()));
+        let (flags, rest) = body.split_at(
+            body.find(|letter| !matches!(letter, 'i' | 'm' | 'x' | '-'))
+                .unwrap_or(body.len()),
+        );
         self.copied(&format!("(?{}", flags.replace('m', "s")), rest)
     }
 
     /// Translates a backslash escape. The digit, word and space classes match only ASCII.
-    fn escape(&mut self, text: &'a str, classes: usize, plain: &[usize]) -> Result<&'a str, String> {
+    fn escape(
+        &mut self,
+        text: &'a str,
+        classes: usize,
+        plain: &[usize],
+    ) -> Result<&'a str, String> {
         let letter = text.chars().next().ok_or("end pattern at escape")?;
         let mut rest = &text[letter.len_utf8()..];
         let translated = match letter {
@@ -200,14 +243,27 @@ impl<'a> Expander<'a> {
             'h' => "[0-9A-Fa-f]".to_owned(),
             'H' => "[^0-9A-Fa-f]".to_owned(),
             '1'..='9' if classes == 0 => {
-                let group = plain.get(letter as usize - '1' as usize).ok_or("invalid backref number/name")?;
+                let group = plain
+                    .get(letter as usize - '1' as usize)
+                    .ok_or("invalid backref number/name")?;
                 format!(r"(?:\{group})")
             }
             'k' if classes == 0 && rest.starts_with('<') => {
-                let (name, further) = rest[1..].split_once('>').ok_or("invalid backref number/name")?;
-                let capture = self.out.captures.iter().rfind(|capture| capture.field == name);
+                let (name, further) = rest[1..]
+                    .split_once('>')
+                    .ok_or("invalid backref number/name")?;
+                let capture = self
+                    .out
+                    .captures
+                    .iter()
+                    .rfind(|capture| capture.field == name);
                 rest = further;
-                format!(r"(?:\{})", capture.ok_or_else(|| format!("undefined name <{name}> reference"))?.group)
+                format!(
+                    r"(?:\{})",
+                    capture
+                        .ok_or_else(|| format!("undefined name <{name}> reference"))?
+                        .group
+                )
             }
             _ if letter.is_ascii_alphanumeric() => format!(r"\{letter}"),
             // Escapes such as `\<` match the literal character.
@@ -217,7 +273,8 @@ impl<'a> Expander<'a> {
     }
 }
 
-/// Translates the `:alpha:]` of a POSIX class, which covers all of Unicode, and returns what follows it.
+/// Translates the `:alpha:]` of a POSIX class, which covers all of Unicode, and returns what
+/// follows it.
 fn posix_class(text: &str) -> Option<(String, &str)> {
     let (name, rest) = text.strip_prefix(':')?.split_once(":]")?;
     let members = match name.trim_start_matches('^') {
@@ -231,19 +288,33 @@ fn posix_class(text: &str) -> Option<(String, &str)> {
         "word" => r"\p{Alphabetic}\p{M}\p{Nd}\p{Pc}",
         _ => return None,
     };
-    Some((format!("[{}{members}]", if name.starts_with('^') { "^" } else { "" }), rest))
+    Some((
+        format!(
+            "[{}{members}]",
+            if name.starts_with('^') { "^" } else { "" }
+        ),
+        rest,
+    ))
 }
 
 /// Reads `{NAME}` or `{NAME:field}`, and returns what follows it.
 fn reference(text: &str) -> Option<(&str, Option<&str>, &str)> {
     let (inner, rest) = text.strip_prefix('{')?.split_once('}')?;
-    let (name, field) = inner.split_once(':').map_or((inner, None), |(name, field)| (name, Some(field)));
-    (!name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')).then_some((name, field, rest))
+    let (name, field) = inner
+        .split_once(':')
+        .map_or((inner, None), |(name, field)| (name, Some(field)));
+    (!name.is_empty()
+        && name
+            .bytes()
+            .all(|byte| byte.is_ascii_alphanumeric() || byte == b'_'))
+    .then_some((name, field, rest))
 }
 
 /// Returns whether the text after a brace is a repetition with only an upper bound, such as `,3}`.
 fn is_upper_bound(text: &str) -> bool {
-    let Some(digits) = text.strip_prefix(',') else { return false };
+    let Some(digits) = text.strip_prefix(',') else {
+        return false;
+    };
     let rest = digits.trim_start_matches(|letter: char| letter.is_ascii_digit());
     rest.len() < digits.len() && rest.starts_with('}')
 }

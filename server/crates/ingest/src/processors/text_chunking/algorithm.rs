@@ -8,7 +8,15 @@ use std::sync::Arc;
 use tandem_analysis::{Analyzer, AnalyzerRegistry};
 use tandem_common::{Result, budget};
 
-const WORD_TOKENIZERS: [&str; 7] = ["standard", "letter", "lowercase", "whitespace", "uax_url_email", "classic", "thai"];
+const WORD_TOKENIZERS: [&str; 7] = [
+    "standard",
+    "letter",
+    "lowercase",
+    "whitespace",
+    "uax_url_email",
+    "classic",
+    "thai",
+];
 
 pub(super) struct Algorithm {
     cut: Cut,
@@ -40,11 +48,16 @@ impl Algorithm {
             None => ("fixed_token_length", &defaults),
             Some((name, Value::Object(parameters))) => (name.as_str(), parameters),
             Some((name, _)) => {
-                return fail(format!("Unable to create text_chunking processor as parameters for [{name}] algorithm must be an object"));
+                return fail(format!(
+                    "Unable to create text_chunking processor as parameters for [{name}] algorithm must be an object"
+                ));
             }
         };
         let cut = match name {
-            "fixed_token_length" => Cut::Tokens(read_tokenizer(parameters)?, Window::read(parameters, "token_limit", 384)?),
+            "fixed_token_length" => Cut::Tokens(
+                read_tokenizer(parameters)?,
+                Window::read(parameters, "token_limit", 384)?,
+            ),
             "fixed_char_length" => Cut::Characters(Window::read(parameters, "char_limit", 2_048)?),
             "delimiter" => Cut::Delimiter(read_text(parameters, "delimiter", "\n\n")?.to_owned()),
             _ => {
@@ -54,24 +67,42 @@ impl Algorithm {
                 ));
             }
         };
-        let chunks_max = match read_integer(parameters, "max_chunk_limit", 100)? {
-            -1 => usize::MAX,
-            limit @ 1.. => limit as usize,
-            _ => return fail("Parameter [max_chunk_limit] must be positive or -1 to disable this parameter".to_owned()),
-        };
+        let chunks_max =
+            match read_integer(parameters, "max_chunk_limit", 100)? {
+                -1 => usize::MAX,
+                limit @ 1.. => limit as usize,
+                _ => return fail(
+                    "Parameter [max_chunk_limit] must be positive or -1 to disable this parameter"
+                        .to_owned(),
+                ),
+            };
         Ok(Algorithm { cut, chunks_max })
     }
 
-    /// Returns the byte ranges of at most `count_max` passages. The last has all the rest of the text.
+    /// Returns the byte ranges of at most `count_max` passages. The last has all the rest of the
+    /// text.
     pub(super) fn passages(&self, text: &str, count_max: usize) -> Vec<Range<usize>> {
         match &self.cut {
-            Cut::Tokens(tokenizer, window) => {
-                window.slide(&mut tokenizer.tokens(text).iter().map(|token| token.start_offset), text.len(), count_max)
-            }
-            Cut::Characters(window) => window.slide(&mut text.char_indices().map(|(start, _)| start), text.len(), count_max),
+            Cut::Tokens(tokenizer, window) => window.slide(
+                &mut tokenizer
+                    .tokens(text)
+                    .iter()
+                    .map(|token| token.start_offset),
+                text.len(),
+                count_max,
+            ),
+            Cut::Characters(window) => window.slide(
+                &mut text.char_indices().map(|(start, _)| start),
+                text.len(),
+                count_max,
+            ),
             Cut::Delimiter(delimiter) => {
-                let ends = text.match_indices(delimiter.as_str()).map(|(start, _)| start + delimiter.len());
-                let mut starts = std::iter::once(0).chain(ends).filter(|start| *start < text.len());
+                let ends = text
+                    .match_indices(delimiter.as_str())
+                    .map(|(start, _)| start + delimiter.len());
+                let mut starts = std::iter::once(0)
+                    .chain(ends)
+                    .filter(|start| *start < text.len());
                 Window { size: 1, step: 1 }.slide(&mut starts, text.len(), count_max)
             }
         }
@@ -80,20 +111,33 @@ impl Algorithm {
 
 impl Window {
     fn read(parameters: &Map<String, Value>, size_name: &str, default_size: i32) -> Result<Self> {
-        let Ok(size @ 1..) = usize::try_from(read_integer(parameters, size_name, default_size)?) else {
+        let Ok(size @ 1..) = usize::try_from(read_integer(parameters, size_name, default_size)?)
+        else {
             return fail(format!("Parameter [{size_name}] must be positive."));
         };
-        let Ok(rate) = parameters.get("overlap_rate").map_or(Ok(0.0), |rate| plain_text(rate).parse::<f64>()) else {
+        let Ok(rate) = parameters
+            .get("overlap_rate")
+            .map_or(Ok(0.0), |rate| plain_text(rate).parse::<f64>())
+        else {
             return fail("Parameter [overlap_rate] must be of java.lang.Double type".to_owned());
         };
         if !(0.0..=0.5).contains(&rate) {
             return fail("Parameter [overlap_rate] must be between 0.0 and 0.5".to_owned());
         }
-        Ok(Window { size, step: size - (size as f64 * rate) as usize })
+        Ok(Window {
+            size,
+            step: size - (size as f64 * rate) as usize,
+        })
     }
 
-    /// Groups the units of a text, given by their starts. What lies between two units belongs to the earlier one.
-    fn slide(self, starts: &mut dyn Iterator<Item = usize>, length: usize, count_max: usize) -> Vec<Range<usize>> {
+    /// Groups the units of a text, given by their starts. What lies between two units belongs to
+    /// the earlier one.
+    fn slide(
+        self,
+        starts: &mut dyn Iterator<Item = usize>,
+        length: usize,
+        count_max: usize,
+    ) -> Vec<Range<usize>> {
         let mut passages = Vec::new();
         if starts.next().is_none() {
             return passages;
@@ -135,17 +179,29 @@ fn read_tokenizer(parameters: &Map<String, Value>) -> Result<Arc<Analyzer>> {
     AnalyzerRegistry::tokenizer_alone(name)
 }
 
-fn read_text<'p>(parameters: &'p Map<String, Value>, name: &str, default: &'p str) -> Result<&'p str> {
+fn read_text<'p>(
+    parameters: &'p Map<String, Value>,
+    name: &str,
+    default: &'p str,
+) -> Result<&'p str> {
     match parameters.get(name).map_or(Some(default), Value::as_str) {
-        None => fail(format!("Parameter [{name}] must be of java.lang.String type")),
+        None => fail(format!(
+            "Parameter [{name}] must be of java.lang.String type"
+        )),
         Some("") => fail(format!("Parameter [{name}] should not be empty.")),
         Some(text) => Ok(text),
     }
 }
 
 fn read_integer(parameters: &Map<String, Value>, name: &str, default: i32) -> Result<i32> {
-    let Some(value) = parameters.get(name) else { return Ok(default) };
-    plain_text(value).parse::<i32>().or_else(|_| fail(format!("Parameter [{name}] must be of java.lang.Integer type")))
+    let Some(value) = parameters.get(name) else {
+        return Ok(default);
+    };
+    plain_text(value).parse::<i32>().or_else(|_| {
+        fail(format!(
+            "Parameter [{name}] must be of java.lang.Integer type"
+        ))
+    })
 }
 
 #[cfg(test)]
@@ -158,16 +214,44 @@ mod tests {
         for (algorithm, text, expected) in [
             (json!({}), " a b ", " a b "),
             (json!({}), "...", ""),
-            (json!({"fixed_token_length": {"token_limit": 2}}), "(é b), c d.", "(é b), |c d."),
-            (json!({"fixed_token_length": {"token_limit": "3", "overlap_rate": 0.4}}), "a b c d e f", "a b c |c d e |e f"),
-            (json!({"fixed_token_length": {"token_limit": 1, "tokenizer": "whitespace"}}), "a-b c", "a-b |c"),
-            (json!({"fixed_char_length": {"char_limit": 4, "overlap_rate": 0.5}}), "a😀cdefghi", "a😀cd|cdef|efgh|ghi"),
-            (json!({"fixed_char_length": {"char_limit": 1, "max_chunk_limit": 2}}), "abc", "a|bc"),
+            (
+                json!({"fixed_token_length": {"token_limit": 2}}),
+                "(é b), c d.",
+                "(é b), |c d.",
+            ),
+            (
+                json!({"fixed_token_length": {"token_limit": "3", "overlap_rate": 0.4}}),
+                "a b c d e f",
+                "a b c |c d e |e f",
+            ),
+            (
+                json!({"fixed_token_length": {"token_limit": 1, "tokenizer": "whitespace"}}),
+                "a-b c",
+                "a-b |c",
+            ),
+            (
+                json!({"fixed_char_length": {"char_limit": 4, "overlap_rate": 0.5}}),
+                "a😀cdefghi",
+                "a😀cd|cdef|efgh|ghi",
+            ),
+            (
+                json!({"fixed_char_length": {"char_limit": 1, "max_chunk_limit": 2}}),
+                "abc",
+                "a|bc",
+            ),
             (json!({"delimiter": {}}), "a\n\n\nb\n\n", "a\n\n|\nb\n\n"),
-            (json!({"delimiter": {"delimiter": ".", "max_chunk_limit": -1}}), ".a..b", ".|a.|.|b"),
+            (
+                json!({"delimiter": {"delimiter": ".", "max_chunk_limit": -1}}),
+                ".a..b",
+                ".|a.|.|b",
+            ),
         ] {
             let read = Algorithm::read(algorithm.as_object().unwrap()).unwrap();
-            let passages: Vec<&str> = read.passages(text, read.chunks_max).into_iter().map(|range| &text[range]).collect();
+            let passages: Vec<&str> = read
+                .passages(text, read.chunks_max)
+                .into_iter()
+                .map(|range| &text[range])
+                .collect();
             assert_eq!(passages.join("|"), expected, "{algorithm}");
         }
     }
@@ -185,7 +269,10 @@ mod tests {
             json!({"fixed_token_length": {"overlap_rate": 0.6}}),
             json!({"fixed_token_length": {"tokenizer": "ngram"}}),
         ] {
-            assert!(Algorithm::read(algorithm.as_object().unwrap()).is_err(), "{algorithm}");
+            assert!(
+                Algorithm::read(algorithm.as_object().unwrap()).is_err(),
+                "{algorithm}"
+            );
         }
     }
 }

@@ -31,9 +31,15 @@ struct InputField {
 }
 
 pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
-    let field_map = config.present("field_map", config.map("field_map")?)?.clone();
+    let field_map = config
+        .present("field_map", config.map("field_map")?)?
+        .clone();
     let algorithm = Algorithm::read(config.present("algorithm", config.map("algorithm")?)?)?;
-    let chunking = TextChunking { field_map, algorithm, ignore_missing: config.flag("ignore_missing")? };
+    let chunking = TextChunking {
+        field_map,
+        algorithm,
+        ignore_missing: config.flag("ignore_missing")?,
+    };
     change(move |document| chunking.run(document))
 }
 
@@ -48,7 +54,10 @@ impl TextChunking {
             for text in &input.texts {
                 texts_left -= 1;
                 // Every text gets one passage, also beyond the limit.
-                for range in self.algorithm.passages(text, chunks_left.saturating_sub(texts_left).max(1)) {
+                for range in self
+                    .algorithm
+                    .passages(text, chunks_left.saturating_sub(texts_left).max(1))
+                {
                     budget::tick();
                     document.charge(VALUE_BYTES + range.len())?;
                     chunks.push(Value::from(text.get(range).unwrap_or_default()));
@@ -56,12 +65,20 @@ impl TextChunking {
                 }
             }
             document.charge(VALUE_BYTES + input.target.len())?;
-            input.parent.set_entry(&input.target, Value::list(chunks)?)?;
+            input
+                .parent
+                .set_entry(&input.target, Value::list(chunks)?)?;
         }
         Ok(())
     }
 
-    fn collect_inputs(&self, parent: &Value, field_map: &Map<String, Json>, depth: usize, inputs: &mut Vec<InputField>) -> Result<()> {
+    fn collect_inputs(
+        &self,
+        parent: &Value,
+        field_map: &Map<String, Json>,
+        depth: usize,
+        inputs: &mut Vec<InputField>,
+    ) -> Result<()> {
         for (name, target) in field_map {
             budget::tick();
             let value = parent.get(name).unwrap_or_default();
@@ -69,13 +86,24 @@ impl TextChunking {
                 continue;
             }
             let Json::Object(inner) = target else {
-                inputs.push(InputField { texts: texts_in(name, value)?, parent: parent.clone(), target: plain_text(target) });
+                inputs.push(InputField {
+                    texts: texts_in(name, value)?,
+                    parent: parent.clone(),
+                    target: plain_text(target),
+                });
                 continue;
             };
             if depth >= DEPTH_MAX {
-                return fail(format!("map type field [{name}] reaches max depth limit, cannot process it"));
+                return fail(format!(
+                    "map type field [{name}] reaches max depth limit, cannot process it"
+                ));
             }
-            for object in value.items().unwrap_or_else(|| vec![value]).iter().filter(|object| object.is_map()) {
+            for object in value
+                .items()
+                .unwrap_or_else(|| vec![value])
+                .iter()
+                .filter(|object| object.is_map())
+            {
                 self.collect_inputs(object, inner, depth + 1, inputs)?;
             }
         }
@@ -88,14 +116,25 @@ fn texts_in(name: &str, value: Value) -> Result<Vec<Arc<str>>> {
         Some(items) => items,
         None if value.is_null() => Vec::new(),
         None if value.as_str().is_some() => vec![value],
-        None => return fail(format!("map type field [{name}] is neither string nor nested type, cannot process it")),
+        None => {
+            return fail(format!(
+                "map type field [{name}] is neither string nor nested type, cannot process it"
+            ));
+        }
     };
     budget::spend(items.len());
-    let texts = items.into_iter().filter(|item| item.as_str() != Some("")).map(|item| match item {
-        Value::Text(text) => Ok(text),
-        Value::Null => fail(format!("list type field [{name}] has null, cannot process it")),
-        _ => fail(format!("list type field [{name}] has non string value, cannot process it")),
-    });
+    let texts = items
+        .into_iter()
+        .filter(|item| item.as_str() != Some(""))
+        .map(|item| match item {
+            Value::Text(text) => Ok(text),
+            Value::Null => fail(format!(
+                "list type field [{name}] has null, cannot process it"
+            )),
+            _ => fail(format!(
+                "list type field [{name}] has non string value, cannot process it"
+            )),
+        });
     texts.collect()
 }
 
@@ -109,15 +148,18 @@ mod tests {
     fn chunked(options: &Json, source: &Json) -> Result<Json> {
         let run = build(&mut Config::new(options.as_object().unwrap(), None))?;
         let source = source.to_string();
-        let mut document = Document::new(&Document::parse_source(source.as_bytes())?, &Metadata::default(), &ClusterState::default())?;
+        let mut document = Document::new(
+            &Document::parse_source(source.as_bytes())?,
+            &Metadata::default(),
+            &ClusterState::default(),
+        )?;
         run(&mut document)?;
         document.fields.to_json()
     }
 
     #[test]
     fn the_texts_of_a_document_share_the_limit_of_chunks() {
-        let mut options =
-            json!({"field_map": {"parts": {"text": "chunks"}}, "algorithm": {"delimiter": {"delimiter": ".", "max_chunk_limit": 4}}});
+        let mut options = json!({"field_map": {"parts": {"text": "chunks"}}, "algorithm": {"delimiter": {"delimiter": ".", "max_chunk_limit": 4}}});
         let source = json!({"parts": [{"text": ["a.b.c", "", "d.e"]}, {}, {"text": "f.g"}]});
         let result = chunked(&options, &source).unwrap();
         assert_eq!(result["parts"][0]["chunks"], json!(["a.", "b.c", "d.e"]));
@@ -126,7 +168,10 @@ mod tests {
         options["ignore_missing"] = true.into();
         assert_eq!(chunked(&options, &source).unwrap()["parts"][1], json!({}));
         for text in [json!(1), json!(["a", null]), json!([["a"]])] {
-            assert!(chunked(&options, &json!({"parts": {"text": text}})).is_err(), "{text}");
+            assert!(
+                chunked(&options, &json!({"parts": {"text": text}})).is_err(),
+                "{text}"
+            );
         }
     }
 }

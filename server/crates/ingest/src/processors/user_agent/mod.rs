@@ -1,7 +1,8 @@
 //! `user_agent`: the browser, operating system and device that a `User-Agent` header names.
 //!
-//! The rules in `regexes.yaml.gz` are `regexes.yaml` of uap-core (Copyright 2009 Google Inc., Apache License 2.0), unchanged, as the crate
-//! `ua-parser` 0.2.2 has it. They are compiled when the first document needs them.
+//! The rules in `regexes.yaml.gz` are `regexes.yaml` of uap-core (Copyright 2009 Google Inc.,
+//! Apache License 2.0), unchanged, as the crate `ua-parser` 0.2.2 has it. They are compiled when
+//! the first document needs them.
 
 use super::{Change, Field, change};
 use crate::config::Config;
@@ -15,8 +16,10 @@ use tandem_script::Value;
 use ua_parser::{Extractor, Regexes};
 
 /// The valid properties. As in OpenSearch, those after the fifth are accepted but have no effect.
-const PROPERTIES: [&str; 12] =
-    ["NAME", "OS", "DEVICE", "ORIGINAL", "VERSION", "MAJOR", "MINOR", "PATCH", "OS_NAME", "OS_MAJOR", "OS_MINOR", "BUILD"];
+const PROPERTIES: [&str; 12] = [
+    "NAME", "OS", "DEVICE", "ORIGINAL", "VERSION", "MAJOR", "MINOR", "PATCH", "OS_NAME",
+    "OS_MAJOR", "OS_MINOR", "BUILD",
+];
 /// Only this many characters of a header are parsed.
 const HEADER_CHARACTERS_MAX: usize = 2_048;
 /// About how much memory the details of a header take.
@@ -29,23 +32,49 @@ static CACHE: LazyLock<Cache> = LazyLock::new(Cache::default);
 pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
     let field = Field::read(config)?;
     let target = config.text_or("target_field", "user_agent")?;
-    if let Some(file) = config.optional_text("regex_file")?.filter(|file| *file != "_default_") {
-        return Err(config.refuse("regex_file", &format!("regex file [{file}] doesn't exist (only the built-in rules are supported)")));
+    if let Some(file) = config
+        .optional_text("regex_file")?
+        .filter(|file| *file != "_default_")
+    {
+        return Err(config.refuse(
+            "regex_file",
+            &format!("regex file [{file}] doesn't exist (only the built-in rules are supported)"),
+        ));
     }
     if config.optional_flag("ecs")? == Some(false) {
-        return Err(config.refuse("ecs", "only the format of the Elastic Common Schema is supported"));
+        return Err(config.refuse(
+            "ecs",
+            "only the format of the Elastic Common Schema is supported",
+        ));
     }
     let wanted = config.optional_texts("properties")?;
-    if let Some(unknown) = wanted.iter().flatten().find(|name| !PROPERTIES.contains(&name.to_uppercase().as_str())) {
+    if let Some(unknown) = wanted
+        .iter()
+        .flatten()
+        .find(|name| !PROPERTIES.contains(&name.to_uppercase().as_str()))
+    {
         let valid = "NAME, MAJOR, MINOR, PATCH, OS, OS_NAME, OS_MAJOR, OS_MINOR, DEVICE, BUILD, ORIGINAL, VERSION";
-        return Err(config.refuse("properties", &format!("illegal property value [{unknown}]. valid values are [{valid}]")));
+        return Err(config.refuse(
+            "properties",
+            &format!("illegal property value [{unknown}]. valid values are [{valid}]"),
+        ));
     }
     change(move |document| {
-        let Some(header) = field.text(document, "parse user-agent")? else { return Ok(()) };
+        let Some(header) = field.text(document, "parse user-agent")? else {
+            return Ok(());
+        };
         let start: String = header.chars().take(HEADER_CHARACTERS_MAX).collect();
-        let mut details = Arc::unwrap_or_clone(CACHE.get(start.clone(), |_| DETAILS_BYTES, || details(&start))?);
+        let mut details = Arc::unwrap_or_clone(CACHE.get(
+            start.clone(),
+            |_| DETAILS_BYTES,
+            || details(&start),
+        )?);
         details["original"] = Json::from(&*header);
-        let is_wanted = |key: &str| wanted.as_ref().is_none_or(|names| names.iter().any(|name| name.eq_ignore_ascii_case(key)));
+        let is_wanted = |key: &str| {
+            wanted
+                .as_ref()
+                .is_none_or(|names| names.iter().any(|name| name.eq_ignore_ascii_case(key)))
+        };
         if let Some(fields) = details.as_object_mut() {
             fields.retain(|key, value| !value.is_null() && is_wanted(key));
         }
@@ -58,11 +87,23 @@ fn details(header: &str) -> Result<Json> {
     let mut details = json!({"name": "Other", "original": null, "os": null, "device": {"name": "Other"}, "version": null});
     if let Some(agent) = rules.ua.extract(header) {
         details["name"] = json!(agent.family);
-        details["version"] = json!(version([agent.major, agent.minor, agent.patch, agent.patch_minor]));
+        details["version"] = json!(version([
+            agent.major,
+            agent.minor,
+            agent.patch,
+            agent.patch_minor
+        ]));
     }
     if let Some(os) = rules.os.extract(header) {
-        details["os"] = match version([os.major.as_deref(), os.minor.as_deref(), os.patch.as_deref(), os.patch_minor.as_deref()]) {
-            Some(version) => json!({"name": os.os, "version": version, "full": format!("{} {version}", os.os)}),
+        details["os"] = match version([
+            os.major.as_deref(),
+            os.minor.as_deref(),
+            os.patch.as_deref(),
+            os.patch_minor.as_deref(),
+        ]) {
+            Some(version) => {
+                json!({"name": os.os, "version": version, "full": format!("{} {version}", os.os)})
+            }
             None => json!({"name": os.os}),
         };
     }
@@ -78,9 +119,15 @@ fn version(parts: [Option<&str>; 4]) -> Option<String> {
 }
 
 fn rules() -> Result<Extractor<'static>> {
-    let broken = |reason: String| Error::internal(format!("the rules for user agents cannot be read: {reason}"));
+    let broken = |reason: String| {
+        Error::internal(format!(
+            "the rules for user agents cannot be read: {reason}"
+        ))
+    };
     let mut text = String::new();
-    flate2::read::GzDecoder::new(include_bytes!("regexes.yaml.gz").as_slice()).read_to_string(&mut text)?;
-    let regexes: Regexes<'static> = serde_norway::from_str(&text).map_err(|error| broken(error.to_string()))?;
+    flate2::read::GzDecoder::new(include_bytes!("regexes.yaml.gz").as_slice())
+        .read_to_string(&mut text)?;
+    let regexes: Regexes<'static> =
+        serde_norway::from_str(&text).map_err(|error| broken(error.to_string()))?;
     Extractor::try_from(regexes).map_err(|error| broken(error.to_string()))
 }

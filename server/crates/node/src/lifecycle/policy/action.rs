@@ -32,8 +32,18 @@ const TYPES: [(&str, &str); 15] = [
     ("stop_replication", "attempt_stop_replication"),
 ];
 /// The actions of OpenSearch that Tandem lacks.
-const UNSUPPORTED: [&str; 4] = ["rollup", "transform", "convert_index_to_remote", "search_only"];
-const ROLLOVER_MEASURES: [Measure; 4] = [Measure::IndexAge, Measure::Documents, Measure::Size, Measure::PrimaryShardSize];
+const UNSUPPORTED: [&str; 4] = [
+    "rollup",
+    "transform",
+    "convert_index_to_remote",
+    "search_only",
+];
+const ROLLOVER_MEASURES: [Measure; 4] = [
+    Measure::IndexAge,
+    Measure::Documents,
+    Measure::Size,
+    Measure::PrimaryShardSize,
+];
 
 #[derive(Debug)]
 pub(in crate::lifecycle) struct Action {
@@ -85,16 +95,32 @@ pub(in crate::lifecycle) struct Retry {
 impl Action {
     pub(super) fn parse(value: &Value) -> Result<Self> {
         if let Some(name) = UNSUPPORTED.iter().find(|name| value.get(name).is_some()) {
-            return Err(Error::illegal_argument(format!("the action [{name}] is not supported")));
+            return Err(Error::illegal_argument(format!(
+                "the action [{name}] is not supported"
+            )));
         }
-        let known: Vec<&str> = TYPES.iter().map(|(name, _)| *name).chain(["timeout", "retry"]).collect();
+        let known: Vec<&str> = TYPES
+            .iter()
+            .map(|(name, _)| *name)
+            .chain(["timeout", "retry"])
+            .collect();
         let fields = Fields::of(value, "Actions", &known)?;
-        let mut given = TYPES.iter().filter_map(|&(name, step)| Some((name, step, fields.get(name)?)));
+        let mut given = TYPES
+            .iter()
+            .filter_map(|&(name, step)| Some((name, step, fields.get(name)?)));
         let (Some((name, step, parameters)), None) = (given.next(), given.next()) else {
-            return Err(Error::illegal_argument("An action must have exactly one type"));
+            return Err(Error::illegal_argument(
+                "An action must have exactly one type",
+            ));
         };
         let retry = Retry::parse(fields.get("retry").unwrap_or(&json!({})))?;
-        Ok(Self { name, step, kind: ActionKind::parse(name, parameters)?, timeout: fields.time("timeout")?, retry })
+        Ok(Self {
+            name,
+            step,
+            kind: ActionKind::parse(name, parameters)?,
+            timeout: fields.time("timeout")?,
+            retry,
+        })
     }
 
     /// Returns `sent`, the JSON that `self` was parsed from, with OpenSearch's defaults filled in.
@@ -104,14 +130,20 @@ impl Action {
             definition["timeout"] = sent["timeout"].clone();
         }
         let delay = sent["retry"]["delay"].as_str().unwrap_or("1m");
-        definition["retry"] = json!({"count": self.retry.count, "backoff": self.retry.backoff, "delay": delay});
+        definition["retry"] =
+            json!({"count": self.retry.count, "backoff": self.retry.backoff, "delay": delay});
         let defaults = match self.name {
             "rollover" => json!({"copy_alias": false}),
             "allocation" => json!({"require": {}, "include": {}, "exclude": {}, "wait_for": false}),
             _ => json!({}),
         };
         let mut parameters = sent[self.name].clone();
-        for (key, default) in defaults.as_object().into_iter().flatten().filter(|(key, _)| sent[self.name][key].is_null()) {
+        for (key, default) in defaults
+            .as_object()
+            .into_iter()
+            .flatten()
+            .filter(|(key, _)| sent[self.name][key].is_null())
+        {
             parameters[key] = default.clone();
         }
         for key in ["message_template", "target_index_name_template"] {
@@ -136,21 +168,39 @@ impl ActionKind {
             "rollover" => Self::Rollover(Rollover::parse(parameters)?),
             "shrink" => Self::Shrink(Shrink::parse(parameters)?),
             "notification" => Self::Notification(Notification::parse(parameters, "Notification")?),
-            "replica_count" => Self::UpdateSettings(setting(NUMBER_OF_REPLICAS.key, number("number_of_replicas")?.to_string())?),
-            "index_priority" => Self::UpdateSettings(setting("index.priority", number("priority")?.to_string())?),
-            "allocation" => Self::UpdateSettings(allocation(fields(&["require", "include", "exclude", "wait_for"])?)?),
+            "replica_count" => Self::UpdateSettings(setting(
+                NUMBER_OF_REPLICAS.key,
+                number("number_of_replicas")?.to_string(),
+            )?),
+            "index_priority" => {
+                Self::UpdateSettings(setting("index.priority", number("priority")?.to_string())?)
+            }
+            "allocation" => Self::UpdateSettings(allocation(fields(&[
+                "require", "include", "exclude", "wait_for",
+            ])?)?),
             "force_merge" => match number("max_num_segments")? {
-                0 => return Err(Error::illegal_argument("Force merge {max_num_segments} must be greater than 0")),
+                0 => {
+                    return Err(Error::illegal_argument(
+                        "Force merge {max_num_segments} must be greater than 0",
+                    ));
+                }
                 segments => Self::ForceMerge(usize::try_from(segments).unwrap_or(usize::MAX)),
             },
             "snapshot" => {
                 let fields = fields(&["repository", "snapshot"])?;
                 let name = fields.text("snapshot")?;
                 Template::compile(&name)?;
-                Self::Snapshot { repository: fields.text("repository")?, name }
+                Self::Snapshot {
+                    repository: fields.text("repository")?,
+                    name,
+                }
             }
             "alias" => match fields(&["actions"])?.list("actions")?.unwrap_or_default() {
-                [] => return Err(Error::illegal_argument("At least one alias action needs to be specified.")),
+                [] => {
+                    return Err(Error::illegal_argument(
+                        "At least one alias action needs to be specified.",
+                    ));
+                }
                 actions => Self::Alias(actions.iter().map(alias_action).collect::<Result<_>>()?),
             },
             _ => {
@@ -160,7 +210,10 @@ impl ActionKind {
                     "open" => Self::Open,
                     "close" => Self::Close,
                     "stop_replication" => Self::StopReplication,
-                    _ => Self::WriteBlock(setting(BLOCKS_WRITE.key, (name == "read_only").to_string())?),
+                    _ => Self::WriteBlock(setting(
+                        BLOCKS_WRITE.key,
+                        (name == "read_only").to_string(),
+                    )?),
                 }
             }
         })
@@ -168,50 +221,102 @@ impl ActionKind {
 }
 
 fn allocation(fields: Fields<'_>) -> Result<Settings> {
-    let filters: serde_json::Map<String, Value> =
-        ["require", "include", "exclude"].into_iter().filter_map(|kind| Some((kind.to_owned(), fields.get(kind)?.clone()))).collect();
+    let filters: serde_json::Map<String, Value> = ["require", "include", "exclude"]
+        .into_iter()
+        .filter_map(|kind| Some((kind.to_owned(), fields.get(kind)?.clone())))
+        .collect();
     let settings = Settings::from_json(&json!({"index.routing.allocation": filters}))?;
     if settings.is_empty() || !filters.values().all(Value::is_object) {
-        return Err(Error::illegal_argument("At least one allocation parameter need to be specified."));
+        return Err(Error::illegal_argument(
+            "At least one allocation parameter need to be specified.",
+        ));
     }
     tandem_state::settings::check_overrides(&settings).map(|()| settings)
 }
 
 fn alias_action(value: &Value) -> Result<AliasAction> {
-    const KNOWN: [&str; 9] =
-        ["alias", "aliases", "filter", "routing", "index_routing", "search_routing", "is_write_index", "is_hidden", "must_exist"];
+    const KNOWN: [&str; 9] = [
+        "alias",
+        "aliases",
+        "filter",
+        "routing",
+        "index_routing",
+        "search_routing",
+        "is_write_index",
+        "is_hidden",
+        "must_exist",
+    ];
     let action = Fields::of(value, "alias", &["add", "remove"])?;
     let (Some((kind, body)), 1) = (action.all.iter().next(), action.all.len()) else {
-        return Err(Error::illegal_argument("An alias action must be either add or remove"));
+        return Err(Error::illegal_argument(
+            "An alias action must be either add or remove",
+        ));
     };
     if body.get("index").or_else(|| body.get("indices")).is_some() {
-        return Err(Error::illegal_argument("Alias action can only work on its applied index so don't accept index/indices parameter."));
+        return Err(Error::illegal_argument(
+            "Alias action can only work on its applied index so don't accept index/indices parameter.",
+        ));
     }
     let fields = Fields::of(body, "alias", &KNOWN)?;
-    let aliases: Vec<String> =
-        fields.texts("aliases")?.into_iter().flatten().chain(fields.optional_text("alias")?.map(str::to_owned)).collect();
-    aliases::read(aliases.first().ok_or_else(|| Error::illegal_argument("At least one alias needs to be specified."))?, body)?;
+    let aliases: Vec<String> = fields
+        .texts("aliases")?
+        .into_iter()
+        .flatten()
+        .chain(fields.optional_text("alias")?.map(str::to_owned))
+        .collect();
+    aliases::read(
+        aliases
+            .first()
+            .ok_or_else(|| Error::illegal_argument("At least one alias needs to be specified."))?,
+        body,
+    )?;
     Ok(match kind.as_str() {
-        "add" => AliasAction::Add { indices: Vec::new(), aliases, body: body.clone() },
+        "add" => AliasAction::Add {
+            indices: Vec::new(),
+            aliases,
+            body: body.clone(),
+        },
         // The alias is already gone when the step is retried, so it need not exist.
-        _ => AliasAction::Remove { indices: Vec::new(), aliases, must_exist: Some(false) },
+        _ => AliasAction::Remove {
+            indices: Vec::new(),
+            aliases,
+            must_exist: Some(false),
+        },
     })
 }
 
 impl Rollover {
     fn parse(parameters: &Value) -> Result<Self> {
         let measures = ROLLOVER_MEASURES.map(Measure::key);
-        let fields = Fields::of(parameters, "rollover", &[&measures[..], &["copy_alias", "prevent_empty_rollover", "any_of"]].concat())?;
-        let mut any_of: Vec<Vec<Condition>> =
-            conditions(fields, &ROLLOVER_MEASURES)?.into_iter().map(|condition| vec![condition]).collect();
+        let fields = Fields::of(
+            parameters,
+            "rollover",
+            &[
+                &measures[..],
+                &["copy_alias", "prevent_empty_rollover", "any_of"],
+            ]
+            .concat(),
+        )?;
+        let mut any_of: Vec<Vec<Condition>> = conditions(fields, &ROLLOVER_MEASURES)?
+            .into_iter()
+            .map(|condition| vec![condition])
+            .collect();
         for group in fields.list("any_of")?.unwrap_or_default() {
             match conditions(Fields::of(group, "any_of", &measures)?, &ROLLOVER_MEASURES)? {
-                group if group.is_empty() => return Err(Error::illegal_argument("A group of [any_of] must have a condition")),
+                group if group.is_empty() => {
+                    return Err(Error::illegal_argument(
+                        "A group of [any_of] must have a condition",
+                    ));
+                }
                 group => any_of.push(group),
             }
         }
         let flag = |key| fields.flag(key);
-        Ok(Self { any_of, copy_alias: flag("copy_alias")?, prevent_empty: flag("prevent_empty_rollover")? })
+        Ok(Self {
+            any_of,
+            copy_alias: flag("copy_alias")?,
+            prevent_empty: flag("prevent_empty_rollover")?,
+        })
     }
 }
 
@@ -220,9 +325,15 @@ impl Retry {
         let fields = Fields::of(value, "ActionRetry", &["count", "backoff", "delay"])?;
         let backoff = fields.text_or("backoff", "exponential")?.to_lowercase();
         if !["exponential", "constant", "linear"].contains(&backoff.as_str()) {
-            return Err(Error::illegal_argument(format!("Unknown backoff [{backoff}]: use exponential, constant or linear")));
+            return Err(Error::illegal_argument(format!(
+                "Unknown backoff [{backoff}]: use exponential, constant or linear"
+            )));
         }
-        Ok(Self { count: fields.number("count")?.unwrap_or(3), backoff, delay: fields.time("delay")?.unwrap_or(Duration::from_secs(60)) })
+        Ok(Self {
+            count: fields.number("count")?.unwrap_or(3),
+            backoff,
+            delay: fields.time("delay")?.unwrap_or(Duration::from_secs(60)),
+        })
     }
 
     /// Returns the delay before retry number `retry`, counted from 1.

@@ -20,8 +20,15 @@ use tandem_common::{Error, Result};
 /// The `schema_version` of OpenSearch 3.1.
 const SCHEMA_VERSION: u32 = 24;
 
-const TRANSITION_MEASURES: [Measure; 7] =
-    [Measure::IndexAge, Measure::RolloverAge, Measure::StateAge, Measure::Documents, Measure::Size, Measure::NoAlias, Measure::Cron];
+const TRANSITION_MEASURES: [Measure; 7] = [
+    Measure::IndexAge,
+    Measure::RolloverAge,
+    Measure::StateAge,
+    Measure::Documents,
+    Measure::Size,
+    Measure::NoAlias,
+    Measure::Cron,
+];
 
 /// A valid policy.
 #[derive(Debug)]
@@ -73,15 +80,27 @@ impl Policy {
         fields.text("description")?;
         let policy = Self {
             default_state: fields.text("default_state")?,
-            states: fields.list("states")?.unwrap_or_default().iter().map(State::parse).collect::<Result<_>>()?,
-            templates: templates_of(definition).iter().map(Template::parse).collect::<Result<_>>()?,
+            states: fields
+                .list("states")?
+                .unwrap_or_default()
+                .iter()
+                .map(State::parse)
+                .collect::<Result<_>>()?,
+            templates: templates_of(definition)
+                .iter()
+                .map(Template::parse)
+                .collect::<Result<_>>()?,
         };
         policy.check_states().map_err(Error::illegal_argument)?;
         Ok(policy)
     }
 
     fn check_states(&self) -> Result<(), String> {
-        let names: BTreeSet<&str> = self.states.iter().map(|state| state.name.as_str()).collect();
+        let names: BTreeSet<&str> = self
+            .states
+            .iter()
+            .map(|state| state.name.as_str())
+            .collect();
         if names.is_empty() {
             return Err("Policy must contain at least one State".into());
         }
@@ -89,19 +108,30 @@ impl Policy {
             return Err("Policy cannot have duplicate state names".into());
         }
         for state in &self.states {
-            if let Some(Transition { to, .. }) = state.transitions.iter().find(|transition| !names.contains(transition.to.as_str())) {
-                return Err(format!("Policy contains a transition in state={} pointing to a nonexistent state={to}", state.name));
+            if let Some(Transition { to, .. }) = state
+                .transitions
+                .iter()
+                .find(|transition| !names.contains(transition.to.as_str()))
+            {
+                return Err(format!(
+                    "Policy contains a transition in state={} pointing to a nonexistent state={to}",
+                    state.name
+                ));
             }
         }
-        if names.contains(self.default_state.as_str()) { Ok(()) } else { Err("Policy must have a valid default state".into()) }
+        if names.contains(self.default_state.as_str()) {
+            Ok(())
+        } else {
+            Err("Policy must have a valid default state".into())
+        }
     }
 
     pub(super) fn state(&self, name: &str) -> Option<&State> {
         self.states.iter().find(|state| state.name == name)
     }
 
-    /// Returns the definition to store: `sent`, the JSON that `self` was parsed from, with OpenSearch's defaults filled in. Terraform
-    /// compares these defaults.
+    /// Returns the definition to store: `sent`, the JSON that `self` was parsed from, with
+    /// OpenSearch's defaults filled in. Terraform compares these defaults.
     pub(super) fn definition(&self, id: &str, sent: &Value, now_millis: i64) -> Value {
         let states = self.states.iter().zip(sent["states"].as_array().into_iter().flatten()).map(|(state, sent)| {
             let actions = state.actions.iter().zip(sent["actions"].as_array().into_iter().flatten());
@@ -137,14 +167,36 @@ impl State {
     fn parse(value: &Value) -> Result<Self> {
         let fields = Fields::of(value, "State", &["name", "actions", "transitions"])?;
         let name = fields.text("name")?;
-        let actions: Vec<Action> = fields.list("actions")?.unwrap_or_default().iter().map(Action::parse).collect::<Result<_>>()?;
-        let transitions: Vec<Transition> =
-            fields.list("transitions")?.unwrap_or_default().iter().map(Transition::parse).collect::<Result<_>>()?;
-        let problem = match actions.iter().position(|action| matches!(action.kind, ActionKind::Delete)) {
+        let actions: Vec<Action> = fields
+            .list("actions")?
+            .unwrap_or_default()
+            .iter()
+            .map(Action::parse)
+            .collect::<Result<_>>()?;
+        let transitions: Vec<Transition> = fields
+            .list("transitions")?
+            .unwrap_or_default()
+            .iter()
+            .map(Transition::parse)
+            .collect::<Result<_>>()?;
+        let problem = match actions
+            .iter()
+            .position(|action| matches!(action.kind, ActionKind::Delete))
+        {
             _ if name.trim().is_empty() => "State must contain a valid name".to_owned(),
-            Some(delete) if delete + 1 < actions.len() => format!("State={name} cannot contain actions after a delete action"),
-            Some(_) if !transitions.is_empty() => format!("State={name} cannot contain transitions if using delete action"),
-            _ => return Ok(Self { name, actions, transitions }),
+            Some(delete) if delete + 1 < actions.len() => {
+                format!("State={name} cannot contain actions after a delete action")
+            }
+            Some(_) if !transitions.is_empty() => {
+                format!("State={name} cannot contain transitions if using delete action")
+            }
+            _ => {
+                return Ok(Self {
+                    name,
+                    actions,
+                    transitions,
+                });
+            }
         };
         Err(Error::illegal_argument(problem))
     }
@@ -154,12 +206,25 @@ impl Transition {
     fn parse(value: &Value) -> Result<Self> {
         let fields = Fields::of(value, "Transition", &["state_name", "conditions"])?;
         let to = fields.text("state_name")?;
-        let Some(given) = fields.get("conditions") else { return Ok(Self { to, condition: None }) };
-        let mut conditions = conditions(Fields::of(given, "Conditions", &TRANSITION_MEASURES.map(Measure::key))?, &TRANSITION_MEASURES)?;
+        let Some(given) = fields.get("conditions") else {
+            return Ok(Self {
+                to,
+                condition: None,
+            });
+        };
+        let mut conditions = conditions(
+            Fields::of(given, "Conditions", &TRANSITION_MEASURES.map(Measure::key))?,
+            &TRANSITION_MEASURES,
+        )?;
         if conditions.len() > 1 {
-            return Err(Error::illegal_argument("Cannot provide more than one Transition condition"));
+            return Err(Error::illegal_argument(
+                "Cannot provide more than one Transition condition",
+            ));
         }
-        Ok(Self { to, condition: conditions.pop() })
+        Ok(Self {
+            to,
+            condition: conditions.pop(),
+        })
     }
 }
 
@@ -168,7 +233,9 @@ fn conditions(fields: Fields<'_>, measures: &[Measure]) -> Result<Vec<Condition>
     let mut found = Vec::new();
     for &measure in measures {
         let key = measure.key();
-        let Some(written) = fields.get(key).cloned() else { continue };
+        let Some(written) = fields.get(key).cloned() else {
+            continue;
+        };
         let threshold = match measure {
             Measure::IndexAge | Measure::RolloverAge | Measure::StateAge => {
                 u64::try_from(fields.required(key, Fields::time)?.as_millis()).unwrap_or(u64::MAX)
@@ -179,26 +246,52 @@ fn conditions(fields: Fields<'_>, measures: &[Measure]) -> Result<Vec<Condition>
             Measure::Size | Measure::PrimaryShardSize => fields.required(key, Fields::bytes)?,
         };
         if threshold == 0 && measure.needs_statistics() {
-            return Err(Error::illegal_argument(format!("[{key}] must be greater than 0")));
+            return Err(Error::illegal_argument(format!(
+                "[{key}] must be greater than 0"
+            )));
         }
-        let schedule = (measure == Measure::Cron).then(|| Fields::of(&written, key, &["cron"]).and_then(|_| Schedule::parse(&written)));
-        found.push(Condition { measure, threshold, schedule: schedule.transpose()?, written });
+        let schedule = (measure == Measure::Cron)
+            .then(|| Fields::of(&written, key, &["cron"]).and_then(|_| Schedule::parse(&written)));
+        found.push(Condition {
+            measure,
+            threshold,
+            schedule: schedule.transpose()?,
+            written,
+        });
     }
     Ok(found)
 }
 
 impl Template {
     fn parse(value: &Value) -> Result<Self> {
-        let fields = Fields::of(value, "ISMTemplate", &["index_patterns", "priority", "last_updated_time"])?;
+        let fields = Fields::of(
+            value,
+            "ISMTemplate",
+            &["index_patterns", "priority", "last_updated_time"],
+        )?;
         let patterns = fields.texts("index_patterns")?.unwrap_or_default();
         if patterns.iter().all(|pattern| pattern.starts_with('-')) {
-            return Err(Error::illegal_argument("Requires at least one index pattern"));
+            return Err(Error::illegal_argument(
+                "Requires at least one index pattern",
+            ));
         }
-        let is_invalid = |pattern: &&String| pattern.is_empty() || pattern.starts_with('_') || pattern.contains([' ', ',', '#', ':', '/']);
+        let is_invalid = |pattern: &&String| {
+            pattern.is_empty()
+                || pattern.starts_with('_')
+                || pattern.contains([' ', ',', '#', ':', '/'])
+        };
         if let Some(pattern) = patterns.iter().find(is_invalid) {
-            return Err(Error::illegal_argument(format!("index_pattern [{pattern}] cannot match an index name")));
+            return Err(Error::illegal_argument(format!(
+                "index_pattern [{pattern}] cannot match an index name"
+            )));
         }
-        let since = fields.number("last_updated_time")?.map(|millis| i64::try_from(millis).unwrap_or(i64::MAX));
-        Ok(Self { patterns, priority: fields.number("priority")?.unwrap_or(0), since })
+        let since = fields
+            .number("last_updated_time")?
+            .map(|millis| i64::try_from(millis).unwrap_or(i64::MAX));
+        Ok(Self {
+            patterns,
+            priority: fields.number("priority")?.unwrap_or(0),
+            since,
+        })
     }
 }

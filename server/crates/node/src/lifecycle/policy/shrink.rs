@@ -44,21 +44,33 @@ pub(in crate::lifecycle) enum ShrinkTo {
 impl Shrink {
     pub(super) fn parse(parameters: &Value) -> Result<Self> {
         let fields = Fields::of(parameters, "shrink", &KNOWN)?;
-        let share = fields.get("percentage_of_source_shards").map(|share| share.as_f64().or_else(|| share.as_str()?.parse().ok()));
-        let to = match (fields.number("num_new_shards")?, fields.bytes("max_shard_size")?, share) {
+        let share = fields
+            .get("percentage_of_source_shards")
+            .map(|share| share.as_f64().or_else(|| share.as_str()?.parse().ok()));
+        let to = match (
+            fields.number("num_new_shards")?,
+            fields.bytes("max_shard_size")?,
+            share,
+        ) {
             (Some(0), None, None) => Err("Shrink action numNewShards must be greater than 0."),
             (Some(shards), None, None) => Ok(ShrinkTo::Shards(shards)),
             (None, Some(0), None) => Err("Shrink action maxShardSize must be greater than 0."),
             (None, Some(bytes), None) => Ok(ShrinkTo::ShardBytes(bytes)),
-            (None, None, Some(Some(share))) if share > 0.0 && share < 1.0 => Ok(ShrinkTo::Share(share)),
-            (None, None, Some(_)) => Err("Percentage of source shards must be between 0.0 and 1.0 exclusively"),
-            _ => Err("Exactly one option specifying the number of shards to shrink to must be used."),
+            (None, None, Some(Some(share))) if share > 0.0 && share < 1.0 => {
+                Ok(ShrinkTo::Share(share))
+            }
+            (None, None, Some(_)) => {
+                Err("Percentage of source shards must be between 0.0 and 1.0 exclusively")
+            }
+            _ => {
+                Err("Exactly one option specifying the number of shards to shrink to must be used.")
+            }
         };
         let mut named = Map::new();
         for entry in fields.list("aliases")?.unwrap_or_default() {
-            for (name, body) in
-                entry.as_object().ok_or_else(|| Error::illegal_argument("[aliases] of shrink must be an array of objects"))?
-            {
+            for (name, body) in entry.as_object().ok_or_else(|| {
+                Error::illegal_argument("[aliases] of shrink must be an array of objects")
+            })? {
                 index_names::validate_alias(name)?;
                 aliases::read(name, body)?;
                 named.insert(name.clone(), body.clone());

@@ -32,7 +32,8 @@ impl AdjacencyMatrixAggregation {
         let mut filters: Vec<(String, Query)> = Vec::new();
         if let Some(node) = params.get("filters")? {
             if !node.is_object() {
-                let reason = "[filters] doesn't support arrays. Use a single object with multiple fields.";
+                let reason =
+                    "[filters] doesn't support arrays. Use a single object with multiple fields.";
                 return Err(params.failed("filters", node, Error::illegal_argument(reason)));
             }
             for field in node.fields() {
@@ -49,9 +50,15 @@ impl AdjacencyMatrixAggregation {
         let only_pairs = params.flag("show_only_intersecting")?.unwrap_or(false);
         params.finish()?;
         if filters.is_empty() {
-            return Err(Error::illegal_argument(format!("[{name}] is missing : filters parameter")));
+            return Err(Error::illegal_argument(format!(
+                "[{name}] is missing : filters parameter"
+            )));
         }
-        Ok(AdjacencyMatrixAggregation { filters, separator, only_pairs })
+        Ok(AdjacencyMatrixAggregation {
+            filters,
+            separator,
+            only_pairs,
+        })
     }
 
     /// Returns the key of a bucket: one filter name, or two joined by the separator.
@@ -59,7 +66,11 @@ impl AdjacencyMatrixAggregation {
         budget::tick();
         let (first, _) = self.filters.get(number / self.filters.len())?;
         let (second, _) = self.filters.get(number % self.filters.len())?;
-        Some(if first == second { first.clone() } else { format!("{first}{}{second}", self.separator) })
+        Some(if first == second {
+            first.clone()
+        } else {
+            format!("{first}{}{second}", self.separator)
+        })
     }
 }
 
@@ -68,7 +79,11 @@ impl Aggregation for AdjacencyMatrixAggregation {
         self.filters.iter().map(|(_, query)| query).collect()
     }
 
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(
+        &'s self,
+        subs: &'s Tree,
+        building: &CollectorContext<'s>,
+    ) -> Result<Box<dyn Collector + 's>> {
         let count = self.filters.len();
         if count > FILTERS_MAX {
             return Err(Error::illegal_argument(format!(
@@ -76,7 +91,10 @@ impl Aggregation for AdjacencyMatrixAggregation {
                  changing the [index.max_adjacency_matrix_filters] index level setting."
             )));
         }
-        let filters = self.filters.iter().map(|(_, query)| Filter::new(query, &building.query));
+        let filters = self
+            .filters
+            .iter()
+            .map(|(_, query)| Filter::new(query, &building.query));
         Ok(Box::new(AdjacencyMatrixCollector {
             filters: filters.collect::<Result<_>>()?,
             only_pairs: self.only_pairs,
@@ -87,18 +105,44 @@ impl Aggregation for AdjacencyMatrixAggregation {
     }
 
     fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
-        let list = if let Partial::Buckets(buckets) = partial { buckets.list } else { Vec::new() };
+        let list = if let Partial::Buckets(buckets) = partial {
+            buckets.list
+        } else {
+            Vec::new()
+        };
         reducing.add_buckets(list.len())?;
         let mut rows = Vec::with_capacity(list.len());
         for bucket in list {
-            let Key::Long(number) = bucket.key else { continue };
-            let Some(name) = usize::try_from(number).ok().and_then(|number| self.name(number)) else { continue };
-            let fields = Map::from_iter([("key".to_owned(), name.as_str().into()), ("doc_count".to_owned(), bucket.doc_count.into())]);
+            let Key::Long(number) = bucket.key else {
+                continue;
+            };
+            let Some(name) = usize::try_from(number)
+                .ok()
+                .and_then(|number| self.name(number))
+            else {
+                continue;
+            };
+            let fields = Map::from_iter([
+                ("key".to_owned(), name.as_str().into()),
+                ("doc_count".to_owned(), bucket.doc_count.into()),
+            ]);
             let subs = subs.finish(bucket.subs, reducing)?;
-            rows.push(Row { key: Key::Text(name.clone()), name, doc_count: bucket.doc_count, fields, subs });
+            rows.push(Row {
+                key: Key::Text(name.clone()),
+                name,
+                doc_count: bucket.doc_count,
+                fields,
+                subs,
+            });
         }
         rows.sort_by(|a, b| a.name.cmp(&b.name));
-        Ok(Body::Buckets(BucketList { typed: "adjacency_matrix", fields: Map::new(), rows, keyed: false, dates: None }))
+        Ok(Body::Buckets(BucketList {
+            typed: "adjacency_matrix",
+            fields: Map::new(),
+            rows,
+            keyed: false,
+            dates: None,
+        }))
     }
 }
 
@@ -112,20 +156,34 @@ struct AdjacencyMatrixCollector<'s> {
 
 impl Collector for AdjacencyMatrixCollector<'_> {
     fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
-        self.filters.iter_mut().try_for_each(|filter| filter.open(leaf))?;
+        self.filters
+            .iter_mut()
+            .try_for_each(|filter| filter.open(leaf))?;
         self.buckets.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         self.buckets.begin();
-        self.filters.iter_mut().try_for_each(|filter| filter.load(batch))?;
+        self.filters
+            .iter_mut()
+            .try_for_each(|filter| filter.load(batch))?;
         for (at, doc) in batch.docs.iter().enumerate() {
             self.matching.clear();
-            self.matching.extend((0..).zip(&self.filters).filter(|(_, filter)| filter.has(*doc)).map(|(number, _)| number));
+            self.matching.extend(
+                (0..)
+                    .zip(&self.filters)
+                    .filter(|(_, filter)| filter.has(*doc))
+                    .map(|(number, _)| number),
+            );
             for (position, first) in self.matching.iter().enumerate() {
                 // The intersection of a filter with itself is its own bucket.
-                for second in self.matching.iter().skip(if self.only_pairs { position + 1 } else { position }) {
-                    self.buckets.put(batch, at, first * self.filters.len() + second)?;
+                for second in self.matching.iter().skip(if self.only_pairs {
+                    position + 1
+                } else {
+                    position
+                }) {
+                    self.buckets
+                        .put(batch, at, first * self.filters.len() + second)?;
                 }
             }
         }

@@ -1,7 +1,9 @@
-//! `auto_date_histogram`: a date histogram that chooses its interval to stay within a target number of buckets.
+//! `auto_date_histogram`: a date histogram that chooses its interval to stay within a target number
+//! of buckets.
 //!
-//! A shard starts with the finest rounding and switches to coarser ones when its buckets become too many or span too much time. Buckets of
-//! finer roundings are merged only when the shard builds its result.
+//! A shard starts with the finest rounding and switches to coarser ones when its buckets become too
+//! many or span too much time. Buckets of finer roundings are merged only when the shard builds its
+//! result.
 
 use super::fill::fill;
 use super::histogram::finish_buckets;
@@ -46,12 +48,48 @@ const SECOND: i64 = 1_000;
 const DAY: i64 = 86_400 * SECOND;
 
 const UNITS: [Unit; 6] = [
-    Unit { name: "second", short: "s", interval: DateInterval::Second, millis: SECOND, steps: &[1, 5, 10, 30] },
-    Unit { name: "minute", short: "m", interval: DateInterval::Minute, millis: 60 * SECOND, steps: &[1, 5, 10, 30] },
-    Unit { name: "hour", short: "h", interval: DateInterval::Hour, millis: 3_600 * SECOND, steps: &[1, 3, 12] },
-    Unit { name: "day", short: "d", interval: DateInterval::Day, millis: DAY, steps: &[1, 7] },
-    Unit { name: "month", short: "M", interval: DateInterval::Month, millis: 30 * DAY, steps: &[1, 3] },
-    Unit { name: "year", short: "y", interval: DateInterval::Year, millis: 365 * DAY, steps: &[1, 5, 10, 20, 50, 100] },
+    Unit {
+        name: "second",
+        short: "s",
+        interval: DateInterval::Second,
+        millis: SECOND,
+        steps: &[1, 5, 10, 30],
+    },
+    Unit {
+        name: "minute",
+        short: "m",
+        interval: DateInterval::Minute,
+        millis: 60 * SECOND,
+        steps: &[1, 5, 10, 30],
+    },
+    Unit {
+        name: "hour",
+        short: "h",
+        interval: DateInterval::Hour,
+        millis: 3_600 * SECOND,
+        steps: &[1, 3, 12],
+    },
+    Unit {
+        name: "day",
+        short: "d",
+        interval: DateInterval::Day,
+        millis: DAY,
+        steps: &[1, 7],
+    },
+    Unit {
+        name: "month",
+        short: "M",
+        interval: DateInterval::Month,
+        millis: 30 * DAY,
+        steps: &[1, 3],
+    },
+    Unit {
+        name: "year",
+        short: "y",
+        interval: DateInterval::Year,
+        millis: 365 * DAY,
+        steps: &[1, 5, 10, 20, 50, 100],
+    },
 ];
 
 impl Unit {
@@ -74,7 +112,9 @@ impl AutoDateHistogramAggregation {
     /// Invalid parameters.
     pub(in crate::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let values = ValuesParams::read(&params)?;
-        let buckets = whole(&params, "buckets", |count| (count <= 0).then(|| format!("buckets must be greater than 0 for [{name}]")))?;
+        let buckets = whole(&params, "buckets", |count| {
+            (count <= 0).then(|| format!("buckets must be greater than 0 for [{name}]"))
+        })?;
         let finest = match params.text_or_null("minimum_interval")? {
             None => 0,
             Some(wanted) => UNITS.iter().position(|unit| unit.name == wanted).ok_or_else(|| {
@@ -88,32 +128,52 @@ impl AutoDateHistogramAggregation {
         };
         params.finish()?;
         values.check_field()?;
-        let units = UNITS.iter().skip(finest).map(|unit| (*unit, DateRounding::new(unit.interval, zone.clone(), 0)));
-        let buckets = buckets.and_then(|count| usize::try_from(count).ok()).unwrap_or(BUCKETS_DEFAULT);
-        Ok(AutoDateHistogramAggregation { values, buckets, units: units.collect() })
+        let units = UNITS
+            .iter()
+            .skip(finest)
+            .map(|unit| (*unit, DateRounding::new(unit.interval, zone.clone(), 0)));
+        let buckets = buckets
+            .and_then(|count| usize::try_from(count).ok())
+            .unwrap_or(BUCKETS_DEFAULT);
+        Ok(AutoDateHistogramAggregation {
+            values,
+            buckets,
+            units: units.collect(),
+        })
     }
 
     fn last(&self) -> usize {
         self.units.len().saturating_sub(1)
     }
 
-    /// Returns the maximum number of buckets of this unit that its longest step can merge down to the target count.
+    /// Returns the maximum number of buckets of this unit that its longest step can merge down to
+    /// the target count.
     fn buckets_max(&self, level: usize) -> usize {
-        self.units.get(level).map_or(usize::MAX, |(unit, _)| self.buckets.saturating_mul(unit.longest_step()))
+        self.units.get(level).map_or(usize::MAX, |(unit, _)| {
+            self.buckets.saturating_mul(unit.longest_step())
+        })
     }
 
     fn round(&self, level: usize, millis: i64) -> i64 {
-        self.units.get(level).map_or(millis, |(_, rounding)| rounding.round(millis))
+        self.units
+            .get(level)
+            .map_or(millis, |(_, rounding)| rounding.round(millis))
     }
 
     fn next(&self, level: usize, start: i64) -> i64 {
-        self.units.get(level).map_or(i64::MAX, |(_, rounding)| rounding.next(start))
+        self.units
+            .get(level)
+            .map_or(i64::MAX, |(_, rounding)| rounding.next(start))
     }
 
     /// Whether buckets from `first` to `last` span too much time for a unit.
     fn is_too_far(&self, level: usize, first: i64, last: i64) -> bool {
-        let longest = |(unit, _): &(Unit, DateRounding)| unit.millis.saturating_mul(self.buckets_max(level) as i64);
-        self.units.get(level).is_some_and(|unit| last.saturating_sub(first) > longest(unit))
+        let longest = |(unit, _): &(Unit, DateRounding)| {
+            unit.millis.saturating_mul(self.buckets_max(level) as i64)
+        };
+        self.units
+            .get(level)
+            .is_some_and(|unit| last.saturating_sub(first) > longest(unit))
     }
 
     /// Rounds buckets, sorted by key, to a unit and merges those with equal keys.
@@ -132,21 +192,36 @@ impl AutoDateHistogramAggregation {
         Ok(())
     }
 
-    /// Returns the finest level from `level` on at which the buckets from `first` to `last`, including empty ones, fit `buckets_max`.
+    /// Returns the finest level from `level` on at which the buckets from `first` to `last`,
+    /// including empty ones, fit `buckets_max`.
     fn fitting(&self, level: usize, first: i64, last: i64) -> usize {
         if level >= self.last() {
             return level;
         }
         let is_enough = |(at, (unit, _)): &(usize, &(Unit, DateRounding))| {
-            (last.saturating_sub(first) / unit.millis) < i64::try_from(self.buckets_max(*at)).unwrap_or(i64::MAX)
+            (last.saturating_sub(first) / unit.millis)
+                < i64::try_from(self.buckets_max(*at)).unwrap_or(i64::MAX)
         };
         // Estimate first: counting one-second buckets one by one is slow.
-        let estimate = self.units.iter().enumerate().skip(level + 1).find(is_enough).map_or(level, |(at, _)| at - 1);
+        let estimate = self
+            .units
+            .iter()
+            .enumerate()
+            .skip(level + 1)
+            .find(is_enough)
+            .map_or(level, |(at, _)| at - 1);
         let fits = |level: &usize| {
-            let starts = std::iter::successors(Some(first), |start| Some(self.next(*level, *start)));
-            starts.take(self.buckets_max(*level).saturating_add(1)).take_while(|start| *start < last).count() <= self.buckets_max(*level)
+            let starts =
+                std::iter::successors(Some(first), |start| Some(self.next(*level, *start)));
+            starts
+                .take(self.buckets_max(*level).saturating_add(1))
+                .take_while(|start| *start < last)
+                .count()
+                <= self.buckets_max(*level)
         };
-        (estimate..self.last()).find(fits).unwrap_or_else(|| self.last())
+        (estimate..self.last())
+            .find(fits)
+            .unwrap_or_else(|| self.last())
     }
 
     /// Switches to coarser units until the bucket count fits `buckets_max`.
@@ -168,7 +243,9 @@ fn join(into: &mut Bucket, other: Bucket, subs: &Tree) -> Result<()> {
 /// Returns the rounding level of a partial result, which is stored in the `bounds` field.
 fn level_of(buckets: &Buckets) -> usize {
     let level = buckets.bounds.first().copied().flatten();
-    level.and_then(|level| usize::try_from(level).ok()).unwrap_or_default()
+    level
+        .and_then(|level| usize::try_from(level).ok())
+        .unwrap_or_default()
 }
 
 impl Aggregation for AutoDateHistogramAggregation {
@@ -176,15 +253,32 @@ impl Aggregation for AutoDateHistogramAggregation {
         Some(0)
     }
 
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(
+        &'s self,
+        subs: &'s Tree,
+        building: &CollectorContext<'s>,
+    ) -> Result<Box<dyn Collector + 's>> {
         // The longest step of any unit but the coarsest.
-        let steps = self.units.iter().rev().skip(1).map(|(unit, _)| unit.longest_step()).max().unwrap_or(1);
+        let steps = self
+            .units
+            .iter()
+            .rev()
+            .skip(1)
+            .map(|(unit, _)| unit.longest_step())
+            .max()
+            .unwrap_or(1);
         let limit = building.memory.buckets_max() / steps;
         if self.buckets > limit {
-            return Err(Error::illegal_argument(format!("buckets must be less than {limit}")));
+            return Err(Error::illegal_argument(format!(
+                "buckets must be less than {limit}"
+            )));
         }
-        let field = self.values.resolve("auto_date_histogram", Accepts::Numbers, building)?;
-        let Some(field) = field else { return Ok(Box::new(Unmapped)) };
+        let field = self
+            .values
+            .resolve("auto_date_histogram", Accepts::Numbers, building)?;
+        let Some(field) = field else {
+            return Ok(Box::new(Unmapped));
+        };
         Ok(Box::new(AutoDateHistogramCollector {
             asked: self,
             shard: building.query.shard,
@@ -194,7 +288,11 @@ impl Aggregation for AutoDateHistogramAggregation {
             format: field.format.clone(),
             values: Longs::new(field, building.query.now_millis)?,
             table: BucketTable::new(&building.memory),
-            intervals: self.units.iter().map(|(_, rounding)| DateIntervals::new(rounding)).collect(),
+            intervals: self
+                .units
+                .iter()
+                .map(|(_, rounding)| DateIntervals::new(rounding))
+                .collect(),
             keys: Read::default(),
             spans: Vec::new(),
         }))
@@ -212,21 +310,40 @@ impl Aggregation for AutoDateHistogramAggregation {
     }
 
     fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
-        let mut buckets = if let Partial::Buckets(buckets) = partial { buckets } else { Buckets::default() };
+        let mut buckets = if let Partial::Buckets(buckets) = partial {
+            buckets
+        } else {
+            Buckets::default()
+        };
         let mut level = level_of(&buckets);
         let mut step = 1;
         let mut list = std::mem::take(&mut buckets.list);
         self.reduce(&mut list, &mut level, subs)?;
-        if let (Some(Key::Long(first)), Some(Key::Long(last))) = (list.first().map(|first| &first.key), list.last().map(|last| &last.key)) {
+        if let (Some(Key::Long(first)), Some(Key::Long(last))) = (
+            list.first().map(|first| &first.key),
+            list.last().map(|last| &last.key),
+        ) {
             level = self.fitting(level, *first, *last);
             self.coarsen(&mut list, level, subs)?;
-            let next = |key: &Key| if let Key::Long(start) = key { Key::Long(self.next(level, *start)) } else { key.clone() };
+            let next = |key: &Key| {
+                if let Key::Long(start) = key {
+                    Key::Long(self.next(level, *start))
+                } else {
+                    key.clone()
+                }
+            };
             list = fill(list, (None, None), next, subs, reducing)?;
             self.reduce(&mut list, &mut level, subs)?;
         }
         if list.len() > self.buckets {
-            let steps = self.units.get(level).map_or(&[][..], |(unit, _)| unit.steps);
-            if let Some(fitting) = steps.iter().find(|step| list.len().div_ceil(**step) <= self.buckets) {
+            let steps = self
+                .units
+                .get(level)
+                .map_or(&[][..], |(unit, _)| unit.steps);
+            if let Some(fitting) = steps
+                .iter()
+                .find(|step| list.len().div_ceil(**step) <= self.buckets)
+            {
                 step = *fitting;
                 let mut joined: Vec<Bucket> = Vec::with_capacity(self.buckets);
                 for (at, bucket) in list.into_iter().enumerate() {
@@ -240,11 +357,25 @@ impl Aggregation for AutoDateHistogramAggregation {
         }
         buckets.list = list;
         let format = buckets.format.clone();
-        let mut body = finish_buckets(buckets, ("auto_date_histogram", false), &Order::key_asc(), subs, reducing)?;
+        let mut body = finish_buckets(
+            buckets,
+            ("auto_date_histogram", false),
+            &Order::key_asc(),
+            subs,
+            reducing,
+        )?;
         if let Body::Buckets(shown) = &mut body {
-            shown.dates = self.units.get(level).map(|(_, rounding)| Box::new(DateKeys { rounding: rounding.clone(), step, format }));
+            shown.dates = self.units.get(level).map(|(_, rounding)| {
+                Box::new(DateKeys {
+                    rounding: rounding.clone(),
+                    step,
+                    format,
+                })
+            });
             let short = self.units.get(level).map_or("s", |(unit, _)| unit.short);
-            shown.fields.insert("interval".to_owned(), format!("{step}{short}").into());
+            shown
+                .fields
+                .insert("interval".to_owned(), format!("{step}{short}").into());
         }
         Ok(body)
     }
@@ -261,7 +392,12 @@ struct Span {
 
 impl Default for Span {
     fn default() -> Self {
-        Span { level: 0, starts: BTreeSet::new(), first: i64::MAX, last: i64::MIN }
+        Span {
+            level: 0,
+            starts: BTreeSet::new(),
+            first: i64::MAX,
+            last: i64::MIN,
+        }
     }
 }
 
@@ -276,7 +412,8 @@ struct AutoDateHistogramCollector<'s> {
     table: BucketTable,
     /// Indexed by level.
     intervals: Vec<DateIntervals>,
-    /// The keys of a batch. Each has the number of an interval, and its level in the lowest `LEVEL_BITS`.
+    /// The keys of a batch. Each has the number of an interval, and its level in the lowest
+    /// `LEVEL_BITS`.
     keys: Read<u64>,
     /// Indexed by owning bucket ordinal.
     spans: Vec<Span>,
@@ -298,10 +435,15 @@ impl Span {
         }
         (self.first, self.last) = (self.first.min(start), self.last.max(start));
         while self.level < asked.last()
-            && (self.starts.len() > asked.buckets_max(self.level) || asked.is_too_far(self.level, self.first, self.last))
+            && (self.starts.len() > asked.buckets_max(self.level)
+                || asked.is_too_far(self.level, self.first, self.last))
         {
             self.level += 1;
-            self.starts = self.starts.iter().map(|start| asked.round(self.level, *start)).collect();
+            self.starts = self
+                .starts
+                .iter()
+                .map(|start| asked.round(self.level, *start))
+                .collect();
         }
     }
 }
@@ -315,17 +457,23 @@ impl AutoDateHistogramCollector<'_> {
         self.spans.get(owning as usize).map_or(0, |span| span.level)
     }
 
-    /// Returns the key of a date, first coarsening the owning bucket's rounding if a new bucket requires it.
+    /// Returns the key of a date, first coarsening the owning bucket's rounding if a new bucket
+    /// requires it.
     #[inline]
     fn key(&mut self, owning: u32, millis: i64) -> u64 {
         let level = self.level(owning);
         let key = key_of(level, self.intervals[level].number(millis));
-        if self.table.has(owning, key) { key } else { self.new_key(owning, millis, key) }
+        if self.table.has(owning, key) {
+            key
+        } else {
+            self.new_key(owning, millis, key)
+        }
     }
 
     fn new_key(&mut self, owning: u32, millis: i64, key: u64) -> u64 {
         let start = self.start_of(key);
-        self.spans.resize_with(self.spans.len().max(owning as usize + 1), Span::default);
+        self.spans
+            .resize_with(self.spans.len().max(owning as usize + 1), Span::default);
         self.spans[owning as usize].add(self.asked, start);
         let level = self.level(owning);
         key_of(level, self.intervals[level].number(millis))
@@ -333,12 +481,20 @@ impl AutoDateHistogramCollector<'_> {
 
     /// Counts a whole segment from its cached counts. Returns whether it could.
     fn count_segment(&mut self, docs: &Range<DocId>, owning: u32) -> Result<bool> {
-        let leaf = self.leaf.filter(|leaf| self.subs.is_empty() && whole_column(self.values.field(), *leaf, docs).is_some());
-        let Some((leaf, (first, last))) = leaf.zip(self.values.bounds()) else { return Ok(false) };
+        let leaf = self.leaf.filter(|leaf| {
+            self.subs.is_empty() && whole_column(self.values.field(), *leaf, docs).is_some()
+        });
+        let Some((leaf, (first, last))) = leaf.zip(self.values.bounds()) else {
+            return Ok(false);
+        };
         // The first and the last date settle the rounding, or nearly.
         self.key(owning, first);
         self.key(owning, last);
-        let Some(counts) = self.intervals[self.level(owning)].of_segment(&mut self.values, leaf, docs)? else { return Ok(false) };
+        let Some(counts) =
+            self.intervals[self.level(owning)].of_segment(&mut self.values, leaf, docs)?
+        else {
+            return Ok(false);
+        };
         for (start, documents) in counts.iter() {
             let key = self.key(owning, *start);
             self.table.count_key(owning, key, *documents)?;
@@ -346,10 +502,14 @@ impl AutoDateHistogramCollector<'_> {
         Ok(true)
     }
 
-    /// Returns the key of all documents of a block, if its bounds prove that they have the same, and its bucket exists.
+    /// Returns the key of all documents of a block, if its bounds prove that they have the same,
+    /// and its bucket exists.
     fn key_of_block(&mut self, owning: u32, block: usize) -> Option<u64> {
         let level = self.level(owning);
-        let key = key_of(level, self.intervals[level].number_of_both(self.values.block_bounds(block)?)?);
+        let key = key_of(
+            level,
+            self.intervals[level].number_of_both(self.values.block_bounds(block)?)?,
+        );
         self.table.has(owning, key).then_some(key)
     }
 }
@@ -369,7 +529,9 @@ impl Collector for AutoDateHistogramCollector<'_> {
             let mut keys = Vec::new();
             (0..batch.docs.len()).for_each(|at| owners |= 1_u32.wrapping_shl(batch.owning.of(at)));
             keys.extend(
-                (0..OWNING_PER_BLOCK_MAX).filter(|owning| owners >> owning & 1 == 1).map(|owning| self.key_of_block(owning, block)),
+                (0..OWNING_PER_BLOCK_MAX)
+                    .filter(|owning| owners >> owning & 1 == 1)
+                    .map(|owning| self.key_of_block(owning, block)),
             );
             keys.dedup();
             if let [Some(key)] = keys[..] {
@@ -381,7 +543,12 @@ impl Collector for AutoDateHistogramCollector<'_> {
         let mut keys = std::mem::take(&mut self.keys);
         keys.at.clone_from(&read.at);
         keys.values.clear();
-        keys.values.extend(read.at.iter().zip(&read.values).map(|(at, millis)| self.key(batch.owning.of(*at as usize), *millis)));
+        keys.values.extend(
+            read.at
+                .iter()
+                .zip(&read.values)
+                .map(|(at, millis)| self.key(batch.owning.of(*at as usize), *millis)),
+        );
         // Several values of a document in one interval count once.
         keys.dedup_each();
         self.table.collect_all(batch, &keys, &mut self.subs)?;
@@ -413,12 +580,20 @@ impl Collector for AutoDateHistogramCollector<'_> {
         let found = self.table.take(owning);
         let mut list = Vec::with_capacity(found.len());
         for (key, ordinal, count) in found {
-            list.push(self.subs.bucket(Key::Long(self.start_of(key)), (ordinal, count))?);
+            list.push(
+                self.subs
+                    .bucket(Key::Long(self.start_of(key)), (ordinal, count))?,
+            );
         }
         by_key(&mut list);
         let level = self.level(owning);
         self.asked.coarsen(&mut list, level, self.tree)?;
-        Ok(Partial::Buckets(Buckets { list, format: self.format.clone(), bounds: vec![Some(level as i64)], ..Buckets::default() }))
+        Ok(Partial::Buckets(Buckets {
+            list,
+            format: self.format.clone(),
+            bounds: vec![Some(level as i64)],
+            ..Buckets::default()
+        }))
     }
 }
 
@@ -429,7 +604,15 @@ mod tests {
     use tandem_common::json::parse_tree;
 
     fn parse_aggregation(json: &str) -> AutoDateHistogramAggregation {
-        AutoDateHistogramAggregation::read("t", Params::new("t", "auto_date_histogram", &parse_tree(json.as_bytes()).unwrap())).unwrap()
+        AutoDateHistogramAggregation::read(
+            "t",
+            Params::new(
+                "t",
+                "auto_date_histogram",
+                &parse_tree(json.as_bytes()).unwrap(),
+            ),
+        )
+        .unwrap()
     }
 
     #[test]
@@ -446,12 +629,32 @@ mod tests {
             (1, [morning, at("2026-05-05T00:00:00Z")], 5, "5y", 1),
         ] {
             let asked = parse_aggregation(&format!(r#"{{"field":"day","buckets":{buckets}}}"#));
-            let key = |millis: &i64| Bucket { key: Key::Long(asked.round(level, *millis)), doc_count: 1, known_error: 0, subs: Vec::new() };
+            let key = |millis: &i64| Bucket {
+                key: Key::Long(asked.round(level, *millis)),
+                doc_count: 1,
+                known_error: 0,
+                subs: Vec::new(),
+            };
             let list = moments.iter().map(key).collect();
-            let partial = Partial::Buckets(Buckets { list, bounds: vec![Some(level as i64)], ..Buckets::default() });
-            let body = asked.finish(partial, &Tree::default(), &Reducing::new(Limits::without_memory_limit())).unwrap();
-            let Body::Buckets(shown) = body else { panic!("no buckets") };
-            assert_eq!((shown.fields["interval"].as_str(), shown.rows.len()), (Some(interval), count));
+            let partial = Partial::Buckets(Buckets {
+                list,
+                bounds: vec![Some(level as i64)],
+                ..Buckets::default()
+            });
+            let body = asked
+                .finish(
+                    partial,
+                    &Tree::default(),
+                    &Reducing::new(Limits::without_memory_limit()),
+                )
+                .unwrap();
+            let Body::Buckets(shown) = body else {
+                panic!("no buckets")
+            };
+            assert_eq!(
+                (shown.fields["interval"].as_str(), shown.rows.len()),
+                (Some(interval), count)
+            );
         }
     }
 }

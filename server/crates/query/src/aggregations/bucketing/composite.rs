@@ -27,7 +27,9 @@ use tandem_common::json::{Node, Params, text_of};
 use tandem_common::{Error, Result, budget, units};
 use tandem_index::columns::{BLOCK, group_blocks};
 use tandem_index::searcher::ShardSearcher;
-use tandem_mapping::field_types::{DateRounding, Rounding, parse_date_math, parse_zone, plain_integer};
+use tandem_mapping::field_types::{
+    DateRounding, Rounding, parse_date_math, parse_zone, plain_integer,
+};
 use tantivy::DocId;
 
 const SIZE_DEFAULT: i32 = 10;
@@ -77,19 +79,27 @@ impl CompositeAggregation {
         };
         let mut sources: Vec<Source> = Vec::new();
         for item in params.list("sources")?.unwrap_or_default() {
-            let source = Source::read(&params, item).map_err(|cause| params.failed("sources", node, cause))?;
+            let source = Source::read(&params, item)
+                .map_err(|cause| params.failed("sources", node, cause))?;
             if sources.iter().any(|other| other.name == source.name) {
-                let reason = format!("Composite source names must be unique, found duplicates: [{}]", source.name);
+                let reason = format!(
+                    "Composite source names must be unique, found duplicates: [{}]",
+                    source.name
+                );
                 return Err(Error::illegal_argument(reason));
             }
             sources.push(source);
         }
         if sources.is_empty() {
-            return Err(Error::illegal_argument("Composite [sources] cannot be null or empty"));
+            return Err(Error::illegal_argument(
+                "Composite [sources] cannot be null or empty",
+            ));
         }
         let size = params.int("size")?.unwrap_or(SIZE_DEFAULT);
         if size <= 0 {
-            let cause = Error::illegal_argument(format!("[size] must be greater than 0. Found [{size}] in [{name}]"));
+            let cause = Error::illegal_argument(format!(
+                "[size] must be greater than 0. Found [{size}] in [{name}]"
+            ));
             return Err(params.refused("size", cause));
         }
         let after = match params.object("after")?.map(Node::to_value).transpose()? {
@@ -97,20 +107,36 @@ impl CompositeAggregation {
             _ => None,
         };
         params.finish()?;
-        Ok(CompositeAggregation { sources, size: size as usize, after })
+        Ok(CompositeAggregation {
+            sources,
+            size: size as usize,
+            after,
+        })
     }
 
     /// Compares two keys in the order of the sources.
     fn compare(&self, a: &Key, b: &Key) -> Ordering {
-        let (Key::Several(a), Key::Several(b)) = (a, b) else { return Ordering::Equal };
-        let each = self.sources.iter().zip(a.iter().zip(b)).map(|(source, (a, b))| match (a, b, source.missing_order) {
-            (Key::Null, Key::Null, _) => Ordering::Equal,
-            (Key::Null, _, MissingOrder::First) | (_, Key::Null, MissingOrder::Last) => Ordering::Less,
-            (_, Key::Null, MissingOrder::First) | (Key::Null, _, MissingOrder::Last) => Ordering::Greater,
-            _ if source.descending => b.cmp(a),
-            _ => a.cmp(b),
-        });
-        each.into_iter().find(|ordering| ordering.is_ne()).unwrap_or(Ordering::Equal)
+        let (Key::Several(a), Key::Several(b)) = (a, b) else {
+            return Ordering::Equal;
+        };
+        let each = self
+            .sources
+            .iter()
+            .zip(a.iter().zip(b))
+            .map(|(source, (a, b))| match (a, b, source.missing_order) {
+                (Key::Null, Key::Null, _) => Ordering::Equal,
+                (Key::Null, _, MissingOrder::First) | (_, Key::Null, MissingOrder::Last) => {
+                    Ordering::Less
+                }
+                (_, Key::Null, MissingOrder::First) | (Key::Null, _, MissingOrder::Last) => {
+                    Ordering::Greater
+                }
+                _ if source.descending => b.cmp(a),
+                _ => a.cmp(b),
+            });
+        each.into_iter()
+            .find(|ordering| ordering.is_ne())
+            .unwrap_or(Ordering::Equal)
     }
 
     /// Keeps the `size` buckets that sort first, in no particular order.
@@ -125,9 +151,13 @@ impl CompositeAggregation {
 impl Source {
     fn read(outer: &Params<'_>, node: &Node<'_>) -> Result<Self> {
         let mut fields = node.fields();
-        let Some(first) = fields.next() else { return Err(parsing_at(node.close, "expected a source")) };
+        let Some(first) = fields.next() else {
+            return Err(parsing_at(node.close, "expected a source"));
+        };
         let (name, definition) = first?;
-        let Some(inner) = definition.fields().next() else { return Err(parsing_at(definition.close, "expected a source")) };
+        let Some(inner) = definition.fields().next() else {
+            return Err(parsing_at(definition.close, "expected a source"));
+        };
         let (kind, body) = inner?;
         if let Some(second) = fields.next() {
             let reason = "Failed to parse object: expecting token of type [START_OBJECT] but found [VALUE_STRING]";
@@ -140,51 +170,92 @@ impl Source {
             "histogram" => match params.double("interval")? {
                 Some(interval) if interval > 0.0 => SourceKind::Histogram(interval),
                 Some(_) => {
-                    let cause = Error::illegal_argument("[interval] must be greater than 0 for [histogram] source");
+                    let cause = Error::illegal_argument(
+                        "[interval] must be greater than 0 for [histogram] source",
+                    );
                     return Err(params.refused("interval", cause));
                 }
                 None => return Err(Error::illegal_argument("Required [interval]")),
             },
             "date_histogram" => {
                 let interval = read_interval(&params)?;
-                let zone = values.zone.as_deref().map(parse_zone).transpose()?.unwrap_or(TimeZone::UTC);
+                let zone = values
+                    .zone
+                    .as_deref()
+                    .map(parse_zone)
+                    .transpose()?
+                    .unwrap_or(TimeZone::UTC);
                 let offset = match params.get("offset")?.map(text_of).transpose()? {
                     None => 0,
                     Some(text) => offset_millis(&text)?,
                 };
-                SourceKind::Dates(interval.map(|interval| DateRounding::new(interval, zone, offset)))
+                SourceKind::Dates(
+                    interval.map(|interval| DateRounding::new(interval, zone, offset)),
+                )
             }
             "geotile_grid" => {
                 let cells = Cells::tiles(params.get("precision")?);
                 SourceKind::Tiles(cells.map_err(|cause| params.refused("precision", cause))?)
             }
-            _ => return Err(parsing_at(body.location, format!("invalid source type: {kind}"))),
+            _ => {
+                return Err(parsing_at(
+                    body.location,
+                    format!("invalid source type: {kind}"),
+                ));
+            }
         };
-        let descending = match params.text("order")?.map(|order| order.to_lowercase()).as_deref() {
+        let descending = match params
+            .text("order")?
+            .map(|order| order.to_lowercase())
+            .as_deref()
+        {
             None | Some("asc") => false,
             Some("desc") => true,
-            Some(other) => return Err(params.refused("order", Error::illegal_argument(format!("Unknown sort order [{other}]")))),
+            Some(other) => {
+                return Err(params.refused(
+                    "order",
+                    Error::illegal_argument(format!("Unknown sort order [{other}]")),
+                ));
+            }
         };
         let missing_bucket = params.flag("missing_bucket")?.unwrap_or(false);
         let missing_order = match params.constant("missing_order")?.as_deref() {
             None | Some("default") => MissingOrder::Default,
             Some("first") => MissingOrder::First,
             Some("last") => MissingOrder::Last,
-            Some(other) => return Err(params.refused("missing_order", Error::illegal_argument(format!("Unknown missing order [{other}]")))),
+            Some(other) => {
+                return Err(params.refused(
+                    "missing_order",
+                    Error::illegal_argument(format!("Unknown missing order [{other}]")),
+                ));
+            }
         };
         params.finish()?;
         values.check_field()?;
-        Ok(Source { name: name.to_owned(), values, kind, descending, missing_bucket, missing_order })
+        Ok(Source {
+            name: name.to_owned(),
+            values,
+            kind,
+            descending,
+            missing_bucket,
+            missing_order,
+        })
     }
 
     /// Returns how the keys follow from the raw doc values, if they have their order.
     fn ordered(&self, field: &ValuesField) -> Option<OrderedSource> {
-        let is_plain = field.missing.is_none() && field.flat_path.is_none() && field.constant.is_none() && !field.as_text;
-        let is_fixed = |zone: &str| parse_zone(zone).is_ok_and(|zone| zone.to_fixed_offset().is_ok());
+        let is_plain = field.missing.is_none()
+            && field.flat_path.is_none()
+            && field.constant.is_none()
+            && !field.as_text;
+        let is_fixed =
+            |zone: &str| parse_zone(zone).is_ok_and(|zone| zone.to_fixed_offset().is_ok());
         let keys = match (&self.kind, field.kind) {
             (SourceKind::Terms, ValuesKind::Text) => RawKeys::Text,
             (SourceKind::Terms, ValuesKind::Long | ValuesKind::Date) => RawKeys::Long,
-            (SourceKind::Dates(Ok(rounding)), ValuesKind::Long | ValuesKind::Date) if self.values.zone.as_deref().is_none_or(is_fixed) => {
+            (SourceKind::Dates(Ok(rounding)), ValuesKind::Long | ValuesKind::Date)
+                if self.values.zone.as_deref().is_none_or(is_fixed) =>
+            {
                 RawKeys::Dates(rounding.clone())
             }
             _ => return None,
@@ -192,7 +263,11 @@ impl Source {
         if !is_plain {
             return None;
         }
-        Some(OrderedSource { column: field.column.clone()?, keys, descending: self.descending })
+        Some(OrderedSource {
+            column: field.column.clone()?,
+            keys,
+            descending: self.descending,
+        })
     }
 
     /// Converts this source's `after` value to a key.
@@ -201,7 +276,10 @@ impl Source {
             return Ok(Key::Null);
         }
         if value.is_null() || value.is_array() || value.is_object() {
-            let reason = format!("Invalid value for [after.{}], expected comparable, got [{value}]", self.name);
+            let reason = format!(
+                "Invalid value for [after.{}], expected comparable, got [{value}]",
+                self.name
+            );
             return Err(Error::illegal_argument(reason));
         }
         if let SourceKind::Tiles(_) = self.kind {
@@ -213,17 +291,33 @@ impl Source {
         Ok(match field.kind {
             ValuesKind::Text => match value {
                 Value::String(text) => Key::Text(text.clone()),
-                _ => return Err(Error::illegal_argument("invalid value, expected string, got Integer")),
+                _ => {
+                    return Err(Error::illegal_argument(
+                        "invalid value, expected string, got Integer",
+                    ));
+                }
             },
             ValuesKind::Ip => Key::Ip(ip_of(value)?),
-            ValuesKind::Double | ValuesKind::Scaled(_) => Key::Double(field.number_of(value, now_millis, None)?),
-            ValuesKind::Unsigned | ValuesKind::Point => Key::Unsigned(match value.as_u64().or_else(|| value.as_str()?.parse().ok()) {
-                Some(number) => number,
-                None => field.number_of(value, now_millis, None)? as u64,
-            }),
-            _ => match value.as_i64().or_else(|| if field.kind == ValuesKind::Long { value.as_str()?.parse().ok() } else { None }) {
+            ValuesKind::Double | ValuesKind::Scaled(_) => {
+                Key::Double(field.number_of(value, now_millis, None)?)
+            }
+            ValuesKind::Unsigned | ValuesKind::Point => Key::Unsigned(
+                match value.as_u64().or_else(|| value.as_str()?.parse().ok()) {
+                    Some(number) => number,
+                    None => field.number_of(value, now_millis, None)? as u64,
+                },
+            ),
+            _ => match value.as_i64().or_else(|| {
+                if field.kind == ValuesKind::Long {
+                    value.as_str()?.parse().ok()
+                } else {
+                    None
+                }
+            }) {
                 Some(number) => Key::Long(number),
-                None => Key::Long(field.number_of(value, now_millis, self.values.zone.as_deref())? as i64),
+                None => Key::Long(
+                    field.number_of(value, now_millis, self.values.zone.as_deref())? as i64,
+                ),
             },
         })
     }
@@ -239,23 +333,47 @@ pub(super) fn offset_millis(text: &str) -> Result<i64> {
         None => (1, text.strip_prefix('+').unwrap_or(text)),
     };
     let time = units::parse_time(size, "DateHistogramAggregationBuilder.parseOffset")?;
-    Ok(sign * time.map_or(0, |time| i64::try_from(time.as_millis()).unwrap_or(i64::MAX)))
+    Ok(sign
+        * time.map_or(0, |time| {
+            i64::try_from(time.as_millis()).unwrap_or(i64::MAX)
+        }))
 }
 
 impl Aggregation for CompositeAggregation {
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(
+        &'s self,
+        subs: &'s Tree,
+        building: &CollectorContext<'s>,
+    ) -> Result<Box<dyn Collector + 's>> {
         let now_millis = building.query.now_millis;
-        if let Some(parent) = building.parent.filter(|parent| parent.aggregation.sorts() != Sorts::Single) {
-            let reason = format!("[composite] aggregation cannot be used with a parent aggregation of type: [{}]", parent.kind);
+        if let Some(parent) = building
+            .parent
+            .filter(|parent| parent.aggregation.sorts() != Sorts::Single)
+        {
+            let reason = format!(
+                "[composite] aggregation cannot be used with a parent aggregation of type: [{}]",
+                parent.kind
+            );
             return Err(Error::illegal_argument(reason));
         }
-        if let Some(after) = self.after.as_ref().filter(|after| after.len() != self.sources.len()) {
-            let reason = format!("[after] has {} value(s) but [sources] has {}", after.len(), self.sources.len());
+        if let Some(after) = self
+            .after
+            .as_ref()
+            .filter(|after| after.len() != self.sources.len())
+        {
+            let reason = format!(
+                "[after] has {} value(s) but [sources] has {}",
+                after.len(),
+                self.sources.len()
+            );
             return Err(Error::illegal_argument(reason));
         }
         let limit = building.memory.buckets_max();
         if self.size > limit {
-            return Err(Error::TooManyBuckets { limit, buckets: self.size });
+            return Err(Error::TooManyBuckets {
+                limit,
+                buckets: self.size,
+            });
         }
         let mut fields = Vec::new();
         let mut formats = Vec::new();
@@ -263,7 +381,9 @@ impl Aggregation for CompositeAggregation {
         let mut ordered = Vec::new();
         for source in &self.sources {
             if source.missing_order != MissingOrder::Default && !source.missing_bucket {
-                return Err(Error::illegal_argument("missing_order require missing_bucket is true"));
+                return Err(Error::illegal_argument(
+                    "missing_order require missing_bucket is true",
+                ));
             }
             let accepts = match source.kind {
                 SourceKind::Terms => Accepts::Anything,
@@ -278,13 +398,23 @@ impl Aggregation for CompositeAggregation {
             };
             let field = source.values.resolve(kind, accepts, building)?;
             // Under several owning buckets, each has a page of its own.
-            let ordered_source = if building.is_single { field.as_ref().and_then(|field| source.ordered(field)) } else { None };
+            let ordered_source = if building.is_single {
+                field.as_ref().and_then(|field| source.ordered(field))
+            } else {
+                None
+            };
             ordered.push(ordered_source);
-            let given = self.after.as_ref().and_then(|after| after.get(&source.name));
+            let given = self
+                .after
+                .as_ref()
+                .and_then(|after| after.get(&source.name));
             if let Some(after_all) = &self.after
                 && !after_all.contains_key(&source.name)
             {
-                return Err(Error::illegal_argument(format!("Missing value for [after.{}]", source.name)));
+                return Err(Error::illegal_argument(format!(
+                    "Missing value for [after.{}]",
+                    source.name
+                )));
             }
             let Some(field) = field else {
                 formats.push(Format::Unmapped);
@@ -292,10 +422,16 @@ impl Aggregation for CompositeAggregation {
                     None | Some(Value::Null) => Key::Null,
                     Some(value) => Key::Text(crate::sort::keys::text_of(value)),
                 });
-                fields.push(Field { part: Part::Absent, with_missing: source.missing_bucket, with_repeats: true });
+                fields.push(Field {
+                    part: Part::Absent,
+                    with_missing: source.missing_bucket,
+                    with_repeats: true,
+                });
                 continue;
             };
-            after.push(given.map_or(Ok(Key::Null), |value| source.after(&field, value, now_millis))?);
+            after.push(given.map_or(Ok(Key::Null), |value| {
+                source.after(&field, value, now_millis)
+            })?);
             // Date keys are numbers unless the request gives a format.
             formats.push(match (&source.values.format, &field.format) {
                 (None, Format::Date { .. }) => Format::Long,
@@ -303,19 +439,30 @@ impl Aggregation for CompositeAggregation {
             });
             let part = match &source.kind {
                 SourceKind::Terms => Part::Values(Box::new(Keys::new(field, building)?)),
-                SourceKind::Histogram(interval) => Part::Histogram(Doubles::new(field, now_millis)?, *interval),
-                SourceKind::Dates(rounding) => {
-                    Part::Dates(Longs::new(field, now_millis)?, DateIntervals::new(rounding.as_ref().map_err(Error::illegal_argument)?))
+                SourceKind::Histogram(interval) => {
+                    Part::Histogram(Doubles::new(field, now_millis)?, *interval)
                 }
+                SourceKind::Dates(rounding) => Part::Dates(
+                    Longs::new(field, now_millis)?,
+                    DateIntervals::new(rounding.as_ref().map_err(Error::illegal_argument)?),
+                ),
                 SourceKind::Tiles(cells) => Part::Tiles(Points::new(field)?, *cells),
             };
-            // Without a query OpenSearch reads the first source from the index, where a document is listed once for each key.
+            // Without a query OpenSearch reads the first source from the index, where a document is
+            // listed once for each key.
             let is_from_index = fields.is_empty()
-                && building.query.search.is_some_and(|search| search.query.as_ref().is_none_or(Query::is_match_all))
+                && building
+                    .query
+                    .search
+                    .is_some_and(|search| search.query.as_ref().is_none_or(Query::is_match_all))
                 && matches!(source.kind, SourceKind::Terms | SourceKind::Dates(_))
                 && !source.missing_bucket
                 && source.values.script.is_none();
-            fields.push(Field { part, with_missing: source.missing_bucket, with_repeats: !is_from_index });
+            fields.push(Field {
+                part,
+                with_missing: source.missing_bucket,
+                with_repeats: !is_from_index,
+            });
         }
         let after = self.after.as_ref().map(|_| Key::Several(after));
         Ok(Box::new(CompositeCollector {
@@ -335,13 +482,20 @@ impl Aggregation for CompositeAggregation {
     }
 
     fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
-        let mut buckets = if let Partial::Buckets(buckets) = partial { buckets } else { Buckets::default() };
+        let mut buckets = if let Partial::Buckets(buckets) = partial {
+            buckets
+        } else {
+            Buckets::default()
+        };
         self.page(&mut buckets.list);
         buckets.list.sort_by(|a, b| self.compare(&a.key, &b.key));
         reducing.add_buckets(buckets.list.len())?;
         let printers = buckets.format.printers(self.sources.len());
         if self.after.is_some() {
-            buckets.list.iter().try_for_each(|bucket| check_readable(&printers, &bucket.key))?;
+            buckets
+                .list
+                .iter()
+                .try_for_each(|bucket| check_readable(&printers, &bucket.key))?;
         }
         let mut fields = Map::new();
         if let Some(last) = buckets.list.last() {
@@ -353,15 +507,31 @@ impl Aggregation for CompositeAggregation {
             shown.insert("key".to_owned(), self.shown(&printers, &bucket.key));
             shown.insert("doc_count".to_owned(), bucket.doc_count.into());
             let subs = subs.finish(bucket.subs, reducing)?;
-            rows.push(Row { name: String::new(), key: bucket.key, doc_count: bucket.doc_count, fields: shown, subs });
+            rows.push(Row {
+                name: String::new(),
+                key: bucket.key,
+                doc_count: bucket.doc_count,
+                fields: shown,
+                subs,
+            });
         }
-        Ok(Body::Buckets(BucketList { typed: "composite", fields, rows, keyed: false, dates: None }))
+        Ok(Body::Buckets(BucketList {
+            typed: "composite",
+            fields,
+            rows,
+            keyed: false,
+            dates: None,
+        }))
     }
 }
 
 impl CompositeAggregation {
     fn shown(&self, printers: &[Printer], key: &Key) -> Value {
-        let keys = if let Key::Several(keys) = key { keys.as_slice() } else { &[] };
+        let keys = if let Key::Several(keys) = key {
+            keys.as_slice()
+        } else {
+            &[]
+        };
         let shown = self.sources.iter().zip(keys.iter().zip(printers));
         let shown = shown.map(|(source, (key, printer))| {
             if let (SourceKind::Tiles(cells), Key::Unsigned(cell)) = (&source.kind, key) {
@@ -369,7 +539,9 @@ impl CompositeAggregation {
             }
             let value = match printer {
                 // Boolean keys are rendered as JSON booleans.
-                Printer::Boolean => key.number().map_or(Value::Null, |number| (number != 0.0).into()),
+                Printer::Boolean => key
+                    .number()
+                    .map_or(Value::Null, |number| (number != 0.0).into()),
                 _ => printer.key(key).map_or_else(|| key.to_json(), Value::from),
             };
             (source.name.clone(), value)
@@ -378,9 +550,12 @@ impl CompositeAggregation {
     }
 }
 
-/// Fails if a date in `key` would not be the same date as `after`. The next page would then repeat or skip buckets, and might never end.
+/// Fails if a date in `key` would not be the same date as `after`. The next page would then repeat
+/// or skip buckets, and might never end.
 fn check_readable(printers: &[Printer], key: &Key) -> Result<()> {
-    let Key::Several(parts) = key else { return Ok(()) };
+    let Key::Several(parts) = key else {
+        return Ok(());
+    };
     for (printer, part) in printers.iter().zip(parts) {
         if let (Printer::Date(format, zone), Key::Long(millis)) = (printer, part) {
             let text = format.print_in(*millis, zone);
@@ -419,17 +594,29 @@ impl CompositeCollector<'_> {
         self.narrow()
     }
 
-    /// Moves the end of the page forward, when the page is first full and then whenever a quarter more keys have come.
+    /// Moves the end of the page forward, when the page is first full and then whenever a quarter
+    /// more keys have come.
     fn narrow(&mut self) -> Result<()> {
         let asked = self.asked;
         let had = self.best.len();
-        let new = (self.ranked..self.combinations.count()).map(|number| self.combinations.key(number));
-        self.best.extend(new.filter(|key| self.after.as_ref().is_none_or(|after| asked.compare(after, key).is_lt())));
+        let new =
+            (self.ranked..self.combinations.count()).map(|number| self.combinations.key(number));
+        self.best.extend(new.filter(|key| {
+            self.after
+                .as_ref()
+                .is_none_or(|after| asked.compare(after, key).is_lt())
+        }));
         self.ranked = self.combinations.count();
-        if self.best.len() < asked.size || (had >= asked.size && self.best.len() <= asked.size + asked.size / 4) {
+        if self.best.len() < asked.size
+            || (had >= asked.size && self.best.len() <= asked.size + asked.size / 4)
+        {
             return Ok(());
         }
-        self.bounds.end_at(self.best.select_nth_unstable_by(asked.size - 1, |a, b| asked.compare(a, b)).1)?;
+        self.bounds.end_at(
+            self.best
+                .select_nth_unstable_by(asked.size - 1, |a, b| asked.compare(a, b))
+                .1,
+        )?;
         self.best.truncate(asked.size);
         Ok(())
     }
@@ -444,8 +631,12 @@ impl Collector for CompositeCollector<'_> {
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        if let (Owning::One(owning), true) = (batch.owning, self.subs.is_empty() && batch.weights.is_empty())
-            && let Some(block) = batch.block().filter(|block| !self.bounds.excludes_block(*block))
+        if let (Owning::One(owning), true) = (
+            batch.owning,
+            self.subs.is_empty() && batch.weights.is_empty(),
+        ) && let Some(block) = batch
+            .block()
+            .filter(|block| !self.bounds.excludes_block(*block))
             && let Some(counts) = self.combinations.count_block(batch, block)?
         {
             return self.add_counts(owning, counts);
@@ -453,7 +644,10 @@ impl Collector for CompositeCollector<'_> {
         let batch = &match self.bounds.excluded(batch.docs) {
             None => *batch,
             Some(excluded) => {
-                let positions: Vec<u32> = (0..).zip(excluded).filter_map(|(at, is_excluded)| (!is_excluded).then_some(at)).collect();
+                let positions: Vec<u32> = (0..)
+                    .zip(excluded)
+                    .filter_map(|(at, is_excluded)| (!is_excluded).then_some(at))
+                    .collect();
                 self.on_page.select(batch, &positions)
             }
         };
@@ -461,7 +655,8 @@ impl Collector for CompositeCollector<'_> {
             return Ok(());
         }
         self.combinations.read(batch)?;
-        self.table.collect_all(batch, &self.combinations.read, &mut self.subs)?;
+        self.table
+            .collect_all(batch, &self.combinations.read, &mut self.subs)?;
         self.narrow()
     }
 
@@ -472,47 +667,80 @@ impl Collector for CompositeCollector<'_> {
         {
             return self.add_counts(owning, counts);
         }
-        let group = self.leaf.map_or(1, |leaf| group_blocks(leaf.segment.max_doc()));
+        let group = self
+            .leaf
+            .map_or(1, |leaf| group_blocks(leaf.segment.max_doc()));
         let mut from = docs.start;
         while from < docs.end {
             budget::tick();
             let block = from as usize / BLOCK;
-            let is_group = block.is_multiple_of(group) && self.bounds.has_one_key(|column| column.group_bounds(block / group));
-            let run = from..docs.end.min(((block + if is_group { group } else { 1 }) * BLOCK) as DocId);
+            let is_group = block.is_multiple_of(group)
+                && self
+                    .bounds
+                    .has_one_key(|column| column.group_bounds(block / group));
+            let run = from..docs
+                .end
+                .min(((block + if is_group { group } else { 1 }) * BLOCK) as DocId);
             from = run.end;
             if self.bounds.excludes_block(block) {
                 continue;
             }
-            if !is_group && !self.bounds.has_one_key(|column| column.document_bounds(block)) {
+            if !is_group
+                && !self
+                    .bounds
+                    .has_one_key(|column| column.document_bounds(block))
+            {
                 self.collect_lists(run, owning)?;
                 continue;
             }
             self.combinations.read(&Batch::of(&[run.start]))?;
             for number in &self.combinations.read.values {
-                self.table.collect_run(run.clone(), (owning, *number), &mut self.subs)?;
+                self.table
+                    .collect_run(run.clone(), (owning, *number), &mut self.subs)?;
             }
             self.narrow()?;
         }
         Ok(())
     }
 
-    /// A key on the page of all documents is on the page of each slice that has it. Other sources than dates may have too many keys to keep
-    /// for each slice.
+    /// A key on the page of all documents is on the page of each slice that has it. Other sources
+    /// than dates may have too many keys to keep for each slice.
     fn is_sliceable(&self) -> bool {
-        self.asked.sources.iter().all(|source| matches!(source.kind, SourceKind::Dates(_))) && self.subs.are_sliceable()
+        self.asked
+            .sources
+            .iter()
+            .all(|source| matches!(source.kind, SourceKind::Dates(_)))
+            && self.subs.are_sliceable()
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {
-        let found = self.table.take(owning).into_iter().map(|(number, ordinal, count)| (self.combinations.key(number), ordinal, count));
-        let is_behind = |key: &Key| self.after.as_ref().is_none_or(|after| self.asked.compare(after, key).is_lt());
+        let found = self
+            .table
+            .take(owning)
+            .into_iter()
+            .map(|(number, ordinal, count)| (self.combinations.key(number), ordinal, count));
+        let is_behind = |key: &Key| {
+            self.after
+                .as_ref()
+                .is_none_or(|after| self.asked.compare(after, key).is_lt())
+        };
         let mut found: Vec<(Key, u32, u64)> = found.filter(|(key, ..)| is_behind(key)).collect();
         if found.len() > self.asked.size {
-            found.select_nth_unstable_by(self.asked.size, |(a, ..), (b, ..)| self.asked.compare(a, b));
+            found.select_nth_unstable_by(self.asked.size, |(a, ..), (b, ..)| {
+                self.asked.compare(a, b)
+            });
             found.truncate(self.asked.size);
         }
         let make = |(key, ordinal, count)| self.subs.bucket(key, (ordinal, count));
-        let mut list = found.into_iter().map(make).collect::<Result<Vec<Bucket>>>()?;
+        let mut list = found
+            .into_iter()
+            .map(make)
+            .collect::<Result<Vec<Bucket>>>()?;
         by_key(&mut list);
-        Ok(Partial::Buckets(Buckets { list, format: self.format.clone(), ..Buckets::default() }))
+        Ok(Partial::Buckets(Buckets {
+            list,
+            format: self.format.clone(),
+            ..Buckets::default()
+        }))
     }
 }

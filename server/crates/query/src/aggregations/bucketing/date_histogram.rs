@@ -51,7 +51,10 @@ const CALENDAR: [(&[&str], DateInterval); 8] = [
 ];
 
 pub(in crate::aggregations) fn calendar_interval(text: &str) -> Option<DateInterval> {
-    CALENDAR.iter().find(|(names, _)| names.contains(&text)).map(|(_, interval)| *interval)
+    CALENDAR
+        .iter()
+        .find(|(names, _)| names.contains(&text))
+        .map(|(_, interval)| *interval)
 }
 
 /// An interval, or the error message that each shard fails with.
@@ -67,11 +70,15 @@ const NO_TIME: &str = "Zero or negative time interval not supported";
 pub(super) fn read_interval(params: &Params<'_>) -> Result<Interval> {
     let calendar = params.text("calendar_interval")?;
     let fixed = params.text("fixed_interval")?;
-    let either = params.text_or_number("interval")?.map(|text| plain_integer(&text).into_owned());
+    let either = params
+        .text_or_number("interval")?
+        .map(|text| plain_integer(&text).into_owned());
     let mut given = Vec::new();
     for field in params.node.fields() {
         given.extend(
-            ["calendar_interval", "fixed_interval", "interval"].into_iter().find(|key| field.as_ref().is_ok_and(|(name, _)| name == key)),
+            ["calendar_interval", "fixed_interval", "interval"]
+                .into_iter()
+                .find(|key| field.as_ref().is_ok_and(|(name, _)| name == key)),
         );
     }
     if let [first, second, ..] = given.as_slice() {
@@ -82,22 +89,37 @@ pub(super) fn read_interval(params: &Params<'_>) -> Result<Interval> {
         if text.starts_with('-') {
             return Ok(Err(NO_TIME.to_owned()));
         }
-        let millis = units::parse_time(text, setting)?.map_or(0, |time| i64::try_from(time.as_millis()).unwrap_or(i64::MAX));
-        Ok(if millis > 0 { Ok(DateInterval::Fixed(millis)) } else { Err(NO_TIME.to_owned()) })
+        let millis = units::parse_time(text, setting)?.map_or(0, |time| {
+            i64::try_from(time.as_millis()).unwrap_or(i64::MAX)
+        });
+        Ok(if millis > 0 {
+            Ok(DateInterval::Fixed(millis))
+        } else {
+            Err(NO_TIME.to_owned())
+        })
     };
     match (calendar, fixed, either) {
         (Some(text), ..) => {
             let reason = match text.as_str() {
                 "" => "[interval] must not be null: [date_histogram]".to_owned(),
-                text => format!("The supplied interval [{text}] could not be parsed as a calendar interval."),
+                text => format!(
+                    "The supplied interval [{text}] could not be parsed as a calendar interval."
+                ),
             };
-            calendar_interval(&text).map(Ok).ok_or_else(|| params.refused("calendar_interval", Error::illegal_argument(reason)))
+            calendar_interval(&text)
+                .map(Ok)
+                .ok_or_else(|| params.refused("calendar_interval", Error::illegal_argument(reason)))
         }
-        (_, Some(text), _) => fixed_of(&text, "date_histogram.fixedInterval").map_err(|cause| params.refused("fixed_interval", cause)),
+        (_, Some(text), _) => fixed_of(&text, "date_histogram.fixedInterval")
+            .map_err(|cause| params.refused("fixed_interval", cause)),
         (_, _, Some(text)) => match calendar_interval(&text) {
             Some(interval) => Ok(Ok(interval)),
             None => {
-                let millis = if text.bytes().all(|byte| byte.is_ascii_digit()) { "ms" } else { "" };
+                let millis = if text.bytes().all(|byte| byte.is_ascii_digit()) {
+                    "ms"
+                } else {
+                    ""
+                };
                 let read = fixed_of(&format!("{text}{millis}"), "date_histogram.interval");
                 Ok(read.unwrap_or_else(|_| Err(format!("Unable to parse interval [{text}]"))))
             }
@@ -107,7 +129,9 @@ pub(super) fn read_interval(params: &Params<'_>) -> Result<Interval> {
 }
 
 fn read_offset(params: &Params<'_>) -> Result<i64> {
-    let Some(node) = params.get("offset")? else { return Ok(0) };
+    let Some(node) = params.get("offset")? else {
+        return Ok(0);
+    };
     offset_millis(&text_of(node)?).map_err(|cause| params.failed("offset", node, cause))
 }
 
@@ -130,14 +154,34 @@ impl DateHistogramAggregation {
         params.finish()?;
         values.check_field()?;
         let rounding = interval.map(|interval| DateRounding::new(interval, zone, offset));
-        Ok(DateHistogramAggregation { name: name.to_owned(), values, rounding, min_doc_count, extended, hard, order, keyed })
+        Ok(DateHistogramAggregation {
+            name: name.to_owned(),
+            values,
+            rounding,
+            min_doc_count,
+            extended,
+            hard,
+            order,
+            keyed,
+        })
     }
 
     /// Converts bounds to epoch milliseconds. They are not yet rounded to the interval.
-    fn resolve(&self, bounds: &Option<Bounds>, field: &ValuesField, now_millis: i64) -> Result<(Option<i64>, Option<i64>)> {
-        let Some(bounds) = bounds else { return Ok((None, None)) };
+    fn resolve(
+        &self,
+        bounds: &Option<Bounds>,
+        field: &ValuesField,
+        now_millis: i64,
+    ) -> Result<(Option<i64>, Option<i64>)> {
+        let Some(bounds) = bounds else {
+            return Ok((None, None));
+        };
         let read = |value: &Option<serde_json::Value>| {
-            let number = |value| field.number_of(value, now_millis, self.values.zone.as_deref()).map(|millis| millis as i64);
+            let number = |value| {
+                field
+                    .number_of(value, now_millis, self.values.zone.as_deref())
+                    .map(|millis| millis as i64)
+            };
             value.as_ref().map(number).transpose()
         };
         Ok((read(&bounds.min)?, read(&bounds.max)?))
@@ -156,13 +200,21 @@ impl DateHistogramAggregation {
             if let (Some(min), Some(max)) = bounds
                 && min > max
             {
-                let reason =
-                    format!("[{kind}.min][{min}] cannot be greater than [{kind}.max][{max}] for histogram aggregation [{}]", self.name);
+                let reason = format!(
+                    "[{kind}.min][{min}] cannot be greater than [{kind}.max][{max}] for histogram aggregation [{}]",
+                    self.name
+                );
                 return Err(Error::illegal_argument(reason));
             }
         }
-        let is_outside = extended.0.zip(hard.0).is_some_and(|(min, least)| min < least)
-            || extended.1.zip(hard.1).is_some_and(|(max, greatest)| max > greatest);
+        let is_outside = extended
+            .0
+            .zip(hard.0)
+            .is_some_and(|(min, least)| min < least)
+            || extended
+                .1
+                .zip(hard.1)
+                .is_some_and(|(max, greatest)| max > greatest);
         match (&self.extended, &self.hard) {
             (Some(extended), Some(hard)) if is_outside => Err(outside(hard, extended)),
             _ => Ok((extended, hard)),
@@ -175,16 +227,27 @@ impl Aggregation for DateHistogramAggregation {
         Some(self.min_doc_count)
     }
 
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(
+        &'s self,
+        subs: &'s Tree,
+        building: &CollectorContext<'s>,
+    ) -> Result<Box<dyn Collector + 's>> {
         let rounding = self.rounding.as_ref().map_err(Error::illegal_argument)?;
         self.order.check(subs)?;
         let now_millis = building.query.now_millis;
         if let Some(ranges) = Ranges::find(&self.values, &building.query)? {
             let (min, max) = self.resolve(&self.extended, &ranges.field, now_millis)?;
             let hard = self.resolve(&self.hard, &ranges.field, now_millis)?;
-            return ranges.collector(Intervals::Dates { rounding, hard }, vec![min, max], subs, building);
+            return ranges.collector(
+                Intervals::Dates { rounding, hard },
+                vec![min, max],
+                subs,
+                building,
+            );
         }
-        let field = self.values.resolve("date_histogram", Accepts::Numbers, building)?;
+        let field = self
+            .values
+            .resolve("date_histogram", Accepts::Numbers, building)?;
         let field = match field {
             Some(field) => field,
             // `extended_bounds` yields empty buckets even for an unmapped field.
@@ -192,7 +255,10 @@ impl Aggregation for DateHistogramAggregation {
             None => return Ok(Box::new(Unmapped)),
         };
         let (extended, hard) = self.bounds(&field, now_millis)?;
-        let hard = (hard.0.map(|min| rounding.round(min)), hard.1.map(|max| rounding.round(max)));
+        let hard = (
+            hard.0.map(|min| rounding.round(min)),
+            hard.1.map(|max| rounding.round(max)),
+        );
         Ok(Box::new(DateHistogramCollector {
             shard: building.query.shard,
             leaf: None,
@@ -208,21 +274,46 @@ impl Aggregation for DateHistogramAggregation {
     }
 
     fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
-        let mut buckets = if let Partial::Buckets(buckets) = partial { buckets } else { Buckets::default() };
+        let mut buckets = if let Partial::Buckets(buckets) = partial {
+            buckets
+        } else {
+            Buckets::default()
+        };
         if let (0, Ok(rounding)) = (self.min_doc_count, &self.rounding) {
             let next = |key: &Key| match key {
                 Key::Long(start) => Key::Long(rounding.next(*start)),
                 other => other.clone(),
             };
             // The shards parsed the bounds, using the field's format.
-            let end = |at: usize| buckets.bounds.get(at).copied().flatten().map(|millis| Key::Long(rounding.round(millis)));
+            let end = |at: usize| {
+                buckets
+                    .bounds
+                    .get(at)
+                    .copied()
+                    .flatten()
+                    .map(|millis| Key::Long(rounding.round(millis)))
+            };
             let ends = (end(0), end(1));
             buckets.list = fill(buckets.list, ends, next, subs, reducing)?;
         } else {
-            buckets.list.retain(|bucket| bucket.doc_count >= self.min_doc_count);
+            buckets
+                .list
+                .retain(|bucket| bucket.doc_count >= self.min_doc_count);
         }
-        let dates = self.rounding.clone().ok().map(|rounding| Box::new(DateKeys { rounding, step: 1, format: buckets.format.clone() }));
-        let mut body = finish_buckets(buckets, ("date_histogram", self.keyed), &self.order, subs, reducing)?;
+        let dates = self.rounding.clone().ok().map(|rounding| {
+            Box::new(DateKeys {
+                rounding,
+                step: 1,
+                format: buckets.format.clone(),
+            })
+        });
+        let mut body = finish_buckets(
+            buckets,
+            ("date_histogram", self.keyed),
+            &self.order,
+            subs,
+            reducing,
+        )?;
         if let Body::Buckets(shown) = &mut body {
             shown.dates = dates;
         }
@@ -257,9 +348,13 @@ impl DateHistogramCollector<'_> {
         Ok(())
     }
 
-    /// Returns the interval that contains all documents of a block, if the block's bounds prove that there is one and it is collected.
+    /// Returns the interval that contains all documents of a block, if the block's bounds prove
+    /// that there is one and it is collected.
     fn interval_of_block(&mut self, block: usize) -> Option<u64> {
-        let number = self.intervals.number_of_both(self.values.block_bounds(block)?)?.into();
+        let number = self
+            .intervals
+            .number_of_both(self.values.block_bounds(block)?)?
+            .into();
         is_within(self.hard, self.intervals.start(number)).then_some(number)
     }
 }
@@ -272,20 +367,32 @@ impl Collector for DateHistogramCollector<'_> {
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        if let Some(interval) = batch.block().and_then(|block| self.interval_of_block(block)) {
+        if let Some(interval) = batch
+            .block()
+            .and_then(|block| self.interval_of_block(block))
+        {
             return self.table.collect_together(batch, interval, &mut self.subs);
         }
         self.values.read(batch)?;
-        if let (Owning::One(owning), true) = (batch.owning, self.subs.is_empty() && batch.weights.is_empty())
-            && let Some(bounds) = batch.block().and_then(|block| self.values.block_bounds(block))
+        if let (Owning::One(owning), true) = (
+            batch.owning,
+            self.subs.is_empty() && batch.weights.is_empty(),
+        ) && let Some(bounds) = batch
+            .block()
+            .and_then(|block| self.values.block_bounds(block))
             && let Some(counts) = self.intervals.count(&self.values.read.values, bounds)
         {
-            return counts.into_iter().try_for_each(|(number, documents)| self.count(owning, number.into(), documents));
+            return counts
+                .into_iter()
+                .try_for_each(|(number, documents)| self.count(owning, number.into(), documents));
         }
-        self.keys.take_over(&mut self.values.read, |millis| self.intervals.number(millis).into());
+        self.keys.take_over(&mut self.values.read, |millis| {
+            self.intervals.number(millis).into()
+        });
         self.keys.dedup_each();
         if self.hard != (None, None) {
-            self.keys.retain(|number| is_within(self.hard, self.intervals.start(number)));
+            self.keys
+                .retain(|number| is_within(self.hard, self.intervals.start(number)));
         }
         self.table.collect_all(batch, &self.keys, &mut self.subs)
     }
@@ -300,10 +407,17 @@ impl Collector for DateHistogramCollector<'_> {
                 self.count(owning, interval, *documents)
             });
         }
-        each_stretch(self, docs, Self::interval_of_block, |this, docs, interval| match interval {
-            Some(interval) => this.table.collect_run(docs, (owning, interval), &mut this.subs),
-            None => this.collect_lists(docs, owning),
-        })
+        each_stretch(
+            self,
+            docs,
+            Self::interval_of_block,
+            |this, docs, interval| match interval {
+                Some(interval) => this
+                    .table
+                    .collect_run(docs, (owning, interval), &mut this.subs),
+                None => this.collect_lists(docs, owning),
+            },
+        )
     }
 
     fn is_sliceable(&self) -> bool {
@@ -314,10 +428,18 @@ impl Collector for DateHistogramCollector<'_> {
         let found = self.table.take(owning);
         let mut list = Vec::with_capacity(found.len());
         for (number, ordinal, count) in found {
-            list.push(self.subs.bucket(Key::Long(self.intervals.start(number)), (ordinal, count))?);
+            list.push(
+                self.subs
+                    .bucket(Key::Long(self.intervals.start(number)), (ordinal, count))?,
+            );
         }
         by_key(&mut list);
         let bounds = vec![self.extended.0, self.extended.1];
-        Ok(Partial::Buckets(Buckets { list, format: self.format.clone(), bounds, ..Buckets::default() }))
+        Ok(Partial::Buckets(Buckets {
+            list,
+            format: self.format.clone(),
+            bounds,
+            ..Buckets::default()
+        }))
     }
 }

@@ -17,11 +17,16 @@ impl Bounds {
     /// # Errors
     /// There is a key other than `min` and `max`.
     pub(super) fn read(params: &Params<'_>, key: &'static str) -> Result<Option<Self>> {
-        let Some(node) = params.object(key)? else { return Ok(None) };
+        let Some(node) = params.object(key)? else {
+            return Ok(None);
+        };
         let mut bounds = Bounds::default();
         let inner = params.inner("bounds", node)?;
         let mut read = || -> Result<()> {
-            bounds = Bounds { min: inner.scalar_or_null("min")?, max: inner.scalar_or_null("max")? };
+            bounds = Bounds {
+                min: inner.scalar_or_null("min")?,
+                max: inner.scalar_or_null("max")?,
+            };
             inner.check_known()
         };
         read().map_err(|cause| params.failed(key, node, cause))?;
@@ -30,8 +35,15 @@ impl Bounds {
 
     /// Turns the ends that are numbers in quotes into numbers.
     pub(super) fn unquoted(self) -> Self {
-        let number = |end: Value| end.as_str().and_then(|text| text.parse::<serde_json::Number>().ok()).map_or(end, Value::Number);
-        Bounds { min: self.min.map(number), max: self.max.map(number) }
+        let number = |end: Value| {
+            end.as_str()
+                .and_then(|text| text.parse::<serde_json::Number>().ok())
+                .map_or(end, Value::Number)
+        };
+        Bounds {
+            min: self.min.map(number),
+            max: self.max.map(number),
+        }
     }
 }
 
@@ -41,12 +53,18 @@ pub(super) fn outside(hard: &Bounds, extended: &Bounds) -> Error {
         let end = |end: &Option<Value>| match end {
             Some(Value::Number(number)) => java_double(number.as_f64().unwrap_or_default()),
             Some(Value::String(text)) => text.clone(),
-            other => other.as_ref().map_or_else(|| "null".to_owned(), Value::to_string),
+            other => other
+                .as_ref()
+                .map_or_else(|| "null".to_owned(), Value::to_string),
         };
         format!("{}--{}", end(&bounds.min), end(&bounds.max))
     };
     let reason = "Extended bounds have to be inside hard bounds, hard bounds";
-    Error::illegal_argument(format!("{reason}: [{}], extended bounds: [{}]", shown(hard), shown(extended)))
+    Error::illegal_argument(format!(
+        "{reason}: [{}], extended bounds: [{}]",
+        shown(hard),
+        shown(extended)
+    ))
 }
 
 /// Adds the missing empty buckets between `first` and `last`, and between the existing buckets.
@@ -60,12 +78,18 @@ pub(super) fn fill(
     subs: &Tree,
     reducing: &Reducing,
 ) -> Result<Vec<Bucket>> {
-    // Derive the sub-aggregation results of an empty bucket from an existing bucket, so that their types match.
+    // Derive the sub-aggregation results of an empty bucket from an existing bucket, so that their
+    // types match.
     let nothing: Vec<Partial> = match list.first() {
         Some(bucket) => bucket.subs.iter().map(Partial::emptied).collect(),
         None => subs.nothing(),
     };
-    let empty = |key: Key| Bucket { key, doc_count: 0, known_error: 0, subs: nothing.clone() };
+    let empty = |key: Key| Bucket {
+        key,
+        doc_count: 0,
+        known_error: 0,
+        subs: nothing.clone(),
+    };
     let mut filled: Vec<Bucket> = Vec::with_capacity(list.len());
     let mut expected = first;
     for bucket in list {
@@ -77,7 +101,10 @@ pub(super) fn fill(
         expected = Some(next(&bucket.key));
         filled.push(bucket);
     }
-    while let Some(key) = expected.take().filter(|key| last.as_ref().is_some_and(|last| key <= last)) {
+    while let Some(key) = expected
+        .take()
+        .filter(|key| last.as_ref().is_some_and(|last| key <= last))
+    {
         expected = Some(next(&key));
         reducing.check_buckets(filled.len() + 1)?;
         filled.push(empty(key));

@@ -19,7 +19,8 @@ const OTHER_DEFAULT: &str = "_other_";
 /// `filters` with its parameters.
 #[derive(Debug)]
 pub(in crate::aggregations) struct FiltersAggregation {
-    /// Named filters are sorted by name. Anonymous filters keep the request order, and their buckets are returned as an array.
+    /// Named filters are sorted by name. Anonymous filters keep the request order, and their
+    /// buckets are returned as an array.
     filters: Vec<(String, Query)>,
     keyed: bool,
     other: Option<String>,
@@ -53,7 +54,11 @@ impl FiltersAggregation {
                 | ("other_bucket_key", NodeValue::Text(_))
                 | ("other_bucket", NodeValue::Bool(_)) => {}
                 _ => {
-                    let reason = format!("Unknown key for a {} in [{}]: [{key}].", value.kind_name(), params.name);
+                    let reason = format!(
+                        "Unknown key for a {} in [{}]: [{key}].",
+                        value.kind_name(),
+                        params.name
+                    );
                     return Err(parsing_at(value.location, reason));
                 }
             }
@@ -63,7 +68,11 @@ impl FiltersAggregation {
         if filters.is_empty() {
             return Err(Error::illegal_argument("[filters] cannot be empty."));
         }
-        Ok(FiltersAggregation { filters, keyed, other: other.then(|| key.unwrap_or_else(|| OTHER_DEFAULT.to_owned())) })
+        Ok(FiltersAggregation {
+            filters,
+            keyed,
+            other: other.then(|| key.unwrap_or_else(|| OTHER_DEFAULT.to_owned())),
+        })
     }
 
     fn names(&self) -> impl Iterator<Item = &String> {
@@ -80,8 +89,15 @@ impl Aggregation for FiltersAggregation {
         self.names().count()
     }
 
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
-        let filters = self.filters.iter().map(|(_, query)| Filter::new(query, &building.query));
+    fn collector<'s>(
+        &'s self,
+        subs: &'s Tree,
+        building: &CollectorContext<'s>,
+    ) -> Result<Box<dyn Collector + 's>> {
+        let filters = self
+            .filters
+            .iter()
+            .map(|(_, query)| Filter::new(query, &building.query));
         Ok(Box::new(FiltersCollector {
             filters: filters.collect::<Result<_>>()?,
             has_other: self.other.is_some(),
@@ -93,19 +109,41 @@ impl Aggregation for FiltersAggregation {
     }
 
     fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
-        let mut found = if let Partial::Buckets(buckets) = partial { buckets.list.into_iter() } else { Vec::new().into_iter() }.peekable();
+        let mut found = if let Partial::Buckets(buckets) = partial {
+            buckets.list.into_iter()
+        } else {
+            Vec::new().into_iter()
+        }
+        .peekable();
         let mut rows = Vec::with_capacity(self.filters.len());
         for (number, name) in (0..).zip(self.names()) {
-            let (doc_count, partials) = match found.next_if(|bucket| bucket.key == Key::Long(number)) {
-                Some(bucket) => (bucket.doc_count, bucket.subs),
-                None => (0, subs.nothing()),
-            };
+            let (doc_count, partials) =
+                match found.next_if(|bucket| bucket.key == Key::Long(number)) {
+                    Some(bucket) => (bucket.doc_count, bucket.subs),
+                    None => (0, subs.nothing()),
+                };
             let fields = Map::from_iter([("doc_count".to_owned(), doc_count.into())]);
-            let name = if self.keyed { name.clone() } else { number.to_string() };
-            rows.push(Row { key: Key::Text(name.clone()), name, doc_count, fields, subs: subs.finish(partials, reducing)? });
+            let name = if self.keyed {
+                name.clone()
+            } else {
+                number.to_string()
+            };
+            rows.push(Row {
+                key: Key::Text(name.clone()),
+                name,
+                doc_count,
+                fields,
+                subs: subs.finish(partials, reducing)?,
+            });
         }
         reducing.add_buckets(rows.len())?;
-        Ok(Body::Buckets(BucketList { typed: "filters", fields: Map::new(), rows, keyed: self.keyed, dates: None }))
+        Ok(Body::Buckets(BucketList {
+            typed: "filters",
+            fields: Map::new(),
+            rows,
+            keyed: self.keyed,
+            dates: None,
+        }))
     }
 }
 
@@ -120,7 +158,9 @@ struct FiltersCollector<'s> {
 
 impl Collector for FiltersCollector<'_> {
     fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
-        self.filters.iter_mut().try_for_each(|filter| filter.open(leaf))?;
+        self.filters
+            .iter_mut()
+            .try_for_each(|filter| filter.open(leaf))?;
         self.subs.open(leaf)
     }
 
@@ -129,11 +169,17 @@ impl Collector for FiltersCollector<'_> {
             if let Some(filter) = self.filters.get_mut(number) {
                 filter.select(batch, &mut self.positions)?;
             } else {
-                let others = (0..).zip(batch.docs).filter(|(_, doc)| !self.filters.iter().any(|filter| filter.has(**doc)));
+                let others = (0..)
+                    .zip(batch.docs)
+                    .filter(|(_, doc)| !self.filters.iter().any(|filter| filter.has(**doc)));
                 self.positions = others.map(|(at, _)| at).collect();
             }
             if !self.positions.is_empty() {
-                self.table.collect_together(&self.chosen.select(batch, &self.positions), number as u64, &mut self.subs)?;
+                self.table.collect_together(
+                    &self.chosen.select(batch, &self.positions),
+                    number as u64,
+                    &mut self.subs,
+                )?;
             }
         }
         Ok(())
@@ -146,8 +192,13 @@ impl Collector for FiltersCollector<'_> {
     fn take(&mut self, owning: u32) -> Result<Partial> {
         let mut found = self.table.take(owning);
         found.sort_unstable();
-        let make = |(number, ordinal, count): (u64, u32, u64)| self.subs.bucket(Key::Long(number as i64), (ordinal, count));
+        let make = |(number, ordinal, count): (u64, u32, u64)| {
+            self.subs.bucket(Key::Long(number as i64), (ordinal, count))
+        };
         let list = found.into_iter().map(make).collect::<Result<_>>()?;
-        Ok(Partial::Buckets(Buckets { list, ..Buckets::default() }))
+        Ok(Partial::Buckets(Buckets {
+            list,
+            ..Buckets::default()
+        }))
     }
 }

@@ -1,4 +1,5 @@
-//! `geohash_grid` and `geotile_grid`: a bucket for each grid cell that contains points or touches shapes. The largest buckets are returned.
+//! `geohash_grid` and `geotile_grid`: a bucket for each grid cell that contains points or touches
+//! shapes. The largest buckets are returned.
 
 use super::parameter_checks::{positive, shard_size_of};
 use crate::aggregations::answer::{Body, BucketList, Row};
@@ -24,7 +25,8 @@ use tandem_mapping::geometry::{self, Point};
 /// The default `size`.
 const SIZE_DEFAULT: usize = 10_000;
 
-/// `bounds`: only points inside the box count. If `left` is greater than `right`, the box crosses the date line.
+/// `bounds`: only points inside the box count. If `left` is greater than `right`, the box crosses
+/// the date line.
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Bounds {
     top: f64,
@@ -36,8 +38,15 @@ struct Bounds {
 impl Bounds {
     /// Parses a bounding box. Returns `None` if a side is missing.
     fn read(node: &Node<'_>) -> Result<Option<Self>> {
-        let mut bounds = Bounds { top: f64::NAN, left: f64::NAN, bottom: f64::NAN, right: f64::NAN };
-        let corner = |value: &Node<'_>| GeoPoint::read(&value.to_value()?, true).map(|point| (point.latitude, point.longitude));
+        let mut bounds = Bounds {
+            top: f64::NAN,
+            left: f64::NAN,
+            bottom: f64::NAN,
+            right: f64::NAN,
+        };
+        let corner = |value: &Node<'_>| {
+            GeoPoint::read(&value.to_value()?, true).map(|point| (point.latitude, point.longitude))
+        };
         for field in node.fields() {
             let (key, value) = field?;
             match key {
@@ -49,7 +58,11 @@ impl Bounds {
                 "bottom_right" => (bounds.bottom, bounds.right) = corner(value)?,
                 "top_right" => (bounds.top, bounds.right) = corner(value)?,
                 "bottom_left" => (bounds.bottom, bounds.left) = corner(value)?,
-                _ => return Err(Error::parse(format!("failed to parse bounding box. unexpected field [{key}]"))),
+                _ => {
+                    return Err(Error::parse(format!(
+                        "failed to parse bounding box. unexpected field [{key}]"
+                    )));
+                }
             }
         }
         let sides = [bounds.top, bounds.left, bounds.bottom, bounds.right];
@@ -58,8 +71,21 @@ impl Bounds {
 
     /// The box, as two if it crosses the date line.
     fn boxes(&self) -> Vec<geometry::Bounds> {
-        let sides = if self.left <= self.right { vec![(self.left, self.right)] } else { vec![(self.left, 180.0), (-180.0, self.right)] };
-        let corners = |(left, right)| geometry::Bounds { min: Point { x: left, y: self.bottom }, max: Point { x: right, y: self.top } };
+        let sides = if self.left <= self.right {
+            vec![(self.left, self.right)]
+        } else {
+            vec![(self.left, 180.0), (-180.0, self.right)]
+        };
+        let corners = |(left, right)| geometry::Bounds {
+            min: Point {
+                x: left,
+                y: self.bottom,
+            },
+            max: Point {
+                x: right,
+                y: self.top,
+            },
+        };
         sides.into_iter().map(corners).collect()
     }
 
@@ -89,25 +115,48 @@ impl GeoGridAggregation {
     ///
     /// # Errors
     /// Invalid parameters.
-    pub(in crate::aggregations) fn read(name: &str, kind: &'static str, params: Params<'_>) -> Result<Self> {
+    pub(in crate::aggregations) fn read(
+        name: &str,
+        kind: &'static str,
+        params: Params<'_>,
+    ) -> Result<Self> {
         let values = ValuesParams::read(&params)?;
         let precision = params.get("precision")?;
-        if let Some(node) = precision.filter(|node| !matches!(node.value, NodeValue::Number(_) | NodeValue::Text(_))) {
+        if let Some(node) = precision
+            .filter(|node| !matches!(node.value, NodeValue::Number(_) | NodeValue::Text(_)))
+        {
             return Err(wrong_kind(kind, "precision", node));
         }
-        let cells = if kind == "geohash_grid" { Cells::geohash(precision) } else { Cells::tiles(precision) };
+        let cells = if kind == "geohash_grid" {
+            Cells::geohash(precision)
+        } else {
+            Cells::tiles(precision)
+        };
         let cells = cells.map_err(|cause| params.refused("precision", cause))?;
         let bounds = match params.object("bounds")? {
-            Some(node) => Bounds::read(node).map_err(|cause| params.failed("bounds", node, cause))?,
+            Some(node) => {
+                Bounds::read(node).map_err(|cause| params.failed("bounds", node, cause))?
+            }
             None => None,
         };
         let size = positive(&params, "size", "size", name)?.unwrap_or(SIZE_DEFAULT);
-        let shard_size = positive(&params, "shard_size", "shardSize", name)?.unwrap_or_else(|| shard_size_of(size)).max(size);
+        let shard_size = positive(&params, "shard_size", "shardSize", name)?
+            .unwrap_or_else(|| shard_size_of(size))
+            .max(size);
         params.finish()?;
         if values.field.is_none() {
-            return Err(Error::illegal_argument("Required one of fields [field], but none were specified. "));
+            return Err(Error::illegal_argument(
+                "Required one of fields [field], but none were specified. ",
+            ));
         }
-        Ok(GeoGridAggregation { kind, values, cells, bounds, size, shard_size })
+        Ok(GeoGridAggregation {
+            kind,
+            values,
+            cells,
+            bounds,
+            size,
+            shard_size,
+        })
     }
 }
 
@@ -117,12 +166,22 @@ fn by_count_desc((a, a_cell): (u64, u64), (b, b_cell): (u64, u64)) -> Ordering {
 }
 
 fn cell_of(bucket: &Bucket) -> u64 {
-    if let Key::Unsigned(cell) = bucket.key { cell } else { 0 }
+    if let Key::Unsigned(cell) = bucket.key {
+        cell
+    } else {
+        0
+    }
 }
 
 impl Aggregation for GeoGridAggregation {
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
-        let Some(geometries) = Geometries::resolve(&self.values, self.kind, building)? else { return Ok(Box::new(Unmapped)) };
+    fn collector<'s>(
+        &'s self,
+        subs: &'s Tree,
+        building: &CollectorContext<'s>,
+    ) -> Result<Box<dyn Collector + 's>> {
+        let Some(geometries) = Geometries::resolve(&self.values, self.kind, building)? else {
+            return Ok(Box::new(Unmapped));
+        };
         Ok(Box::new(GeoGridCollector {
             asked: self,
             geometries,
@@ -134,18 +193,37 @@ impl Aggregation for GeoGridAggregation {
     }
 
     fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
-        let mut list = if let Partial::Buckets(buckets) = partial { buckets.list } else { Vec::new() };
+        let mut list = if let Partial::Buckets(buckets) = partial {
+            buckets.list
+        } else {
+            Vec::new()
+        };
         list.sort_by(|a, b| by_count_desc((a.doc_count, cell_of(a)), (b.doc_count, cell_of(b))));
         list.truncate(self.size);
         reducing.add_buckets(list.len())?;
         let mut rows = Vec::with_capacity(list.len());
         for bucket in list {
             let name = self.cells.name(cell_of(&bucket));
-            let fields = Map::from_iter([("key".to_owned(), name.as_str().into()), ("doc_count".to_owned(), bucket.doc_count.into())]);
+            let fields = Map::from_iter([
+                ("key".to_owned(), name.as_str().into()),
+                ("doc_count".to_owned(), bucket.doc_count.into()),
+            ]);
             let subs = subs.finish(bucket.subs, reducing)?;
-            rows.push(Row { key: Key::Text(name.clone()), name, doc_count: bucket.doc_count, fields, subs });
+            rows.push(Row {
+                key: Key::Text(name.clone()),
+                name,
+                doc_count: bucket.doc_count,
+                fields,
+                subs,
+            });
         }
-        Ok(Body::Buckets(BucketList { typed: self.kind, fields: Map::new(), rows, keyed: false, dates: None }))
+        Ok(Body::Buckets(BucketList {
+            typed: self.kind,
+            fields: Map::new(),
+            rows,
+            keyed: false,
+            dates: None,
+        }))
     }
 }
 
@@ -186,7 +264,8 @@ impl Collector for GeoGridCollector<'_> {
                     }
                     let cell = cells.of(point);
                     // Several points of a document in one cell count once.
-                    if bounds.is_none_or(|bounds| bounds.has(point)) && !self.found.contains(&cell) {
+                    if bounds.is_none_or(|bounds| bounds.has(point)) && !self.found.contains(&cell)
+                    {
                         self.found.push(cell);
                         count(&mut self.chosen, at, cell)?;
                     }
@@ -197,7 +276,10 @@ impl Collector for GeoGridCollector<'_> {
                     let touches = touching(shapes.of(*doc));
                     // A shape that reaches into the bounds counts in all its cells.
                     if bounds.is_none_or(|bounds| bounds.boxes().into_iter().any(&touches)) {
-                        cells.touched(&touches)?.into_iter().try_for_each(|cell| count(&mut self.chosen, at, cell))?;
+                        cells
+                            .touched(&touches)?
+                            .into_iter()
+                            .try_for_each(|cell| count(&mut self.chosen, at, cell))?;
                         // One shape can touch many thousands of cells.
                         self.subs.collect(&self.chosen.batch())?;
                         self.chosen.clear();
@@ -211,13 +293,23 @@ impl Collector for GeoGridCollector<'_> {
     fn take(&mut self, owning: u32) -> Result<Partial> {
         let mut found = self.table.take(owning);
         if found.len() > self.asked.shard_size {
-            found.select_nth_unstable_by(self.asked.shard_size, |a, b| by_count_desc((a.2, a.0), (b.2, b.0)));
+            found.select_nth_unstable_by(self.asked.shard_size, |a, b| {
+                by_count_desc((a.2, a.0), (b.2, b.0))
+            });
             found.truncate(self.asked.shard_size);
         }
-        let make = |(cell, ordinal, count): (u64, u32, u64)| self.subs.bucket(Key::Unsigned(cell), (ordinal, count));
-        let mut list = found.into_iter().map(make).collect::<Result<Vec<Bucket>>>()?;
+        let make = |(cell, ordinal, count): (u64, u32, u64)| {
+            self.subs.bucket(Key::Unsigned(cell), (ordinal, count))
+        };
+        let mut list = found
+            .into_iter()
+            .map(make)
+            .collect::<Result<Vec<Bucket>>>()?;
         by_key(&mut list);
-        Ok(Partial::Buckets(Buckets { list, ..Buckets::default() }))
+        Ok(Partial::Buckets(Buckets {
+            list,
+            ..Buckets::default()
+        }))
     }
 }
 
@@ -230,8 +322,19 @@ mod tests {
     fn a_box_may_cross_the_date_line() {
         let read = |json: &str| Bounds::read(&parse_tree(json.as_bytes()).unwrap()).unwrap();
         let bounds = read(r#"{"top_left":"50,170","bottom_right":"-10,15"}"#).unwrap();
-        let has = |latitude, longitude| bounds.has(GeoPoint { latitude, longitude });
-        assert!(has(0.0, 175.0) && has(0.0, -175.0) && has(10.0, 10.0) && !has(20.0, 20.0) && !has(60.0, 0.0));
+        let has = |latitude, longitude| {
+            bounds.has(GeoPoint {
+                latitude,
+                longitude,
+            })
+        };
+        assert!(
+            has(0.0, 175.0)
+                && has(0.0, -175.0)
+                && has(10.0, 10.0)
+                && !has(20.0, 20.0)
+                && !has(60.0, 0.0)
+        );
         assert_eq!(read(r#"{"top_left":"50,170"}"#), None);
     }
 }

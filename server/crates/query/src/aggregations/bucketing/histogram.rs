@@ -43,45 +43,82 @@ impl HistogramAggregation {
         let values = ValuesParams::read(&params)?;
         let interval = params.double("interval")?;
         if interval.is_some_and(|interval| interval <= 0.0) {
-            let cause = Error::illegal_argument(format!("[interval] must be >0 for histogram aggregation [{name}]"));
+            let cause = Error::illegal_argument(format!(
+                "[interval] must be >0 for histogram aggregation [{name}]"
+            ));
             return Err(params.refused("interval", cause));
         }
         let interval = interval.unwrap_or(0.0);
         let offset = params.double("offset")?.unwrap_or(0.0);
         let min_doc_count = min_doc_count(name, &params)?;
         let numbers = |bounds: Bounds| {
-            let number = |value: &Option<Value>, without: f64| value.as_ref().and_then(Value::as_f64).unwrap_or(without);
-            (number(&bounds.min, f64::INFINITY), number(&bounds.max, f64::NEG_INFINITY))
+            let number = |value: &Option<Value>, without: f64| {
+                value.as_ref().and_then(Value::as_f64).unwrap_or(without)
+            };
+            (
+                number(&bounds.min, f64::INFINITY),
+                number(&bounds.max, f64::NEG_INFINITY),
+            )
         };
         let read = |key| Bounds::read(&params, key).map(|bounds| bounds.map(Bounds::unquoted));
         let given = (read("extended_bounds")?, read("hard_bounds")?);
         for (key, bounds) in [("extended_bounds", &given.0), ("hard_bounds", &given.1)] {
-            for end in bounds.iter().flat_map(|bounds| [&bounds.min, &bounds.max]).flatten() {
+            for end in bounds
+                .iter()
+                .flat_map(|bounds| [&bounds.min, &bounds.max])
+                .flatten()
+            {
                 if end.as_f64().is_none() {
-                    return Err(params.refused(key, Error::NumberFormat { input: text_of(end) }));
+                    return Err(params.refused(
+                        key,
+                        Error::NumberFormat {
+                            input: text_of(end),
+                        },
+                    ));
                 }
             }
         }
         let extended = given.0.clone().map(numbers);
-        if let Some((min, max)) = extended.filter(|(min, max)| min > max && min.is_finite() && max.is_finite()) {
-            let cause = Error::illegal_argument(format!("max bound [{max:?}] must be greater than min bound [{min:?}]"));
+        if let Some((min, max)) =
+            extended.filter(|(min, max)| min > max && min.is_finite() && max.is_finite())
+        {
+            let cause = Error::illegal_argument(format!(
+                "max bound [{max:?}] must be greater than min bound [{min:?}]"
+            ));
             return Err(params.refused("extended_bounds", cause));
         }
         let hard = given.1.clone().map(|bounds| {
-            let number = |value: &Option<Value>, without: f64| value.as_ref().and_then(Value::as_f64).unwrap_or(without);
-            (number(&bounds.min, f64::NEG_INFINITY), number(&bounds.max, f64::INFINITY))
+            let number = |value: &Option<Value>, without: f64| {
+                value.as_ref().and_then(Value::as_f64).unwrap_or(without)
+            };
+            (
+                number(&bounds.min, f64::NEG_INFINITY),
+                number(&bounds.max, f64::INFINITY),
+            )
         });
         let order = Order::read(&params)?.unwrap_or_else(Order::key_asc);
         let keyed = params.flag("keyed")?.unwrap_or(false);
         params.finish()?;
         values.check_field()?;
         let refusal = match (&given, extended.zip(hard)) {
-            ((Some(extended), Some(hard)), Some(((min, max), (least, greatest)))) if min < least || max > greatest => {
+            ((Some(extended), Some(hard)), Some(((min, max), (least, greatest))))
+                if min < least || max > greatest =>
+            {
                 Some(outside(hard, extended).to_string())
             }
             _ => None,
         };
-        Ok(HistogramAggregation { refusal, values, interval, offset, min_doc_count, extended, hard, order, keyed })
+        Ok(HistogramAggregation {
+            refusal,
+            values,
+            interval,
+            offset,
+            min_doc_count,
+            extended,
+            hard,
+            order,
+            keyed,
+        })
     }
 
     /// Returns the key of the interval that contains `value`.
@@ -97,7 +134,9 @@ impl HistogramAggregation {
 pub(super) fn min_doc_count(name: &str, params: &Params<'_>) -> Result<u64> {
     let count = params.long("min_doc_count")?.unwrap_or(0);
     u64::try_from(count).map_err(|_| {
-        let reason = format!("[minDocCount] must be greater than or equal to 0. Found [{count}] in [{name}]");
+        let reason = format!(
+            "[minDocCount] must be greater than or equal to 0. Found [{count}] in [{name}]"
+        );
         params.refused("min_doc_count", Error::illegal_argument(reason))
     })
 }
@@ -107,19 +146,32 @@ impl Aggregation for HistogramAggregation {
         Some(self.min_doc_count)
     }
 
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(
+        &'s self,
+        subs: &'s Tree,
+        building: &CollectorContext<'s>,
+    ) -> Result<Box<dyn Collector + 's>> {
         if self.interval <= 0.0 {
-            return Err(Error::illegal_argument(format!("interval must be positive, got: {:?}", self.interval)));
+            return Err(Error::illegal_argument(format!(
+                "interval must be positive, got: {:?}",
+                self.interval
+            )));
         }
         if let Some(reason) = &self.refusal {
             return Err(Error::illegal_argument(reason));
         }
         self.order.check(subs)?;
         if let Some(ranges) = Ranges::find(&self.values, &building.query)? {
-            let intervals = Intervals::Numbers { interval: self.interval, offset: self.offset, hard: self.hard };
+            let intervals = Intervals::Numbers {
+                interval: self.interval,
+                offset: self.offset,
+                hard: self.hard,
+            };
             return ranges.collector(intervals, Vec::new(), subs, building);
         }
-        let field = self.values.resolve("histogram", Accepts::Numbers, building)?;
+        let field = self
+            .values
+            .resolve("histogram", Accepts::Numbers, building)?;
         let field = match field {
             Some(field) => field,
             // `extended_bounds` yields empty buckets even for an unmapped field.
@@ -137,21 +189,39 @@ impl Aggregation for HistogramAggregation {
     }
 
     fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
-        let mut buckets = if let Partial::Buckets(buckets) = partial { buckets } else { Buckets::default() };
+        let mut buckets = if let Partial::Buckets(buckets) = partial {
+            buckets
+        } else {
+            Buckets::default()
+        };
         if self.min_doc_count == 0 {
             let ends = match self.extended {
                 Some((min, max)) => {
-                    let key = |bound: f64| bound.is_finite().then(|| Key::Double(self.floor(bound)));
+                    let key =
+                        |bound: f64| bound.is_finite().then(|| Key::Double(self.floor(bound)));
                     (key(min), key(max))
                 }
                 None => (None, None),
             };
-            let next = |key: &Key| Key::Double(self.floor(key.number().unwrap_or_default() + self.interval + self.interval / 2.0));
+            let next =
+                |key: &Key| {
+                    Key::Double(self.floor(
+                        key.number().unwrap_or_default() + self.interval + self.interval / 2.0,
+                    ))
+                };
             buckets.list = fill(buckets.list, ends, next, subs, reducing)?;
         } else {
-            buckets.list.retain(|bucket| bucket.doc_count >= self.min_doc_count);
+            buckets
+                .list
+                .retain(|bucket| bucket.doc_count >= self.min_doc_count);
         }
-        finish_buckets(buckets, ("histogram", self.keyed), &self.order, subs, reducing)
+        finish_buckets(
+            buckets,
+            ("histogram", self.keyed),
+            &self.order,
+            subs,
+            reducing,
+        )
     }
 }
 
@@ -175,7 +245,13 @@ pub(super) fn finish_buckets(
         row.subs = subs.finish(bucket.subs, reducing)?;
         rows.push(row);
     }
-    Ok(Body::Buckets(BucketList { typed, fields: Map::new(), rows, keyed, dates: None }))
+    Ok(Body::Buckets(BucketList {
+        typed,
+        fields: Map::new(),
+        rows,
+        keyed,
+        dates: None,
+    }))
 }
 
 struct HistogramCollector<'s> {
@@ -195,15 +271,27 @@ impl Collector for HistogramCollector<'_> {
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        let HistogramAggregation { interval, offset, hard, .. } = self.asked;
+        let HistogramAggregation {
+            interval,
+            offset,
+            hard,
+            ..
+        } = self.asked;
         self.values.read(batch)?;
-        self.keys.take_over(&mut self.values.read, |value| code_of_interval((value - offset) / interval));
+        self.keys.take_over(&mut self.values.read, |value| {
+            code_of_interval((value - offset) / interval)
+        });
         // Several values of a document in one interval count once.
         self.keys.dedup_each();
         if let Some((min, max)) = hard {
-            self.keys.retain(|code| (*min..=*max).contains(&(interval_of_code(code) * interval)));
+            self.keys
+                .retain(|code| (*min..=*max).contains(&(interval_of_code(code) * interval)));
         }
-        self.keys.values.first().into_iter().for_each(|code| self.table.begin_at(code.saturating_sub(1 << 10)));
+        self.keys
+            .values
+            .first()
+            .into_iter()
+            .for_each(|code| self.table.begin_at(code.saturating_sub(1 << 10)));
         self.table.collect_all(batch, &self.keys, &mut self.subs)
     }
 
@@ -219,6 +307,10 @@ impl Collector for HistogramCollector<'_> {
             list.push(self.subs.bucket(key, (ordinal, count))?);
         }
         by_key(&mut list);
-        Ok(Partial::Buckets(Buckets { list, format: self.format.clone(), ..Buckets::default() }))
+        Ok(Partial::Buckets(Buckets {
+            list,
+            format: self.format.clone(),
+            ..Buckets::default()
+        }))
     }
 }

@@ -1,4 +1,5 @@
-//! `include` and `exclude` of the `terms` aggregation: a regex, a list of values, or a hash partition.
+//! `include` and `exclude` of the `terms` aggregation: a regex, a list of values, or a hash
+//! partition.
 
 use crate::aggregations::collector::CollectorContext;
 use crate::aggregations::partial::Key;
@@ -43,53 +44,96 @@ impl Include {
     /// Parses `include` and `exclude`.
     ///
     /// # Errors
-    /// An invalid regex or partition, a list item that is an object, array or null, or an unsupported combination of the two clauses.
+    /// An invalid regex or partition, a list item that is an object, array or null, or an
+    /// unsupported combination of the two clauses.
     pub(super) fn read(params: &Params<'_>) -> Result<Self> {
-        let include = params.get("include")?.map(|node| read(params, "include", node)).transpose()?;
-        let exclude = params.get("exclude")?.map(|node| read(params, "exclude", node)).transpose()?;
+        let include = params
+            .get("include")?
+            .map(|node| read(params, "include", node))
+            .transpose()?;
+        let exclude = params
+            .get("exclude")?
+            .map(|node| read(params, "exclude", node))
+            .transpose()?;
         match (&include, &exclude) {
-            (Some(Choice::Partition(..)), Some(_)) => {
-                Err(params.refused("exclude", Error::illegal_argument("Cannot specify any excludes when using a partition-based include")))
-            }
-            (Some(Choice::Pattern(..)), Some(Choice::Values(_))) => {
-                Err(params.refused("exclude", Error::illegal_argument("Cannot mix a regex-based include with a set-based method")))
-            }
-            (Some(Choice::Values(_)), Some(Choice::Pattern(..))) => {
-                Err(params.refused("exclude", Error::illegal_argument("Cannot mix a set-based include with a regex-based method")))
-            }
-            _ => Ok(Include { name: params.name.to_owned(), include, exclude }),
+            (Some(Choice::Partition(..)), Some(_)) => Err(params.refused(
+                "exclude",
+                Error::illegal_argument(
+                    "Cannot specify any excludes when using a partition-based include",
+                ),
+            )),
+            (Some(Choice::Pattern(..)), Some(Choice::Values(_))) => Err(params.refused(
+                "exclude",
+                Error::illegal_argument("Cannot mix a regex-based include with a set-based method"),
+            )),
+            (Some(Choice::Values(_)), Some(Choice::Pattern(..))) => Err(params.refused(
+                "exclude",
+                Error::illegal_argument("Cannot mix a set-based include with a regex-based method"),
+            )),
+            _ => Ok(Include {
+                name: params.name.to_owned(),
+                include,
+                exclude,
+            }),
         }
     }
 
-    /// Converts the listed values to the field's type. Returns `None` if neither `include` nor `exclude` is set.
+    /// Converts the listed values to the field's type. Returns `None` if neither `include` nor
+    /// `exclude` is set.
     ///
     /// # Errors
-    /// A regex that is too long or is used on a non-string field, or a value that is invalid for the field's type.
-    pub(super) fn resolve(&self, field: &ValuesField, building: &CollectorContext<'_>) -> Result<Option<Include>> {
+    /// A regex that is too long or is used on a non-string field, or a value that is invalid for
+    /// the field's type.
+    pub(super) fn resolve(
+        &self,
+        field: &ValuesField,
+        building: &CollectorContext<'_>,
+    ) -> Result<Option<Include>> {
         if self.include.is_none() && self.exclude.is_none() {
             return Ok(None);
         }
         // An empty list matches no term on a string field, and is ignored on other fields.
-        let says_something =
-            |choice: &&Choice| field.kind == ValuesKind::Text || !matches!(choice, Choice::Values(values) if values.is_empty());
+        let says_something = |choice: &&Choice| {
+            field.kind == ValuesKind::Text
+                || !matches!(choice, Choice::Values(values) if values.is_empty())
+        };
         let resolve = |choice: &Option<Choice>| {
             choice
                 .as_ref()
                 .filter(says_something)
-                .map(|choice| choice.resolve(&self.name, field, (building.query.now_millis, building.memory.limits().regex_length_max)))
+                .map(|choice| {
+                    choice.resolve(
+                        &self.name,
+                        field,
+                        (
+                            building.query.now_millis,
+                            building.memory.limits().regex_length_max,
+                        ),
+                    )
+                })
                 .transpose()
         };
-        Ok(Some(Include { name: self.name.clone(), include: resolve(&self.include)?, exclude: resolve(&self.exclude)? }))
+        Ok(Some(Include {
+            name: self.name.clone(),
+            include: resolve(&self.include)?,
+            exclude: resolve(&self.exclude)?,
+        }))
     }
 
     /// Returns whether the value gets a bucket.
     pub(super) fn has(&self, key: &Key) -> bool {
-        self.include.as_ref().is_none_or(|include| include.has(key)) && !self.exclude.as_ref().is_some_and(|exclude| exclude.has(key))
+        self.include.as_ref().is_none_or(|include| include.has(key))
+            && !self
+                .exclude
+                .as_ref()
+                .is_some_and(|exclude| exclude.has(key))
     }
 }
 
 fn read(params: &Params<'_>, key: &'static str, node: &Node<'_>) -> Result<Choice> {
-    if !(matches!(node.value, NodeValue::Text(_) | NodeValue::Array(_)) || node.is_object() && key == "include") {
+    if !(matches!(node.value, NodeValue::Text(_) | NodeValue::Array(_))
+        || node.is_object() && key == "include")
+    {
         return Err(wrong_kind(params.kind, key, node));
     }
     if node.is_array() {
@@ -126,16 +170,28 @@ fn read(params: &Params<'_>, key: &'static str, node: &Node<'_>) -> Result<Choic
         let partitions = partitions.ok_or_else(|| missing("num_partitions"))?;
         if partition < 0 || partition >= partitions {
             let reason = "Partition must be >=0 and < numPartition which is ";
-            return Err(params.failed(key, node, Error::illegal_argument(format!("{reason}{partitions}"))));
+            return Err(params.failed(
+                key,
+                node,
+                Error::illegal_argument(format!("{reason}{partitions}")),
+            ));
         }
         return Ok(Choice::Partition(partition, partitions));
     }
     let text = text_of(node)?;
-    Ok(Choice::Pattern(Arc::new(TermAutomaton::regexp(&text, RegexpOptions::default())?), text.encode_utf16().count()))
+    Ok(Choice::Pattern(
+        Arc::new(TermAutomaton::regexp(&text, RegexpOptions::default())?),
+        text.encode_utf16().count(),
+    ))
 }
 
 impl Choice {
-    fn resolve(&self, name: &str, field: &ValuesField, (now_millis, length_max): (i64, usize)) -> Result<Choice> {
+    fn resolve(
+        &self,
+        name: &str,
+        field: &ValuesField,
+        (now_millis, length_max): (i64, usize),
+    ) -> Result<Choice> {
         let is_text = field.kind == ValuesKind::Text;
         Ok(match self {
             Choice::Pattern(_, length) if *length > length_max => {
@@ -147,17 +203,29 @@ impl Choice {
             Choice::Pattern(..) if !is_text => {
                 let instead = match field.kind {
                     ValuesKind::Ip => "Use an array of values for include/exclude clauses",
-                    _ => "Use an array of numeric values for include/exclude clauses used to filter numeric fields",
+                    _ => {
+                        "Use an array of numeric values for include/exclude clauses used to filter numeric fields"
+                    }
                 };
                 let reason = format!(
                     "Aggregation [{name}] cannot support regular expression style include/exclude settings as they can only be applied to \
                      string fields. {instead}"
                 );
-                return Err(Error::AggregationExecution { reason, cause: None });
+                return Err(Error::AggregationExecution {
+                    reason,
+                    cause: None,
+                });
             }
             Choice::Values(values) => match field.kind {
-                _ if is_text || field.as_text => Choice::Texts(values.iter().map(crate::sort::keys::text_of).collect()),
-                ValuesKind::Ip => Choice::Texts(values.iter().map(|value| Ok(ip_of(value)?.to_string())).collect::<Result<_>>()?),
+                _ if is_text || field.as_text => {
+                    Choice::Texts(values.iter().map(crate::sort::keys::text_of).collect())
+                }
+                ValuesKind::Ip => Choice::Texts(
+                    values
+                        .iter()
+                        .map(|value| Ok(ip_of(value)?.to_string()))
+                        .collect::<Result<_>>()?,
+                ),
                 _ => {
                     let integer = |value: &Value| crate::sort::keys::text_of(value).parse().ok();
                     if matches!(field.kind, ValuesKind::Long | ValuesKind::Unsigned)
@@ -165,12 +233,14 @@ impl Choice {
                     {
                         return Ok(Choice::Integers(integers));
                     }
-                    let is_whole = !matches!(field.kind, ValuesKind::Double | ValuesKind::Scaled(_));
+                    let is_whole =
+                        !matches!(field.kind, ValuesKind::Double | ValuesKind::Scaled(_));
                     let mut numbers = HashSet::new();
                     for value in values {
                         let number = field.number_of(value, now_millis, field.format.zone())?;
                         let number = if is_whole { number.trunc() } else { number };
-                        // The values of documents are rounded to the precision of the field, and `missing` is not.
+                        // The values of documents are rounded to the precision of the field, and
+                        // `missing` is not.
                         numbers.extend([number, field.as_stored(number)].map(f64::to_bits));
                     }
                     Choice::Numbers(numbers)
@@ -186,12 +256,20 @@ impl Choice {
             (Choice::Texts(texts), Key::Text(text)) => texts.contains(text),
             (Choice::Texts(texts), Key::Ip(address)) => texts.contains(&address.to_string()),
             (Choice::Integers(integers), Key::Long(long)) => integers.contains(&i128::from(*long)),
-            (Choice::Integers(integers), Key::Unsigned(long)) => integers.contains(&i128::from(*long)),
-            (Choice::Numbers(numbers), key) => key.number().is_some_and(|number| numbers.contains(&number.to_bits())),
+            (Choice::Integers(integers), Key::Unsigned(long)) => {
+                integers.contains(&i128::from(*long))
+            }
+            (Choice::Numbers(numbers), key) => key
+                .number()
+                .is_some_and(|number| numbers.contains(&number.to_bits())),
             (Choice::Partition(partition, partitions), key) => {
                 let hash = match key {
-                    Key::Text(text) => i64::from(murmur3_32(text.as_bytes(), PARTITION_SEED) as i32),
-                    Key::Ip(address) => i64::from(murmur3_32(&address.octets(), PARTITION_SEED) as i32),
+                    Key::Text(text) => {
+                        i64::from(murmur3_32(text.as_bytes(), PARTITION_SEED) as i32)
+                    }
+                    Key::Ip(address) => {
+                        i64::from(murmur3_32(&address.octets(), PARTITION_SEED) as i32)
+                    }
                     Key::Long(value) => mix64(*value as u64) as i64,
                     Key::Unsigned(value) => mix64(*value) as i64,
                     // Hash doubles in Lucene's sortable long encoding.

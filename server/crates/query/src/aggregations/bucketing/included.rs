@@ -15,17 +15,27 @@ pub(super) struct Included {
 
 impl Included {
     /// # Errors
-    /// A regex that is too long or is used on a non-string field, or a value that is invalid for the field's type.
-    pub(super) fn new(include: &Include, field: &ValuesField, building: &CollectorContext<'_>) -> Result<Self> {
-        let include = include.resolve(field, building).map_err(|cause| match cause {
-            Error::AggregationExecution { reason, .. } => Error::illegal_argument(reason),
-            cause => cause,
-        })?;
+    /// A regex that is too long or is used on a non-string field, or a value that is invalid for
+    /// the field's type.
+    pub(super) fn new(
+        include: &Include,
+        field: &ValuesField,
+        building: &CollectorContext<'_>,
+    ) -> Result<Self> {
+        let include = include
+            .resolve(field, building)
+            .map_err(|cause| match cause {
+                Error::AggregationExecution { reason, .. } => Error::illegal_argument(reason),
+                cause => cause,
+            })?;
         Ok(Self::of(include))
     }
 
     pub(super) fn of(include: Option<Include>) -> Self {
-        Included { include, known: Vec::new() }
+        Included {
+            include,
+            known: Vec::new(),
+        }
     }
 
     /// Reads the included values of a batch into `keys`.
@@ -43,7 +53,9 @@ impl Included {
     }
 
     pub(super) fn has(&mut self, keys: &Keys, code: u64) -> bool {
-        let Some(include) = &self.include else { return true };
+        let Some(include) = &self.include else {
+            return true;
+        };
         if !keys.has_small_codes() {
             return include.has(&keys.key(code));
         }

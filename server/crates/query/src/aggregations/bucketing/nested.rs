@@ -23,7 +23,8 @@ use tantivy::DocId;
 pub(in crate::aggregations) enum NestedAggregation {
     /// `nested`: joins to the nested documents at this path.
     Inner(String),
-    /// `reverse_nested`: the aggregation's name and the ancestor path to join to, or `None` for root documents.
+    /// `reverse_nested`: the aggregation's name and the ancestor path to join to, or `None` for
+    /// root documents.
     Outer(String, Option<String>),
 }
 
@@ -32,29 +33,49 @@ impl NestedAggregation {
     ///
     /// # Errors
     /// `nested` without a `path`, or an unexpected parameter.
-    pub(in crate::aggregations) fn read(name: &str, kind: &str, params: Params<'_>) -> Result<Self> {
+    pub(in crate::aggregations) fn read(
+        name: &str,
+        kind: &str,
+        params: Params<'_>,
+    ) -> Result<Self> {
         let mut path = None;
         for field in params.node.fields() {
             let (key, value) = field?;
             match (key, &value.value) {
                 ("path", NodeValue::Text(text)) => path = Some(text.to_string()),
-                _ => return Err(parsing_at(value.location, format!("Unexpected token {} in [{name}].", value.kind_name()))),
+                _ => {
+                    return Err(parsing_at(
+                        value.location,
+                        format!("Unexpected token {} in [{name}].", value.kind_name()),
+                    ));
+                }
             }
         }
         if kind == "reverse_nested" {
             return Ok(NestedAggregation::Outer(name.to_owned(), path));
         }
-        let missing = || parsing_at(params.close(), format!("Missing [path] field for nested aggregation [{name}]"));
+        let missing = || {
+            parsing_at(
+                params.close(),
+                format!("Missing [path] field for nested aggregation [{name}]"),
+            )
+        };
         Ok(NestedAggregation::Inner(path.ok_or_else(missing)?))
     }
 }
 
 impl Aggregation for NestedAggregation {
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(
+        &'s self,
+        subs: &'s Tree,
+        building: &CollectorContext<'s>,
+    ) -> Result<Box<dyn Collector + 's>> {
         let schema = &building.query.shard.schema;
         let path = match self {
             NestedAggregation::Outer(name, _) if building.query.scope.is_none() => {
-                let reason = format!("Reverse nested aggregation [{name}] can only be used inside a [nested] aggregation");
+                let reason = format!(
+                    "Reverse nested aggregation [{name}] can only be used inside a [nested] aggregation"
+                );
                 return Err(Error::illegal_argument(reason));
             }
             NestedAggregation::Outer(_, None) => return self.level(None, subs, building),
@@ -64,14 +85,21 @@ impl Aggregation for NestedAggregation {
             return match schema.mapping().resolve(path) {
                 None => Ok(Box::new(Unmapped)),
                 Some(_) if schema.mapping().field(path).is_some() => Ok(Box::new(Unmapped)),
-                Some(_) => Err(Error::AggregationExecution { reason: format!("[nested] nested path [{path}] is not nested"), cause: None }),
+                Some(_) => Err(Error::AggregationExecution {
+                    reason: format!("[nested] nested path [{path}] is not nested"),
+                    cause: None,
+                }),
             };
         }
         self.level(Some(path), subs, building)
     }
 
     fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
-        let typed = if matches!(self, NestedAggregation::Inner(_)) { "nested" } else { "reverse_nested" };
+        let typed = if matches!(self, NestedAggregation::Inner(_)) {
+            "nested"
+        } else {
+            "reverse_nested"
+        };
         finish_single(typed, partial, subs, reducing)
     }
 
@@ -81,11 +109,22 @@ impl Aggregation for NestedAggregation {
 }
 
 impl NestedAggregation {
-    fn level<'s>(&'s self, path: Option<&'s str>, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn level<'s>(
+        &'s self,
+        path: Option<&'s str>,
+        subs: &'s Tree,
+        building: &CollectorContext<'s>,
+    ) -> Result<Box<dyn Collector + 's>> {
         if building.query.shard.schema.nested().is_none() {
             return Ok(Box::new(Unmapped));
         }
-        let inner = CollectorContext { query: QueryContext { scope: path, ..building.query.clone() }, ..building.clone() };
+        let inner = CollectorContext {
+            query: QueryContext {
+                scope: path,
+                ..building.query.clone()
+            },
+            ..building.clone()
+        };
         Ok(Box::new(NestedCollector {
             is_outer: matches!(self, NestedAggregation::Outer(..)),
             wanted: path,
@@ -108,7 +147,8 @@ struct NestedCollector<'s> {
     from: Option<&'s str>,
     objects: Arc<Bits>,
     documents: Arc<Bits>,
-    /// The last parent collected in each bucket, so that a parent with several children counts once.
+    /// The last parent collected in each bucket, so that a parent with several children counts
+    /// once.
     last: HashMap<u32, DocId, RandomState>,
     subs: Subs<'s>,
     counts: Counts,
@@ -136,7 +176,9 @@ impl Collector for NestedCollector<'_> {
                 continue;
             }
             // Nested documents are stored between the previous parent and their own.
-            for inner in (self.documents.block_start(*doc)..*doc).filter(|inner| self.objects.has(*inner)) {
+            for inner in
+                (self.documents.block_start(*doc)..*doc).filter(|inner| self.objects.has(*inner))
+            {
                 self.chosen.push_doc(inner, owning, score);
             }
         }
@@ -149,6 +191,9 @@ impl Collector for NestedCollector<'_> {
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {
-        Ok(Partial::Single(Single { doc_count: self.counts.of(owning), subs: self.subs.take(owning)? }))
+        Ok(Partial::Single(Single {
+            doc_count: self.counts.of(owning),
+            subs: self.subs.take(owning)?,
+        }))
     }
 }

@@ -1,4 +1,5 @@
-//! Buckets that the request defines, such as ranges and filters. Shards and the coordinating node identify them by number.
+//! Buckets that the request defines, such as ranges and filters. Shards and the coordinating node
+//! identify them by number.
 
 use crate::aggregations::buckets::BucketTable;
 use crate::aggregations::collector::{Batch, Chosen, CollectorContext};
@@ -20,9 +21,18 @@ pub(super) struct Numbered<'s> {
 impl<'s> Numbered<'s> {
     /// # Errors
     /// A sub-aggregation fails.
-    pub(super) fn new(count: usize, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Self> {
+    pub(super) fn new(
+        count: usize,
+        subs: &'s Tree,
+        building: &CollectorContext<'s>,
+    ) -> Result<Self> {
         let table = BucketTable::new(&building.memory);
-        Ok(Numbered { subs: Subs::new(subs, building)?, table, chosen: Chosen::default(), last: vec![0; count] })
+        Ok(Numbered {
+            subs: Subs::new(subs, building)?,
+            table,
+            chosen: Chosen::default(),
+            last: vec![0; count],
+        })
     }
 
     pub(super) fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
@@ -35,7 +45,8 @@ impl<'s> Numbered<'s> {
         self.last.fill(0);
     }
 
-    /// Adds the document at batch index `at` to bucket `number`. A document counts once per bucket, however many of its values match.
+    /// Adds the document at batch index `at` to bucket `number`. A document counts once per bucket,
+    /// however many of its values match.
     ///
     /// # Errors
     /// The memory limit is exceeded.
@@ -67,19 +78,31 @@ impl<'s> Numbered<'s> {
     pub(super) fn take(&mut self, owning: u32) -> Result<Partial> {
         let mut found = self.table.take(owning);
         found.sort_unstable();
-        let make = |(number, ordinal, count): (u64, u32, u64)| self.subs.bucket(Key::Long(number as i64), (ordinal, count));
+        let make = |(number, ordinal, count): (u64, u32, u64)| {
+            self.subs.bucket(Key::Long(number as i64), (ordinal, count))
+        };
         let list = found.into_iter().map(make).collect::<Result<_>>()?;
-        Ok(Partial::Buckets(Buckets { list, ..Buckets::default() }))
+        Ok(Partial::Buckets(Buckets {
+            list,
+            ..Buckets::default()
+        }))
     }
 }
 
-/// Expands a merged result into the doc count and sub-aggregation results of each of `count` buckets, including empty ones.
+/// Expands a merged result into the doc count and sub-aggregation results of each of `count`
+/// buckets, including empty ones.
 pub(super) fn by_number(partial: Partial, count: usize, subs: &Tree) -> Vec<(u64, Vec<Partial>)> {
-    let list = if let Partial::Buckets(buckets) = partial { buckets.list } else { Vec::new() };
+    let list = if let Partial::Buckets(buckets) = partial {
+        buckets.list
+    } else {
+        Vec::new()
+    };
     let mut found = list.into_iter().peekable();
-    let each = (0..count as i64).map(|number| match found.next_if(|bucket| bucket.key == Key::Long(number)) {
-        Some(bucket) => (bucket.doc_count, bucket.subs),
-        None => (0, subs.nothing()),
+    let each = (0..count as i64).map(|number| {
+        match found.next_if(|bucket| bucket.key == Key::Long(number)) {
+            Some(bucket) => (bucket.doc_count, bucket.subs),
+            None => (0, subs.nothing()),
+        }
     });
     each.collect()
 }

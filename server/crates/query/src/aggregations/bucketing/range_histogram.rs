@@ -1,4 +1,5 @@
-//! `histogram` and `date_histogram` over range fields: a document counts in every interval that one of its ranges overlaps.
+//! `histogram` and `date_histogram` over range fields: a document counts in every interval that one
+//! of its ranges overlaps.
 
 use crate::aggregations::buckets::BucketTable;
 use crate::aggregations::collector::{Batch, Chosen, Collector, CollectorContext};
@@ -17,7 +18,8 @@ use tandem_mapping::FieldType;
 use tandem_mapping::field_types::{DateRounding, unsortable_double};
 use tantivy::columnar::Column;
 
-/// A date range that extends more than this many milliseconds from the epoch is treated as unbounded. The limit is past the year 9999.
+/// A date range that extends more than this many milliseconds from the epoch is treated as
+/// unbounded. The limit is past the year 9999.
 const REACH: i64 = 400_000_000_000_000;
 
 /// A range field.
@@ -30,8 +32,15 @@ pub(super) struct Ranges {
 
 /// The intervals of a histogram, with its `hard_bounds`.
 pub(super) enum Intervals<'s> {
-    Numbers { interval: f64, offset: f64, hard: Option<(f64, f64)> },
-    Dates { rounding: &'s DateRounding, hard: (Option<i64>, Option<i64>) },
+    Numbers {
+        interval: f64,
+        offset: f64,
+        hard: Option<(f64, f64)>,
+    },
+    Dates {
+        rounding: &'s DateRounding,
+        hard: (Option<i64>, Option<i64>),
+    },
 }
 
 impl Ranges {
@@ -40,17 +49,40 @@ impl Ranges {
     /// # Errors
     /// `missing` is set, which range fields do not support.
     pub(super) fn find(values: &ValuesParams, context: &QueryContext<'_>) -> Result<Option<Self>> {
-        let name = if values.script.is_none() { values.field.as_deref().unwrap_or_default() } else { "" };
-        let bucket = context.shard.schema.mapping().field(name).map(|(_, bucket)| bucket);
-        let Some((bucket, bound_type)) = bucket.and_then(|bucket| Some((bucket, bucket.field_type.bound_type()?))) else { return Ok(None) };
+        let name = if values.script.is_none() {
+            values.field.as_deref().unwrap_or_default()
+        } else {
+            ""
+        };
+        let bucket = context
+            .shard
+            .schema
+            .mapping()
+            .field(name)
+            .map(|(_, bucket)| bucket);
+        let Some((bucket, bound_type)) =
+            bucket.and_then(|bucket| Some((bucket, bucket.field_type.bound_type()?)))
+        else {
+            return Ok(None);
+        };
         if values.missing.is_some() {
-            return Err(Error::illegal_argument("Can't apply missing values on a range"));
+            return Err(Error::illegal_argument(
+                "Can't apply missing values on a range",
+            ));
         }
         let is_date = bound_type == FieldType::Date;
         let own = || bucket.options().date_format.name().to_owned();
         let format = values.format.clone().or_else(|| is_date.then(own));
-        let field = ValuesParams { format, ..values.clone() }.absent(is_date)?;
-        Ok(Some(Ranges { field, path: bucket.path.to_string(), bound_type }))
+        let field = ValuesParams {
+            format,
+            ..values.clone()
+        }
+        .absent(is_date)?;
+        Ok(Some(Ranges {
+            field,
+            path: bucket.path.to_string(),
+            bound_type,
+        }))
     }
 
     /// Creates the collector. `bounds` is passed through to the shard result.
@@ -64,10 +96,19 @@ impl Ranges {
         subs: &'s Tree,
         building: &CollectorContext<'s>,
     ) -> Result<Box<dyn Collector + 's>> {
-        let refuse = |reason: &str| Err(Error::illegal_argument(format!("{reason} [{}_range]", self.bound_type.name())));
+        let refuse = |reason: &str| {
+            Err(Error::illegal_argument(format!(
+                "{reason} [{}_range]",
+                self.bound_type.name()
+            )))
+        };
         match (&intervals, self.bound_type) {
-            (_, FieldType::Ip) => return refuse("Expected numeric range type but found non-numeric range"),
-            (Intervals::Dates { .. }, found) if found != FieldType::Date => return refuse("Expected date range type but found range type"),
+            (_, FieldType::Ip) => {
+                return refuse("Expected numeric range type but found non-numeric range");
+            }
+            (Intervals::Dates { .. }, found) if found != FieldType::Date => {
+                return refuse("Expected date range type but found range type");
+            }
             _ => {}
         }
         Ok(Box::new(RangeHistogramCollector {
@@ -84,7 +125,11 @@ impl Ranges {
 
     /// Decodes a stored range bound.
     fn number(&self, end: i64) -> f64 {
-        if self.bound_type.is_float() { unsortable_double(end) } else { end as f64 }
+        if self.bound_type.is_float() {
+            unsortable_double(end)
+        } else {
+            end as f64
+        }
     }
 }
 
@@ -102,11 +147,21 @@ struct RangeHistogramCollector<'s> {
 }
 
 impl RangeHistogramCollector<'_> {
-    /// Appends the intervals that a range overlaps to `touched`, in ascending order and without duplicates.
+    /// Appends the intervals that a range overlaps to `touched`, in ascending order and without
+    /// duplicates.
     fn touch(&self, (low, high): (i64, i64), touched: &mut Vec<i64>) -> Result<()> {
-        let too_many = |buckets: usize| Err(Error::TooManyBuckets { limit: self.limit, buckets });
+        let too_many = |buckets: usize| {
+            Err(Error::TooManyBuckets {
+                limit: self.limit,
+                buckets,
+            })
+        };
         match &self.intervals {
-            Intervals::Numbers { interval, offset, hard } => {
+            Intervals::Numbers {
+                interval,
+                offset,
+                hard,
+            } => {
                 let (min, max) = hard.unwrap_or((f64::NEG_INFINITY, f64::INFINITY));
                 let bucket = |value: f64| ((value - offset) / interval).floor();
                 let first = bucket(self.ranges.number(low).max(min));
@@ -114,7 +169,9 @@ impl RangeHistogramCollector<'_> {
                 if last - first >= self.limit as f64 {
                     return too_many((last - first) as usize);
                 }
-                let first = touched.last().map_or(first as i64, |behind| (first as i64).max(behind.saturating_add(1)));
+                let first = touched.last().map_or(first as i64, |behind| {
+                    (first as i64).max(behind.saturating_add(1))
+                });
                 touched.extend(first..=last as i64);
             }
             Intervals::Dates { rounding, hard } => {
@@ -142,7 +199,9 @@ impl RangeHistogramCollector<'_> {
     fn key(&self, code: u64) -> Key {
         let start = (code ^ (1 << 63)) as i64;
         match &self.intervals {
-            Intervals::Numbers { interval, offset, .. } => Key::Double(start as f64 * interval + offset),
+            Intervals::Numbers {
+                interval, offset, ..
+            } => Key::Double(start as f64 * interval + offset),
             Intervals::Dates { .. } => Key::Long(start),
         }
     }
@@ -150,13 +209,20 @@ impl RangeHistogramCollector<'_> {
 
 impl Collector for RangeHistogramCollector<'_> {
     fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
-        let column = |name: &str| leaf.segment.fast_fields().column_opt(&name_in(leaf.segment.schema(), name)).map_err(index_error);
+        let column = |name: &str| {
+            leaf.segment
+                .fast_fields()
+                .column_opt(&name_in(leaf.segment.schema(), name))
+                .map_err(index_error)
+        };
         self.columns = column(&self.ranges.path)?.zip(column(&upper_name(&self.ranges.path))?);
         self.subs.open(leaf)
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        let Some((lower, upper)) = &self.columns else { return Ok(()) };
+        let Some((lower, upper)) = &self.columns else {
+            return Ok(());
+        };
         self.chosen.clear();
         let mut ranges = Vec::new();
         let mut touched = Vec::new();
@@ -187,6 +253,11 @@ impl Collector for RangeHistogramCollector<'_> {
         by_key(&mut list);
         let format = self.ranges.field.format.clone();
         let bounds = self.bounds.clone();
-        Ok(Partial::Buckets(Buckets { list, format, bounds, ..Buckets::default() }))
+        Ok(Partial::Buckets(Buckets {
+            list,
+            format,
+            bounds,
+            ..Buckets::default()
+        }))
     }
 }

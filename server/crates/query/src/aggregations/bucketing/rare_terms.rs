@@ -1,6 +1,7 @@
 //! `rare_terms`: a bucket for each term that at most `max_doc_count` documents have.
 //!
-//! A term that is rare on one shard may be frequent on others. So shards also return their frequent terms, without sub-aggregations.
+//! A term that is rare on one shard may be frequent on others. So shards also return their frequent
+//! terms, without sub-aggregations.
 
 use super::include::Include;
 use super::included::Included;
@@ -39,27 +40,51 @@ impl RareTermsAggregation {
     pub(in crate::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let values = ValuesParams::read(&params)?;
         let max_doc_count = whole(&params, "max_doc_count", |count| match count {
-            ..=0 => Some(format!("[max_doc_count] must be greater than 0. Found [{count}] in [{name}]")),
+            ..=0 => Some(format!(
+                "[max_doc_count] must be greater than 0. Found [{count}] in [{name}]"
+            )),
             1..=DOCUMENTS_MAX => None,
-            _ => Some(format!("[max_doc_count] must be smallerthan {DOCUMENTS_MAX}in [{name}]")),
+            _ => Some(format!(
+                "[max_doc_count] must be smallerthan {DOCUMENTS_MAX}in [{name}]"
+            )),
         })?;
         // The false-positive rate of OpenSearch's cuckoo filter; the result here is exact.
-        if params.double("precision")?.is_some_and(|precision| precision < 0.000_01) {
-            return Err(params.refused("precision", Error::illegal_argument("[precision] must be greater than 0.00001")));
+        if params
+            .double("precision")?
+            .is_some_and(|precision| precision < 0.000_01)
+        {
+            return Err(params.refused(
+                "precision",
+                Error::illegal_argument("[precision] must be greater than 0.00001"),
+            ));
         }
         let include = Include::read(&params)?;
         params.finish()?;
         values.check_field()?;
-        Ok(RareTermsAggregation { values, max_doc_count: max_doc_count.unwrap_or(1).unsigned_abs(), include })
+        Ok(RareTermsAggregation {
+            values,
+            max_doc_count: max_doc_count.unwrap_or(1).unsigned_abs(),
+            include,
+        })
     }
 }
 
 impl Aggregation for RareTermsAggregation {
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
-        let field = self.values.resolve("rare_terms", Accepts::Anything, building)?;
-        let Some(field) = field else { return Ok(Box::new(Unmapped)) };
+    fn collector<'s>(
+        &'s self,
+        subs: &'s Tree,
+        building: &CollectorContext<'s>,
+    ) -> Result<Box<dyn Collector + 's>> {
+        let field = self
+            .values
+            .resolve("rare_terms", Accepts::Anything, building)?;
+        let Some(field) = field else {
+            return Ok(Box::new(Unmapped));
+        };
         if matches!(field.kind, ValuesKind::Double | ValuesKind::Scaled(_)) {
-            return Err(Error::illegal_argument("RareTerms aggregation does not support floating point fields."));
+            return Err(Error::illegal_argument(
+                "RareTerms aggregation does not support floating point fields.",
+            ));
         }
         Ok(Box::new(RareTermsCollector {
             asked: self,
@@ -71,8 +96,14 @@ impl Aggregation for RareTermsAggregation {
     }
 
     fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
-        let mut buckets = if let Partial::Buckets(buckets) = partial { buckets } else { Buckets::default() };
-        buckets.list.retain(|bucket| bucket.doc_count <= self.max_doc_count);
+        let mut buckets = if let Partial::Buckets(buckets) = partial {
+            buckets
+        } else {
+            Buckets::default()
+        };
+        buckets
+            .list
+            .retain(|bucket| bucket.doc_count <= self.max_doc_count);
         // Ascending doc count. The sort is stable, so ties stay in key order.
         buckets.list.sort_by_key(|bucket| bucket.doc_count);
         reducing.add_buckets(buckets.list.len())?;
@@ -88,7 +119,13 @@ impl Aggregation for RareTermsAggregation {
             Format::Text | Format::Ip => "srareterms",
             _ => "lrareterms",
         };
-        Ok(Body::Buckets(BucketList { typed, fields: Map::new(), rows, keyed: false, dates: None }))
+        Ok(Body::Buckets(BucketList {
+            typed,
+            fields: Map::new(),
+            rows,
+            keyed: false,
+            dates: None,
+        }))
     }
 }
 
@@ -111,7 +148,8 @@ impl Collector for RareTermsCollector<'_> {
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         self.included.read(&mut self.keys, batch)?;
-        self.table.collect_all(batch, &self.keys.read, &mut self.subs)
+        self.table
+            .collect_all(batch, &self.keys.read, &mut self.subs)
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {
@@ -122,10 +160,19 @@ impl Collector for RareTermsCollector<'_> {
             list.push(if doc_count <= self.asked.max_doc_count {
                 self.subs.bucket(key, (ordinal, doc_count))?
             } else {
-                Bucket { key, doc_count, known_error: 0, subs: Vec::new() }
+                Bucket {
+                    key,
+                    doc_count,
+                    known_error: 0,
+                    subs: Vec::new(),
+                }
             });
         }
         by_key(&mut list);
-        Ok(Partial::Buckets(Buckets { list, format: self.keys.format.clone(), ..Buckets::default() }))
+        Ok(Partial::Buckets(Buckets {
+            list,
+            format: self.keys.format.clone(),
+            ..Buckets::default()
+        }))
     }
 }

@@ -1,4 +1,5 @@
-//! `sampler` and `diversified_sampler`: sub-aggregations see only the top-scoring documents of each shard.
+//! `sampler` and `diversified_sampler`: sub-aggregations see only the top-scoring documents of each
+//! shard.
 
 use super::parameter_checks::not_negative;
 use super::single::finish_single;
@@ -53,42 +54,73 @@ impl SamplerAggregation {
             let (key, value) = field?;
             match (key, &value.value) {
                 ("shard_size", NodeValue::Number(_)) => shard_size = long_of(value)?,
-                _ => return Err(parsing_at(value.location, format!("Unsupported property \"{key}\" for aggregation \"{name}"))),
+                _ => {
+                    return Err(parsing_at(
+                        value.location,
+                        format!("Unsupported property \"{key}\" for aggregation \"{name}"),
+                    ));
+                }
             }
         }
-        Ok(SamplerAggregation { shard_size, diversity: None })
+        Ok(SamplerAggregation {
+            shard_size,
+            diversity: None,
+        })
     }
 
     /// Parses `diversified_sampler`.
     ///
     /// # Errors
     /// Invalid parameters.
-    pub(in crate::aggregations) fn read_diversified(name: &str, params: Params<'_>) -> Result<Self> {
+    pub(in crate::aggregations) fn read_diversified(
+        name: &str,
+        params: Params<'_>,
+    ) -> Result<Self> {
         let values = ValuesParams::read(&params)?;
         let shard_size = not_negative(&params, "shard_size", "shardSize", name)?;
         let per_value = not_negative(&params, "max_docs_per_value", "maxDocsPerValue", name)?;
         let execution_hint = params.text("execution_hint")?;
         params.finish()?;
         values.check_field()?;
-        let max_docs_per_value = per_value.map_or(1, |count| usize::try_from(count).unwrap_or(usize::MAX));
+        let max_docs_per_value =
+            per_value.map_or(1, |count| usize::try_from(count).unwrap_or(usize::MAX));
         Ok(SamplerAggregation {
-            shard_size: shard_size.and_then(|size| i64::try_from(size).ok()).unwrap_or(SIZE_DEFAULT),
-            diversity: Some(Diversity { values, max_docs_per_value, execution_hint }),
+            shard_size: shard_size
+                .and_then(|size| i64::try_from(size).ok())
+                .unwrap_or(SIZE_DEFAULT),
+            diversity: Some(Diversity {
+                values,
+                max_docs_per_value,
+                execution_hint,
+            }),
         })
     }
 }
 
 impl Aggregation for SamplerAggregation {
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(
+        &'s self,
+        subs: &'s Tree,
+        building: &CollectorContext<'s>,
+    ) -> Result<Box<dyn Collector + 's>> {
         let mut keys = None;
-        if let Some(Diversity { values, execution_hint, .. }) = &self.diversity {
+        if let Some(Diversity {
+            values,
+            execution_hint,
+            ..
+        }) = &self.diversity
+        {
             let field = values.resolve("diversified_sampler", Accepts::Anything, building)?;
-            let Some(field) = field else { return Ok(Box::new(Unmapped)) };
+            let Some(field) = field else {
+                return Ok(Box::new(Unmapped));
+            };
             if field.kind == ValuesKind::Text
                 && let Some(hint) = execution_hint.as_deref()
                 && !["map", "bytes_hash", "global_ordinals"].contains(&hint)
             {
-                let reason = format!("Unknown `execution_hint`: [{hint}], expected any of [map, bytes_hash, global_ordinals]");
+                let reason = format!(
+                    "Unknown `execution_hint`: [{hint}], expected any of [map, bytes_hash, global_ordinals]"
+                );
                 return Err(Error::illegal_argument(reason));
             }
             keys = Some(Keys::new(field, building)?);
@@ -98,12 +130,18 @@ impl Aggregation for SamplerAggregation {
         }
         if subs.is_empty() {
             let reason = "Sampler aggregation must be used with child aggregations.".to_owned();
-            return Err(Error::AggregationExecution { reason, cause: None });
+            return Err(Error::AggregationExecution {
+                reason,
+                cause: None,
+            });
         }
         Ok(Box::new(SamplerCollector {
             context: building.query.clone(),
             size: usize::try_from(self.shard_size).unwrap_or_default(),
-            per_value: self.diversity.as_ref().map(|diversity| diversity.max_docs_per_value),
+            per_value: self
+                .diversity
+                .as_ref()
+                .map(|diversity| diversity.max_docs_per_value),
             keys,
             seq_nos: None,
             segment: 0,
@@ -117,7 +155,11 @@ impl Aggregation for SamplerAggregation {
     fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
         // An unmapped field gives no sample and no sub-aggregations.
         if self.diversity.is_some() && partial == Partial::Empty {
-            return Ok(Body::Single(SingleBucket { typed: "sampler", doc_count: 0, subs: Vec::new() }));
+            return Ok(Body::Single(SingleBucket {
+                typed: "sampler",
+                doc_count: 0,
+                subs: Vec::new(),
+            }));
         }
         finish_single("sampler", partial, subs, reducing)
     }
@@ -146,7 +188,10 @@ struct Candidate {
 impl Candidate {
     fn compare(&self, other: &Candidate) -> Ordering {
         let order = |candidate: &Candidate| (candidate.seq_no, candidate.segment, candidate.doc);
-        other.score.total_cmp(&self.score).then_with(|| order(self).cmp(&order(other)))
+        other
+            .score
+            .total_cmp(&self.score)
+            .then_with(|| order(self).cmp(&order(other)))
     }
 }
 
@@ -161,7 +206,10 @@ struct Sample {
 
 impl Sample {
     fn offer(&mut self, candidate: Candidate, size: usize, per_value: Option<usize>) {
-        if self.worst.is_some_and(|worst| worst.compare(&candidate).is_lt()) {
+        if self
+            .worst
+            .is_some_and(|worst| worst.compare(&candidate).is_lt())
+        {
             return;
         }
         self.list.push(candidate);
@@ -182,7 +230,11 @@ impl Sample {
             });
         }
         self.list.truncate(size);
-        self.worst = if self.list.len() == size { self.list.last().copied() } else { None };
+        self.worst = if self.list.len() == size {
+            self.list.last().copied()
+        } else {
+            None
+        };
     }
 }
 
@@ -207,16 +259,28 @@ impl SamplerCollector<'_> {
         let mut all: Vec<(u32, DocId, u32, Score)> = Vec::new();
         for (owning, sample) in (0..).zip(&mut self.samples) {
             sample.reduce(self.size, self.per_value);
-            all.extend(sample.list.iter().map(|candidate| (candidate.segment, candidate.doc, owning, candidate.score)));
+            all.extend(
+                sample
+                    .list
+                    .iter()
+                    .map(|candidate| (candidate.segment, candidate.doc, owning, candidate.score)),
+            );
         }
         all.sort_unstable_by_key(|(segment, doc, owning, _)| (*segment, *doc, *owning));
         let leaves: Vec<SegmentContext<'_>> = SegmentContext::all(self.context.shard).collect();
         for documents in all.chunk_by(|a, b| a.0 == b.0) {
-            let Some(leaf) = documents.first().and_then(|(segment, ..)| leaves.get(*segment as usize)) else { continue };
+            let Some(leaf) = documents
+                .first()
+                .and_then(|(segment, ..)| leaves.get(*segment as usize))
+            else {
+                continue;
+            };
             self.subs.open(*leaf)?;
             for block in documents.chunks(BLOCK) {
                 let mut chosen = Chosen::default();
-                block.iter().for_each(|(_, doc, owning, score)| chosen.push_doc(*doc, *owning, Some(*score)));
+                block.iter().for_each(|(_, doc, owning, score)| {
+                    chosen.push_doc(*doc, *owning, Some(*score))
+                });
                 self.subs.collect(&chosen.batch())?;
             }
         }
@@ -241,26 +305,49 @@ impl Collector for SamplerCollector<'_> {
         let mut next = 0;
         for (at, doc) in batch.docs.iter().enumerate() {
             let first = next;
-            while positions.get(next).is_some_and(|position| *position as usize == at) {
+            while positions
+                .get(next)
+                .is_some_and(|position| *position as usize == at)
+            {
                 next += 1;
             }
             if next > first + 1 {
-                return Err(Error::illegal_argument("Sample diversifying key must be a single valued-field"));
+                return Err(Error::illegal_argument(
+                    "Sample diversifying key must be a single valued-field",
+                ));
             }
-            let value = if next > first { codes.get(first).copied() } else { None };
+            let value = if next > first {
+                codes.get(first).copied()
+            } else {
+                None
+            };
             let owning = batch.owning.of(at) as usize;
             if self.samples.len() <= owning {
-                self.memory.take((owning + 1 - self.samples.len()) * size_of::<Sample>())?;
+                self.memory
+                    .take((owning + 1 - self.samples.len()) * size_of::<Sample>())?;
                 self.samples.resize_with(owning + 1, Sample::default);
             }
-            let Some(sample) = self.samples.get_mut(owning) else { continue };
+            let Some(sample) = self.samples.get_mut(owning) else {
+                continue;
+            };
             if sample.list.len() == sample.list.capacity() {
                 // The vector doubles its capacity when it grows.
-                self.memory.take(sample.list.len().max(4) * size_of::<Candidate>())?;
+                self.memory
+                    .take(sample.list.len().max(4) * size_of::<Candidate>())?;
             }
             let score = batch.scores.get(at).copied().unwrap_or(1.0);
             let seq_no = seq_no_of(self.seq_nos.as_deref(), *doc);
-            sample.offer(Candidate { score, seq_no, segment: self.segment, doc: *doc, value }, self.size, self.per_value);
+            sample.offer(
+                Candidate {
+                    score,
+                    seq_no,
+                    segment: self.segment,
+                    doc: *doc,
+                    value,
+                },
+                self.size,
+                self.per_value,
+            );
         }
         Ok(())
     }
@@ -270,8 +357,14 @@ impl Collector for SamplerCollector<'_> {
             self.is_shown = true;
             self.show()?;
         }
-        let doc_count = self.samples.get(owning as usize).map_or(0, |sample| sample.list.len() as u64);
-        Ok(Partial::Single(Single { doc_count, subs: self.subs.take(owning)? }))
+        let doc_count = self
+            .samples
+            .get(owning as usize)
+            .map_or(0, |sample| sample.list.len() as u64);
+        Ok(Partial::Single(Single {
+            doc_count,
+            subs: self.subs.take(owning)?,
+        }))
     }
 }
 
@@ -284,9 +377,21 @@ mod tests {
         // Each score occurs four times, with one of five values.
         let candidates = (0..4_000_u32).map(|doc| {
             let score = (doc.wrapping_mul(7_919) % 1_000) as f32;
-            Candidate { score, seq_no: i64::from(doc), segment: 0, doc, value: Some(u64::from(doc % 5)) }
+            Candidate {
+                score,
+                seq_no: i64::from(doc),
+                segment: 0,
+                doc,
+                value: Some(u64::from(doc % 5)),
+            }
         });
-        for (size, per_value) in [(10, None), (10, Some(1)), (7, Some(3)), (0, None), (10, Some(0))] {
+        for (size, per_value) in [
+            (10, None),
+            (10, Some(1)),
+            (7, Some(3)),
+            (0, None),
+            (10, Some(0)),
+        ] {
             let mut sample = Sample::default();
             let mut all = Sample::default();
             for candidate in candidates.clone() {
@@ -295,9 +400,18 @@ mod tests {
             }
             sample.reduce(size, per_value);
             all.reduce(size, per_value);
-            let docs = |sample: &Sample| sample.list.iter().map(|candidate| candidate.doc).collect::<Vec<_>>();
+            let docs = |sample: &Sample| {
+                sample
+                    .list
+                    .iter()
+                    .map(|candidate| candidate.doc)
+                    .collect::<Vec<_>>()
+            };
             assert_eq!(docs(&sample), docs(&all), "{size} {per_value:?}");
-            assert_eq!(sample.list.len(), per_value.map_or(size, |per_value| size.min(per_value * 5)));
+            assert_eq!(
+                sample.list.len(),
+                per_value.map_or(size, |per_value| size.min(per_value * 5))
+            );
         }
     }
 }

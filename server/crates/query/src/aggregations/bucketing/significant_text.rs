@@ -1,4 +1,5 @@
-//! `significant_text`: tokens that are unusually frequent in the texts of a bucket, compared with the whole index.
+//! `significant_text`: tokens that are unusually frequent in the texts of a bucket, compared with
+//! the whole index.
 //!
 //! Text fields have no doc values, so the `_source` of each document is analyzed again.
 
@@ -40,15 +41,23 @@ impl SignificantTextAggregation {
     /// # Errors
     /// Invalid parameters.
     pub(in crate::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
-        let significance = Significance::read(name, &params, &["source_fields", "filter_duplicate_text"])?;
+        let significance =
+            Significance::read(name, &params, &["source_fields", "filter_duplicate_text"])?;
         let field = params.text("field")?;
-        let field = field.ok_or_else(|| Error::illegal_argument("Required one of fields [field], but none were specified. "))?;
+        let field = field.ok_or_else(|| {
+            Error::illegal_argument("Required one of fields [field], but none were specified. ")
+        })?;
         let source_fields = match params.list("source_fields")? {
             Some(names) => names.into_iter().map(text_of).collect::<Result<_>>()?,
             None => vec![field.clone()],
         };
         let without_repeats = params.flag("filter_duplicate_text")?.unwrap_or(false);
-        Ok(SignificantTextAggregation { field, source_fields, without_repeats, significance })
+        Ok(SignificantTextAggregation {
+            field,
+            source_fields,
+            without_repeats,
+            significance,
+        })
     }
 }
 
@@ -57,17 +66,28 @@ impl Aggregation for SignificantTextAggregation {
         self.significance.background.iter().collect()
     }
 
-    fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(
+        &'s self,
+        _subs: &'s Tree,
+        building: &CollectorContext<'s>,
+    ) -> Result<Box<dyn Collector + 's>> {
         let context = &building.query;
         let Some((_, leaf)) = context.shard.schema.mapping().field(&self.field) else {
-            return Err(Error::illegal_argument(format!("Field [{}] is not mapped, but significant_text needs an analyzer", self.field)));
+            return Err(Error::illegal_argument(format!(
+                "Field [{}] is not mapped, but significant_text needs an analyzer",
+                self.field
+            )));
         };
         let texts = ValuesField::of(ValuesKind::Text, Format::Text);
         Ok(Box::new(SignificantTextCollector {
             asked: self,
             leaf,
             include: self.significance.include.resolve(&texts, building)?,
-            background: Background::new(&self.field, self.significance.background.as_ref(), context)?,
+            background: Background::new(
+                &self.field,
+                self.significance.background.as_ref(),
+                context,
+            )?,
             context: context.clone(),
             segment: 0,
             words: Vec::new(),
@@ -135,20 +155,30 @@ impl SignificantTextCollector<'_> {
     /// Returns the tokens of a document, in order.
     fn words_of(&self, doc: u32) -> Result<Vec<String>> {
         let shard = self.context.shard;
-        let source = shard.stored(DocAddress::new(self.segment, doc))?.into_bytes(shard.schema.source());
+        let source = shard
+            .stored(DocAddress::new(self.segment, doc))?
+            .into_bytes(shard.schema.source());
         let mut texts = Vec::new();
         let mut words = Vec::new();
         if let Ok(source) = json::parse(&source) {
-            self.asked.source_fields.iter().for_each(|path| texts_at(&source, path, &mut texts));
+            self.asked
+                .source_fields
+                .iter()
+                .for_each(|path| texts_at(&source, path, &mut texts));
         }
         let tokenizers = shard.searcher.index().tokenizers();
         if self.leaf.field_type == FieldType::Keyword {
-            return Ok(texts.iter().map(|text| normalized_by(tokenizers, self.leaf, text)).collect());
+            return Ok(texts
+                .iter()
+                .map(|text| normalized_by(tokenizers, self.leaf, text))
+                .collect());
         }
         if !self.leaf.field_type.is_text() {
             return Ok(words);
         }
-        let Some(mut tokenizer) = tokenizers.get(&AnalyzerRegistry::tokenizer_name(&self.leaf.options().analyzer)) else {
+        let Some(mut tokenizer) = tokenizers.get(&AnalyzerRegistry::tokenizer_name(
+            &self.leaf.options().analyzer,
+        )) else {
             return Ok(words);
         };
         for text in &texts {
@@ -166,7 +196,9 @@ impl SignificantTextCollector<'_> {
         if self.repeats.len() <= at {
             self.repeats.resize_with(at + 1, Repeats::default);
         }
-        let Some(repeats) = self.repeats.get_mut(at) else { return Ok(()) };
+        let Some(repeats) = self.repeats.get_mut(at) else {
+            return Ok(());
+        };
         let known = repeats.len();
         repeats.keep_new(words);
         self.memory.take((repeats.len() - known) * 16)
@@ -177,8 +209,10 @@ impl SignificantTextCollector<'_> {
         if let Some(number) = self.numbers.get(&word) {
             return Ok(u64::from(*number));
         }
-        self.memory.take(2 * (size_of::<String>() + word.len()) + 8)?;
-        let number = u32::try_from(self.words.len()).map_err(|_| Error::internal("too many different words"))?;
+        self.memory
+            .take(2 * (size_of::<String>() + word.len()) + 8)?;
+        let number = u32::try_from(self.words.len())
+            .map_err(|_| Error::internal("too many different words"))?;
         self.words.push(word.clone());
         self.numbers.insert(word, number);
         Ok(u64::from(number))
@@ -202,7 +236,11 @@ impl Collector for SignificantTextCollector<'_> {
             let different: HashSet<String, RandomState> = words.into_iter().collect();
             for word in different {
                 let key = Key::Text(word);
-                if self.include.as_ref().is_some_and(|include| !include.has(&key)) {
+                if self
+                    .include
+                    .as_ref()
+                    .is_some_and(|include| !include.has(&key))
+                {
                     continue;
                 }
                 let Key::Text(word) = key else { continue };
@@ -216,17 +254,27 @@ impl Collector for SignificantTextCollector<'_> {
     fn take(&mut self, owning: u32) -> Result<Partial> {
         let mut found = Vec::new();
         for (code, ordinal, doc_count) in self.table.take(owning) {
-            found.push(Found { code, ordinal, doc_count, background: self.background.count_word(code, &self.words)? });
+            found.push(Found {
+                code,
+                ordinal,
+                doc_count,
+                background: self.background.count_word(code, &self.words)?,
+            });
         }
         let word = |code: u64| self.words.get(code as usize);
         found.sort_by(|a, b| word(a.code).cmp(&word(b.code)));
         let sizes = (self.counts.of(owning), self.background.size());
-        let list = self.asked.significance.first(found, sizes, &self.context.resolved.scripts)?.into_iter().map(|value| Bucket {
-            key: word(value.code).map_or(Key::Null, |word| Key::Text(word.clone())),
-            doc_count: value.doc_count,
-            known_error: value.background,
-            subs: Vec::new(),
-        });
+        let list = self
+            .asked
+            .significance
+            .first(found, sizes, &self.context.resolved.scripts)?
+            .into_iter()
+            .map(|value| Bucket {
+                key: word(value.code).map_or(Key::Null, |word| Key::Text(word.clone())),
+                doc_count: value.doc_count,
+                known_error: value.background,
+                subs: Vec::new(),
+            });
         Ok(Significance::partial(list.collect(), Format::Text, sizes))
     }
 }
@@ -245,6 +293,9 @@ mod tests {
             texts
         };
         assert_eq!(texts("a.b"), ["three", "one", "two"]);
-        assert_eq!((texts("a.b.c"), texts("d.e"), texts("d")), (vec!["5".to_owned()], vec!["true".to_owned()], vec![]));
+        assert_eq!(
+            (texts("a.b.c"), texts("d.e"), texts("d")),
+            (vec!["5".to_owned()], vec!["true".to_owned()], vec![])
+        );
     }
 }

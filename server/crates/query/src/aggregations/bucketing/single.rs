@@ -31,7 +31,9 @@ impl SingleAggregation {
     /// Invalid parameters.
     pub(in crate::aggregations) fn read(kind: &str, params: Params<'_>) -> Result<Self> {
         match kind {
-            "filter" => Ok(SingleAggregation::Filter(Box::new(Query::read(params.node)?))),
+            "filter" => Ok(SingleAggregation::Filter(Box::new(Query::read(
+                params.node,
+            )?))),
             "missing" => {
                 let values = ValuesParams::read(&params)?;
                 params.finish()?;
@@ -58,26 +60,52 @@ impl SingleAggregation {
 ///
 /// # Errors
 /// A sub-aggregation fails.
-pub(super) fn finish_single(typed: &'static str, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
+pub(super) fn finish_single(
+    typed: &'static str,
+    partial: Partial,
+    subs: &Tree,
+    reducing: &Reducing,
+) -> Result<Body> {
     let single = match partial {
         Partial::Single(single) => single,
-        _ => Single { doc_count: 0, subs: subs.nothing() },
+        _ => Single {
+            doc_count: 0,
+            subs: subs.nothing(),
+        },
     };
-    Ok(Body::Single(SingleBucket { typed, doc_count: single.doc_count, subs: subs.finish(single.subs, reducing)? }))
+    Ok(Body::Single(SingleBucket {
+        typed,
+        doc_count: single.doc_count,
+        subs: subs.finish(single.subs, reducing)?,
+    }))
 }
 
 impl Aggregation for SingleAggregation {
     fn queries(&self) -> Vec<&Query> {
-        if let Self::Filter(query) = self { vec![query] } else { Vec::new() }
+        if let Self::Filter(query) = self {
+            vec![query]
+        } else {
+            Vec::new()
+        }
     }
 
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(
+        &'s self,
+        subs: &'s Tree,
+        building: &CollectorContext<'s>,
+    ) -> Result<Box<dyn Collector + 's>> {
         let accepts = match self {
-            SingleAggregation::Filter(query) => Accepting::Filter(Box::new(Filter::new(query, &building.query)?)),
-            SingleAggregation::Missing(values) => match values.resolve("missing", Accepts::Anything, building)? {
-                Some(field) => Accepting::Missing(Box::new(Presence::new(field, &building.memory))),
-                None => Accepting::All,
-            },
+            SingleAggregation::Filter(query) => {
+                Accepting::Filter(Box::new(Filter::new(query, &building.query)?))
+            }
+            SingleAggregation::Missing(values) => {
+                match values.resolve("missing", Accepts::Anything, building)? {
+                    Some(field) => {
+                        Accepting::Missing(Box::new(Presence::new(field, &building.memory)))
+                    }
+                    None => Accepting::All,
+                }
+            }
             SingleAggregation::Global => match building.parent {
                 None => Accepting::All,
                 Some(parent) => {
@@ -86,7 +114,10 @@ impl Aggregation for SingleAggregation {
                          aggregations",
                         parent.name, building.name
                     );
-                    return Err(Error::AggregationExecution { reason, cause: None });
+                    return Err(Error::AggregationExecution {
+                        reason,
+                        cause: None,
+                    });
                 }
             },
         };
@@ -169,10 +200,14 @@ impl Collector for SingleCollector<'_> {
     }
 
     fn is_sliceable(&self) -> bool {
-        !matches!(&self.accepts, Accepting::Filter(filter) if !filter.is_sliceable()) && self.subs.are_sliceable()
+        !matches!(&self.accepts, Accepting::Filter(filter) if !filter.is_sliceable())
+            && self.subs.are_sliceable()
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {
-        Ok(Partial::Single(Single { doc_count: self.counts.of(owning), subs: self.subs.take(owning)? }))
+        Ok(Partial::Single(Single {
+            doc_count: self.counts.of(owning),
+            subs: self.subs.take(owning)?,
+        }))
     }
 }

@@ -25,7 +25,8 @@ use tandem_common::json::Params;
 use tandem_common::{Error, Result};
 use tantivy::DocId;
 
-/// Merging the buckets of slices pays for this many values, and for more if each has this many documents.
+/// Merging the buckets of slices pays for this many values, and for more if each has this many
+/// documents.
 const FEW_VALUES: u64 = 4_096;
 const DOCUMENTS_PER_VALUE: u64 = 32;
 
@@ -39,7 +40,10 @@ const SIZE_DEFAULT: i32 = 10;
 pub(super) fn check_collect_mode(params: &Params<'_>) -> Result<()> {
     match params.text("collect_mode")?.as_deref() {
         None | Some("breadth_first" | "depth_first") => Ok(()),
-        Some(other) => Err(params.refused("collect_mode", Error::parse(format!("no [collect_mode] found for value [{other}]")))),
+        Some(other) => Err(params.refused(
+            "collect_mode",
+            Error::parse(format!("no [collect_mode] found for value [{other}]")),
+        )),
     }
 }
 
@@ -68,7 +72,14 @@ impl TermsAggregation {
         let hint = params.text("execution_hint")?;
         params.finish()?;
         values.check_field()?;
-        Ok(TermsAggregation { values, thresholds, order, include, shows_error, hint })
+        Ok(TermsAggregation {
+            values,
+            thresholds,
+            order,
+            include,
+            shows_error,
+            hint,
+        })
     }
 }
 
@@ -77,13 +88,22 @@ impl Aggregation for TermsAggregation {
         self.thresholds.min_doc_count == 0
     }
 
-    fn collector<'s>(&'s self, subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(
+        &'s self,
+        subs: &'s Tree,
+        building: &CollectorContext<'s>,
+    ) -> Result<Box<dyn Collector + 's>> {
         self.order.check(subs)?;
         let field = self.values.resolve("terms", Accepts::Anything, building)?;
-        let Some(field) = field else { return Ok(Box::new(Unmapped)) };
-        if let Some(hint) = self.hint.as_deref().filter(|hint| field.kind == ValuesKind::Text && !["map", "global_ordinals"].contains(hint))
-        {
-            let reason = format!("Unknown `execution_hint`: [{hint}], expected any of [map, global_ordinals]");
+        let Some(field) = field else {
+            return Ok(Box::new(Unmapped));
+        };
+        if let Some(hint) = self.hint.as_deref().filter(|hint| {
+            field.kind == ValuesKind::Text && !["map", "global_ordinals"].contains(hint)
+        }) {
+            let reason = format!(
+                "Unknown `execution_hint`: [{hint}], expected any of [map, global_ordinals]"
+            );
             return Err(Error::illegal_argument(reason));
         }
         let include = self.include.resolve(&field, building)?;
@@ -92,13 +112,23 @@ impl Aggregation for TermsAggregation {
             && subs.entries.is_empty()
             && include.is_none()
             && self.order == Order::count_desc();
-        let is_usual = self.thresholds.min_doc_count > 0 && self.thresholds.shard_min_doc_count <= 1;
+        let is_usual =
+            self.thresholds.min_doc_count > 0 && self.thresholds.shard_min_doc_count <= 1;
         if is_plain && is_usual && top_keywords::fits(&field) {
-            return Ok(top_keywords::collector(field, self.thresholds.shard_size, building));
+            return Ok(top_keywords::collector(
+                field,
+                self.thresholds.shard_size,
+                building,
+            ));
         }
         let values = field.distinct_values(building.query.shard)?;
         let mut below = Subs::new(subs, &building.cut())?;
-        let pruning = Pruning::plan(self.thresholds, values, (&self.order, subs, &mut below), building)?;
+        let pruning = Pruning::plan(
+            self.thresholds,
+            values,
+            (&self.order, subs, &mut below),
+            building,
+        )?;
         Ok(Box::new(TermsCollector {
             asked: self,
             tree: subs,
@@ -108,30 +138,49 @@ impl Aggregation for TermsAggregation {
             included: Included::of(include),
             table: BucketTable::new(&building.memory),
             empty: HashSet::new(),
-            has_few_values: values.is_some_and(|values| values <= FEW_VALUES.max(building.query.shard.documents() / DOCUMENTS_PER_VALUE))
-                && !self.thresholds.prunes_most_of(values),
-            has_many_values: values.is_some_and(|values| values >= building.query.shard.thresholds.partitioned_keys_min)
-                && self.thresholds.prunes_most_of(values),
+            has_few_values: values.is_some_and(|values| {
+                values <= FEW_VALUES.max(building.query.shard.documents() / DOCUMENTS_PER_VALUE)
+            }) && !self.thresholds.prunes_most_of(values),
+            has_many_values: values.is_some_and(|values| {
+                values >= building.query.shard.thresholds.partitioned_keys_min
+            }) && self.thresholds.prunes_most_of(values),
             plan: Rc::clone(&building.plan),
         }))
     }
 
     fn prune(&self, partial: &mut Partial, subs: &Tree) {
-        let Partial::Buckets(buckets) = partial else { return };
-        buckets.list.retain(|bucket| bucket.doc_count >= self.thresholds.shard_min_doc_count);
+        let Partial::Buckets(buckets) = partial else {
+            return;
+        };
+        buckets
+            .list
+            .retain(|bucket| bucket.doc_count >= self.thresholds.shard_min_doc_count);
         let is_whole = buckets.list.len() < self.thresholds.shard_size;
-        self.thresholds.truncate(buckets, is_whole, &self.order, subs);
+        self.thresholds
+            .truncate(buckets, is_whole, &self.order, subs);
     }
 
     fn finish(&self, partial: Partial, subs: &Tree, reducing: &Reducing) -> Result<Body> {
-        let buckets = if let Partial::Buckets(buckets) = partial { buckets } else { Buckets::default() };
+        let buckets = if let Partial::Buckets(buckets) = partial {
+            buckets
+        } else {
+            Buckets::default()
+        };
         let printer = buckets.format.printer();
-        finish_terms(buckets, (&self.thresholds, &self.order), self.shows_error, subs, reducing, &|bucket| keyed_row(&printer, bucket))
-            .map(Body::Buckets)
+        finish_terms(
+            buckets,
+            (&self.thresholds, &self.order),
+            self.shows_error,
+            subs,
+            reducing,
+            &|bucket| keyed_row(&printer, bucket),
+        )
+        .map(Body::Buckets)
     }
 }
 
-/// The final reduce of `terms` and `multi_terms`: keeps the top buckets and computes their error bounds.
+/// The final reduce of `terms` and `multi_terms`: keeps the top buckets and computes their error
+/// bounds.
 pub(super) fn finish_terms(
     mut buckets: Buckets,
     (thresholds, order): (&Thresholds, &Order),
@@ -140,17 +189,31 @@ pub(super) fn finish_terms(
     reducing: &Reducing,
     row_of: &dyn Fn(&Bucket) -> Row,
 ) -> Result<BucketList> {
-    buckets.list.retain(|bucket| bucket.doc_count >= thresholds.min_doc_count);
+    buckets
+        .list
+        .retain(|bucket| bucket.doc_count >= thresholds.min_doc_count);
     let others = order.apply(&mut buckets.list, thresholds.size, subs) + buckets.others;
-    // A single shard result is exact: no other shard can add to the terms it omitted. OpenSearch still reports an unknown error as such.
-    let error = if buckets.lists <= 1 { buckets.error.map(|_| 0) } else { buckets.error };
+    // A single shard result is exact: no other shard can add to the terms it omitted. OpenSearch
+    // still reports an unknown error as such.
+    let error = if buckets.lists <= 1 {
+        buckets.error.map(|_| 0)
+    } else {
+        buckets.error
+    };
     reducing.add_buckets(buckets.list.len())?;
     let mut rows = Vec::with_capacity(buckets.list.len());
     for bucket in buckets.list {
-        let own = error.map(|error| if buckets.lists <= 1 { 0 } else { error.saturating_sub(bucket.known_error) });
+        let own = error.map(|error| {
+            if buckets.lists <= 1 {
+                0
+            } else {
+                error.saturating_sub(bucket.known_error)
+            }
+        });
         let mut row = row_of(&bucket);
         if shows_error {
-            row.fields.insert("doc_count_error_upper_bound".to_owned(), shown_error(own));
+            row.fields
+                .insert("doc_count_error_upper_bound".to_owned(), shown_error(own));
         }
         row.subs = subs.finish(bucket.subs, reducing)?;
         rows.push(row);
@@ -158,7 +221,13 @@ pub(super) fn finish_terms(
     let mut fields = Map::new();
     fields.insert("doc_count_error_upper_bound".to_owned(), shown_error(error));
     fields.insert("sum_other_doc_count".to_owned(), others.into());
-    Ok(BucketList { typed: buckets.format.terms_type(), fields, rows, keyed: false, dates: None })
+    Ok(BucketList {
+        typed: buckets.format.terms_type(),
+        fields,
+        rows,
+        keyed: false,
+        dates: None,
+    })
 }
 
 /// Renders `doc_count_error_upper_bound`, which is -1 if unknown.
@@ -174,7 +243,13 @@ pub(super) fn keyed_row(printer: &Printer, bucket: &Bucket) -> Row {
     let name = text.clone().unwrap_or_else(|| printer.text(&bucket.key));
     fields.extend(text.map(|text| ("key_as_string".to_owned(), text.into())));
     fields.insert("doc_count".to_owned(), bucket.doc_count.into());
-    Row { name, key: bucket.key.clone(), doc_count: bucket.doc_count, fields, subs: Vec::new() }
+    Row {
+        name,
+        key: bucket.key.clone(),
+        doc_count: bucket.doc_count,
+        fields,
+        subs: Vec::new(),
+    }
 }
 
 struct TermsCollector<'s> {
@@ -221,12 +296,19 @@ impl Collector for TermsCollector<'_> {
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         self.included.read(&mut self.keys, batch)?;
-        self.table.collect_all(batch, &self.keys.read, &mut self.subs)
+        self.table
+            .collect_all(batch, &self.keys.read, &mut self.subs)
     }
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
-        let known = if self.subs.is_empty() { self.keys.frequencies(&docs)? } else { None };
-        let Some(known) = known else { return self.collect_lists(docs, owning) };
+        let known = if self.subs.is_empty() {
+            self.keys.frequencies(&docs)?
+        } else {
+            None
+        };
+        let Some(known) = known else {
+            return self.collect_lists(docs, owning);
+        };
         for (code, documents) in known {
             if self.keys.partition.has(code) && self.included.has(&self.keys, code) {
                 self.table.count_key(owning, code, documents)?;
@@ -240,12 +322,17 @@ impl Collector for TermsCollector<'_> {
     }
 
     fn is_partitionable(&self) -> bool {
-        self.has_many_values && self.asked.thresholds.min_doc_count > 0 && self.keys.are_partitionable() && self.subs.ignore_other_buckets()
+        self.has_many_values
+            && self.asked.thresholds.min_doc_count > 0
+            && self.keys.are_partitionable()
+            && self.subs.ignore_other_buckets()
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {
         if let Some(pruning) = self.pruning.take() {
-            pruning.run(&mut self.table, &mut self.subs, |a, b| self.keys.compare(a, b))?;
+            pruning.run(&mut self.table, &mut self.subs, |a, b| {
+                self.keys.compare(a, b)
+            })?;
         }
         for code in &self.empty {
             self.table.ordinal(owning, *code)?;
@@ -253,14 +340,29 @@ impl Collector for TermsCollector<'_> {
         let found = self.table.take(owning);
         let format = self.keys.format.clone();
         if self.plan.is_slice.get() {
-            let make = |(code, ordinal, count): Counted| self.subs.bucket(self.keys.key(code), (ordinal, count));
+            let make = |(code, ordinal, count): Counted| {
+                self.subs.bucket(self.keys.key(code), (ordinal, count))
+            };
             let mut list = found.into_iter().map(make).collect::<Result<Vec<_>>>()?;
             by_key(&mut list);
-            return Ok(Partial::Buckets(Buckets { list, format, ..Buckets::default() }));
+            return Ok(Partial::Buckets(Buckets {
+                list,
+                format,
+                ..Buckets::default()
+            }));
         }
         let keys = &self.keys;
         let below = (&self.asked.order, self.tree, &mut self.subs);
-        let buckets = self.asked.thresholds.build(found, below, |code| keys.key(code), |a, b| keys.compare(a, b))?;
-        Ok(Partial::Buckets(Buckets { format, others: buckets.others + self.table.pruned(owning), ..buckets }))
+        let buckets = self.asked.thresholds.build(
+            found,
+            below,
+            |code| keys.key(code),
+            |a, b| keys.compare(a, b),
+        )?;
+        Ok(Partial::Buckets(Buckets {
+            format,
+            others: buckets.others + self.table.pruned(owning),
+            ..buckets
+        }))
     }
 }

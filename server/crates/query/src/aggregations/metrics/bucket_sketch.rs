@@ -1,4 +1,5 @@
-//! The state of `cardinality` in one bucket. Most of many buckets have a few values, and these need no allocation.
+//! The state of `cardinality` in one bucket. Most of many buckets have a few values, and these need
+//! no allocation.
 
 use super::distinct::{Distinct, encoded, sparse_capacity};
 
@@ -16,7 +17,10 @@ pub(super) enum BucketSketch {
 
 impl Default for BucketSketch {
     fn default() -> Self {
-        BucketSketch::Inline { hashes: [0; INLINE], length: 0 }
+        BucketSketch::Inline {
+            hashes: [0; INLINE],
+            length: 0,
+        }
     }
 }
 
@@ -78,8 +82,15 @@ mod tests {
             let mut bucket = BucketSketch::default();
             let mut distinct = Distinct::new(precision);
             for value in 0..60_u64 {
-                assert_eq!(bucket.add(mix64(value / 2), precision), distinct.add(mix64(value / 2)));
-                assert_eq!(bucket.count(), distinct.count(), "{value} at the precision {precision}");
+                assert_eq!(
+                    bucket.add(mix64(value / 2), precision),
+                    distinct.add(mix64(value / 2))
+                );
+                assert_eq!(
+                    bucket.count(),
+                    distinct.count(),
+                    "{value} at the precision {precision}"
+                );
             }
             assert_eq!(bucket.take(precision), distinct);
         }

@@ -1,7 +1,9 @@
-//! `cardinality`: the number of distinct values. Practically exact up to a threshold, and a HyperLogLog estimate above it.
+//! `cardinality`: the number of distinct values. Practically exact up to a threshold, and a
+//! HyperLogLog estimate above it.
 //!
-//! The hashes and their encoding are OpenSearch's, so low cardinalities match it exactly. Above the threshold Ertl's estimator is used,
-//! which needs no bias tables and has a relative error of about 1.04 / sqrt(2^precision).
+//! The hashes and their encoding are OpenSearch's, so low cardinalities match it exactly. Above the
+//! threshold Ertl's estimator is used, which needs no bias tables and has a relative error of about
+//! 1.04 / sqrt(2^precision).
 
 use super::bucket_sketch::BucketSketch;
 use super::seen_values::SeenValues;
@@ -59,11 +61,16 @@ mod registers {
     use serde::de::{Deserializer, Error, SeqAccess, Visitor};
     use serde::ser::Serializer;
 
-    pub(super) fn serialize<S: Serializer>(registers: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
+    pub(super) fn serialize<S: Serializer>(
+        registers: &[u8],
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
         serializer.serialize_bytes(registers)
     }
 
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D::Error> {
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<Vec<u8>, D::Error> {
         struct Bytes;
         impl<'de> Visitor<'de> for Bytes {
             type Value = Vec<u8>;
@@ -94,8 +101,8 @@ fn precision_of(threshold: i64) -> u8 {
     bits.clamp(PRECISION_MIN, PRECISION_MAX) as u8
 }
 
-/// Encodes a hash for the sparse set as its first 25 bits. If all of these after the first `precision` are zero, the length of the
-/// following run of zeros is included.
+/// Encodes a hash for the sparse set as its first 25 bits. If all of these after the first
+/// `precision` are zero, the length of the following run of zeros is included.
 pub(super) fn encoded(hash: u64, precision: u8) -> u32 {
     let first = hash >> (64 - SPARSE_BITS);
     let encoded = if first & ((1 << (SPARSE_BITS - u32::from(precision))) - 1) == 0 {
@@ -130,7 +137,10 @@ pub(super) fn sparse_capacity(precision: u8) -> usize {
 
 impl Distinct {
     pub(super) fn new(precision: u8) -> Self {
-        Distinct { precision, values: Hashes::Few(HashSet::default()) }
+        Distinct {
+            precision,
+            values: Hashes::Few(HashSet::default()),
+        }
     }
 
     fn bytes(&self) -> usize {
@@ -145,8 +155,14 @@ impl Distinct {
     pub(super) fn add(&mut self, hash: u64) -> bool {
         if let Hashes::Registers(registers) = &mut self.values {
             // The same as through the encoding, without its branches.
-            let run = (hash << self.precision).leading_zeros().min(64 - u32::from(self.precision)) + 1;
-            raise(registers, ((hash >> (64 - self.precision)) as usize, run as u8));
+            let run = (hash << self.precision)
+                .leading_zeros()
+                .min(64 - u32::from(self.precision))
+                + 1;
+            raise(
+                registers,
+                ((hash >> (64 - self.precision)) as usize, run as u8),
+            );
             return false;
         }
         self.add_encoded(encoded(hash, self.precision))
@@ -159,7 +175,9 @@ impl Distinct {
                 let is_new = few.insert(encoded);
                 if few.len() > few_max {
                     let mut registers = vec![0_u8; 1 << self.precision];
-                    few.iter().for_each(|encoded| raise(&mut registers, register_of(*encoded, self.precision)));
+                    few.iter().for_each(|encoded| {
+                        raise(&mut registers, register_of(*encoded, self.precision))
+                    });
                     self.values = Hashes::Registers(registers);
                 }
                 is_new
@@ -177,7 +195,10 @@ impl Distinct {
                 self.add_encoded(encoded);
             }),
             Hashes::Registers(theirs) => match &mut self.values {
-                Hashes::Registers(mine) => mine.iter_mut().zip(theirs).for_each(|(mine, theirs)| *mine = (*mine).max(theirs)),
+                Hashes::Registers(mine) => mine
+                    .iter_mut()
+                    .zip(theirs)
+                    .for_each(|(mine, theirs)| *mine = (*mine).max(theirs)),
                 Hashes::Few(few) => {
                     let few = std::mem::take(few);
                     self.values = Hashes::Registers(theirs);
@@ -207,7 +228,8 @@ fn raise(registers: &mut [u8], (index, run): (usize, u8)) {
     }
 }
 
-/// Ertl's estimate ("New cardinality estimation algorithms for HyperLogLog sketches", 2017, algorithm 6).
+/// Ertl's estimate ("New cardinality estimation algorithms for HyperLogLog sketches", 2017,
+/// algorithm 6).
 fn estimate(registers: &[u8], precision: u8) -> f64 {
     let longest = 64 - usize::from(precision);
     let mut histogram = vec![0_u32; longest + 2];
@@ -280,12 +302,18 @@ impl CardinalityAggregation {
         let hint = params.constant("execution_hint")?;
         params.value("rehash")?;
         if let Some(threshold) = threshold.filter(|threshold| *threshold < 0) {
-            let reason = format!("[precisionThreshold] must be greater than or equal to 0. Found [{threshold}] in [{name}]");
+            let reason = format!(
+                "[precisionThreshold] must be greater than or equal to 0. Found [{threshold}] in [{name}]"
+            );
             return Err(params.refused("precision_threshold", Error::illegal_argument(reason)));
         }
         params.finish()?;
         values.check_field()?;
-        Ok(CardinalityAggregation { hint, values, precision: precision_of(threshold.unwrap_or(THRESHOLD_DEFAULT)) })
+        Ok(CardinalityAggregation {
+            hint,
+            values,
+            precision: precision_of(threshold.unwrap_or(THRESHOLD_DEFAULT)),
+        })
     }
 }
 
@@ -294,13 +322,28 @@ impl Aggregation for CardinalityAggregation {
         false
     }
 
-    fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
-        if let Some(hint) = self.hint.as_deref().filter(|hint| !["direct", "ordinals"].contains(hint)) {
-            return Err(Error::illegal_argument(format!("Unknown execution_hint: [{hint}], expected any of [direct, ordinals]")));
+    fn collector<'s>(
+        &'s self,
+        _subs: &'s Tree,
+        building: &CollectorContext<'s>,
+    ) -> Result<Box<dyn Collector + 's>> {
+        if let Some(hint) = self
+            .hint
+            .as_deref()
+            .filter(|hint| !["direct", "ordinals"].contains(hint))
+        {
+            return Err(Error::illegal_argument(format!(
+                "Unknown execution_hint: [{hint}], expected any of [direct, ordinals]"
+            )));
         }
-        let field = self.values.resolve("cardinality", Accepts::Anything, building)?;
-        let Some(field) = field else { return Ok(Box::new(super::Unmapped)) };
-        let keys = Keys::without_global_ordinals(field, building.query.now_millis, &building.memory)?;
+        let field = self
+            .values
+            .resolve("cardinality", Accepts::Anything, building)?;
+        let Some(field) = field else {
+            return Ok(Box::new(super::Unmapped));
+        };
+        let keys =
+            Keys::without_global_ordinals(field, building.query.now_millis, &building.memory)?;
         let memory = Arc::clone(&building.memory);
         Ok(Box::new(CardinalityCollector {
             shard: building.query.shard,
@@ -316,9 +359,17 @@ impl Aggregation for CardinalityAggregation {
     }
 
     fn finish(&self, partial: Partial, _subs: &Tree, _reducing: &Reducing) -> Result<Body> {
-        let count = if let Partial::Distinct(distinct) = partial { distinct.count() } else { 0 };
+        let count = if let Partial::Distinct(distinct) = partial {
+            distinct.count()
+        } else {
+            0
+        };
         let fields = [("value".to_owned(), count.into())].into_iter().collect();
-        Ok(Body::Metric(Metric { typed: "cardinality", fields, numbers: vec![("value".into(), count as f64)] }))
+        Ok(Body::Metric(Metric {
+            typed: "cardinality",
+            fields,
+            numbers: vec![("value".into(), count as f64)],
+        }))
     }
 
     fn sorts(&self) -> Sorts {
@@ -352,13 +403,16 @@ struct CardinalityCollector<'s> {
 impl CardinalityCollector<'_> {
     fn bucket(&mut self, owning: u32) -> &mut BucketSketch {
         if self.found.len() <= owning as usize {
-            self.found.resize_with(owning as usize + 1, BucketSketch::default);
+            self.found
+                .resize_with(owning as usize + 1, BucketSketch::default);
         }
         &mut self.found[owning as usize]
     }
 
     fn add_seen_values(&mut self) -> Result<()> {
-        let (Some(seen), precision, mut added) = (self.seen.take(), self.precision, 0) else { return Ok(()) };
+        let (Some(seen), precision, mut added) = (self.seen.take(), self.precision, 0) else {
+            return Ok(());
+        };
         seen.hash(|owning, hash| added += usize::from(self.bucket(owning).add(hash, precision)))?;
         self.memory.take(8 * added)
     }
@@ -387,7 +441,11 @@ impl Collector for CardinalityCollector<'_> {
         self.add_seen_values()?;
         self.segment = leaf.ord as usize;
         if let Some(column) = self.keys.raw_column() {
-            self.seen = SeenValues::open(SegmentContext::at(self.shard, leaf.ord), column, self.plan.matches.get())?;
+            self.seen = SeenValues::open(
+                SegmentContext::at(self.shard, leaf.ord),
+                column,
+                self.plan.matches.get(),
+            )?;
         }
         self.keys.open(leaf)
     }
@@ -405,7 +463,12 @@ impl Collector for CardinalityCollector<'_> {
         let mut last = None;
         let mut added = 0;
         for index in 0..self.keys.read.at.len() {
-            let (Some(at), Some(code)) = (self.keys.read.at.get(index).copied(), self.keys.read.values.get(index).copied()) else { break };
+            let (Some(at), Some(code)) = (
+                self.keys.read.at.get(index).copied(),
+                self.keys.read.values.get(index).copied(),
+            ) else {
+                break;
+            };
             let owning = batch.owning.of(at as usize);
             // Consecutive documents often have the same value.
             if last == Some((owning, code)) {
@@ -420,24 +483,35 @@ impl Collector for CardinalityCollector<'_> {
     }
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
-        let leaf = Some(SegmentContext::at(self.shard, self.segment as u32)).filter(|leaf| docs == (0..leaf.segment.max_doc()));
+        let leaf = Some(SegmentContext::at(self.shard, self.segment as u32))
+            .filter(|leaf| docs == (0..leaf.segment.max_doc()));
         let (Some(leaf), Some(name)) = (leaf, self.keys.plain_column()) else {
             for start in docs.clone().step_by(BLOCK) {
-                if self.seen.as_ref().is_some_and(|seen| seen.is_complete(owning)) {
+                if self
+                    .seen
+                    .as_ref()
+                    .is_some_and(|seen| seen.is_complete(owning))
+                {
                     break;
                 }
                 self.collect_lists(start..docs.end.min(start + BLOCK as DocId), owning)?;
             }
             return Ok(());
         };
-        let key = SketchOf { column: name.to_owned(), precision: self.precision };
-        let all = leaf.view.derived.get(key, Distinct::bytes, || -> Result<Distinct> {
-            let mut all = Distinct::new(self.precision);
-            self.keys.hash_all(leaf, &mut |hash| {
-                all.add(hash);
+        let key = SketchOf {
+            column: name.to_owned(),
+            precision: self.precision,
+        };
+        let all = leaf
+            .view
+            .derived
+            .get(key, Distinct::bytes, || -> Result<Distinct> {
+                let mut all = Distinct::new(self.precision);
+                self.keys.hash_all(leaf, &mut |hash| {
+                    all.add(hash);
+                })?;
+                Ok(all)
             })?;
-            Ok(all)
-        })?;
         let precision = self.precision;
         let mut merged = self.bucket(owning).take(precision);
         merged.merge(Distinct::clone(&all));
@@ -456,14 +530,19 @@ impl Collector for CardinalityCollector<'_> {
     fn metric(&mut self, _name: &str) -> Result<Option<ByBucket<'_>>> {
         self.add_seen_values()?;
         let found = &self.found;
-        Ok(Some(Box::new(move |owning: u32| found.get(owning as usize).map_or(0, BucketSketch::count) as f64)))
+        Ok(Some(Box::new(move |owning: u32| {
+            found.get(owning as usize).map_or(0, BucketSketch::count) as f64
+        })))
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {
         self.add_seen_values()?;
         let found = self.found.get_mut(owning as usize);
         let precision = self.precision;
-        Ok(Partial::Distinct(found.map_or_else(|| Distinct::new(precision), |sketch| sketch.take(precision))))
+        Ok(Partial::Distinct(found.map_or_else(
+            || Distinct::new(precision),
+            |sketch| sketch.take(precision),
+        )))
     }
 }
 
@@ -493,7 +572,11 @@ mod tests {
 
     #[test]
     fn sets_merge_in_any_order() {
-        for (first, second) in [(0..100, 50..200), (0..100, 0..10_000), (0..9_000, 5_000..20_000)] {
+        for (first, second) in [
+            (0..100, 50..200),
+            (0..100, 0..10_000),
+            (0..9_000, 5_000..20_000),
+        ] {
             let mut a = of(first.clone());
             let mut b = of(second.clone());
             a.merge(of(second.clone()));

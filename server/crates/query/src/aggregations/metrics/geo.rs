@@ -38,7 +38,14 @@ impl Default for Places {
     fn default() -> Self {
         let latitudes = Sum::default();
         let longitudes = Sum::default();
-        Places { count: 0, latitudes, longitudes, latitude: NOTHING, east: NOTHING, west: NOTHING }
+        Places {
+            count: 0,
+            latitudes,
+            longitudes,
+            latitude: NOTHING,
+            east: NOTHING,
+            west: NOTHING,
+        }
     }
 }
 
@@ -52,7 +59,11 @@ impl Places {
         self.latitudes.add(point.latitude);
         self.longitudes.add(point.longitude);
         widen(&mut self.latitude, (point.latitude, point.latitude));
-        let side = if point.longitude >= 0.0 { &mut self.east } else { &mut self.west };
+        let side = if point.longitude >= 0.0 {
+            &mut self.east
+        } else {
+            &mut self.west
+        };
         widen(side, (point.longitude, point.longitude));
     }
 
@@ -65,7 +76,8 @@ impl Places {
         widen(&mut self.west, other.west);
     }
 
-    /// Returns the western and eastern bounds. The western bound is greater if the box crosses the date line.
+    /// Returns the western and eastern bounds. The western bound is greater if the box crosses the
+    /// date line.
     fn longitude(&self, wraps: bool) -> (f64, f64) {
         match (self.west.0.is_finite(), self.east.0.is_finite()) {
             (false, _) => self.east,
@@ -73,7 +85,11 @@ impl Places {
             _ => {
                 let plain = self.east.1 - self.west.0;
                 let wrapped = (180.0 - self.east.0) + (180.0 + self.west.1);
-                if wraps && wrapped < plain { (self.east.0, self.west.1) } else { (self.west.0, self.east.1) }
+                if wraps && wrapped < plain {
+                    (self.east.0, self.west.1)
+                } else {
+                    (self.west.0, self.east.1)
+                }
             }
         }
     }
@@ -94,10 +110,18 @@ impl PlacesAggregation {
     /// Invalid parameters.
     pub(in crate::aggregations) fn read(kind: &'static str, params: Params<'_>) -> Result<Self> {
         let values = ValuesParams::read(&params)?;
-        let wraps = if kind == "geo_bounds" { params.flag("wrap_longitude")?.unwrap_or(true) } else { false };
+        let wraps = if kind == "geo_bounds" {
+            params.flag("wrap_longitude")?.unwrap_or(true)
+        } else {
+            false
+        };
         params.finish()?;
         values.check_field()?;
-        Ok(PlacesAggregation { kind, values, wraps })
+        Ok(PlacesAggregation {
+            kind,
+            values,
+            wraps,
+        })
     }
 }
 
@@ -106,13 +130,27 @@ impl Aggregation for PlacesAggregation {
         false
     }
 
-    fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
-        let Some(geometries) = Geometries::resolve(&self.values, self.kind, building)? else { return Ok(Box::new(Unmapped)) };
-        Ok(Box::new(PlacesCollector { geometries, found: Vec::new(), memory: Arc::clone(&building.memory) }))
+    fn collector<'s>(
+        &'s self,
+        _subs: &'s Tree,
+        building: &CollectorContext<'s>,
+    ) -> Result<Box<dyn Collector + 's>> {
+        let Some(geometries) = Geometries::resolve(&self.values, self.kind, building)? else {
+            return Ok(Box::new(Unmapped));
+        };
+        Ok(Box::new(PlacesCollector {
+            geometries,
+            found: Vec::new(),
+            memory: Arc::clone(&building.memory),
+        }))
     }
 
     fn finish(&self, partial: Partial, _subs: &Tree, _reducing: &Reducing) -> Result<Body> {
-        let places = if let Partial::Places(places) = partial { places } else { Places::default() };
+        let places = if let Partial::Places(places) = partial {
+            places
+        } else {
+            Places::default()
+        };
         let mut fields = Map::new();
         let mut numbers = Vec::new();
         if self.kind == "geo_bounds" {
@@ -121,20 +159,32 @@ impl Aggregation for PlacesAggregation {
                 let (west, east) = places.longitude(self.wraps);
                 let corners = json!({"top_left": {"lat": north, "lon": west}, "bottom_right": {"lat": south, "lon": east}});
                 fields.insert("bounds".to_owned(), corners);
-                numbers = vec![("top".into(), north), ("left".into(), west), ("bottom".into(), south), ("right".into(), east)];
+                numbers = vec![
+                    ("top".into(), north),
+                    ("left".into(), west),
+                    ("bottom".into(), south),
+                    ("right".into(), east),
+                ];
             }
         } else {
             if places.count > 0 {
                 let count = places.count as f64;
                 let latitude = places.latitudes.value / count;
                 let longitude = places.longitudes.value / count;
-                fields.insert("location".to_owned(), json!({"lat": latitude, "lon": longitude}));
+                fields.insert(
+                    "location".to_owned(),
+                    json!({"lat": latitude, "lon": longitude}),
+                );
                 numbers = vec![("lat".into(), latitude), ("lon".into(), longitude)];
             }
             fields.insert("count".to_owned(), places.count.into());
             numbers.push(("count".into(), places.count as f64));
         }
-        Ok(Body::Metric(Metric { typed: self.kind, fields, numbers }))
+        Ok(Body::Metric(Metric {
+            typed: self.kind,
+            fields,
+            numbers,
+        }))
     }
 }
 
@@ -165,14 +215,18 @@ impl Collector for PlacesCollector {
                 points.read(batch.docs);
                 points.each().try_for_each(|(at, point)| add(at, point))
             }
-            Geometries::Shapes(shapes) => batch.docs.iter().enumerate().try_for_each(|(at, doc)| {
-                let bounds = shapes.of(*doc).bounds();
-                if bounds == Bounds::EMPTY {
-                    return Ok(());
-                }
-                let corners = [bounds.min, bounds.max].into_iter();
-                corners.map(GeoPoint::from).try_for_each(|corner| add(at, corner))
-            }),
+            Geometries::Shapes(shapes) => {
+                batch.docs.iter().enumerate().try_for_each(|(at, doc)| {
+                    let bounds = shapes.of(*doc).bounds();
+                    if bounds == Bounds::EMPTY {
+                        return Ok(());
+                    }
+                    let corners = [bounds.min, bounds.max].into_iter();
+                    corners
+                        .map(GeoPoint::from)
+                        .try_for_each(|corner| add(at, corner))
+                })
+            }
         }
     }
 
@@ -181,6 +235,11 @@ impl Collector for PlacesCollector {
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {
-        Ok(Partial::Places(self.found.get_mut(owning as usize).map(std::mem::take).unwrap_or_default()))
+        Ok(Partial::Places(
+            self.found
+                .get_mut(owning as usize)
+                .map(std::mem::take)
+                .unwrap_or_default(),
+        ))
     }
 }

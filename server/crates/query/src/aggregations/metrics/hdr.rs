@@ -15,15 +15,24 @@ pub(in crate::aggregations) struct Hdr {
 
 impl Hdr {
     pub(super) fn new(digits: u32) -> Self {
-        // HdrHistogram rounds `2 * 10^digits` up to a power of two. Half of that many steps lie between one power of two and the next.
+        // HdrHistogram rounds `2 * 10^digits` up to a power of two. Half of that many steps lie
+        // between one power of two and the next.
         let steps = (2 * 10_u32.pow(digits)).next_power_of_two() / 2;
-        Hdr { steps, counts: BTreeMap::new(), zeros: 0 }
+        Hdr {
+            steps,
+            counts: BTreeMap::new(),
+            zeros: 0,
+        }
     }
 
     fn bucket_of(&self, value: f64) -> (i16, u32) {
         let exponent = value.log2().floor() as i16;
         // `log2` may have rounded up to the next exponent.
-        let exponent = if 2_f64.powi(i32::from(exponent)) > value { exponent - 1 } else { exponent };
+        let exponent = if 2_f64.powi(i32::from(exponent)) > value {
+            exponent - 1
+        } else {
+            exponent
+        };
         let step = (value / 2_f64.powi(i32::from(exponent)) * f64::from(self.steps)).floor() as u32;
         (exponent, step)
     }
@@ -53,7 +62,9 @@ impl Hdr {
     /// Returns a quantile, or NaN if the histogram is empty.
     pub(super) fn quantile(&self, share: f64) -> f64 {
         let total = self.total();
-        let Some(((lowest, _), _)) = self.counts.first_key_value() else { return if total > 0 { 0.0 } else { f64::NAN } };
+        let Some(((lowest, _), _)) = self.counts.first_key_value() else {
+            return if total > 0 { 0.0 } else { f64::NAN };
+        };
         let wanted = ((share.next_down().max(0.0) * total as f64).ceil() as u64).max(1);
         let unit = |exponent: i16| 2_f64.powi(i32::from(exponent)) / f64::from(self.steps);
         let mut seen = self.zeros;
@@ -64,8 +75,13 @@ impl Hdr {
             seen += count;
             if seen >= wanted {
                 let low = f64::from(*step) * unit(*exponent);
-                // The highest equivalent value of the bucket, at the resolution of the lowest bucket.
-                return if share == 0.0 { low } else { low + unit(*exponent) - unit(*lowest) };
+                // The highest equivalent value of the bucket, at the resolution of the lowest
+                // bucket.
+                return if share == 0.0 {
+                    low
+                } else {
+                    low + unit(*exponent) - unit(*lowest)
+                };
             }
         }
         f64::NAN
@@ -73,9 +89,17 @@ impl Hdr {
 
     /// Returns the fraction of values up to a value, or NaN if the histogram is empty.
     pub(super) fn rank(&self, value: f64) -> f64 {
-        let position = if value > 0.0 { Some(self.bucket_of(value)) } else { None };
-        let below: u64 =
-            self.counts.iter().take_while(|(found, _)| position.is_some_and(|position| **found <= position)).map(|(_, count)| count).sum();
+        let position = if value > 0.0 {
+            Some(self.bucket_of(value))
+        } else {
+            None
+        };
+        let below: u64 = self
+            .counts
+            .iter()
+            .take_while(|(found, _)| position.is_some_and(|position| **found <= position))
+            .map(|(_, count)| count)
+            .sum();
         (self.zeros + below) as f64 / self.total() as f64
     }
 }
@@ -92,7 +116,11 @@ mod tests {
         });
         for share in [0.001, 0.25, 0.5, 0.99] {
             let expected = share * 10_000.0;
-            assert!((all.quantile(share) / expected - 1.0).abs() < 0.001, "{share}: {}", all.quantile(share));
+            assert!(
+                (all.quantile(share) / expected - 1.0).abs() < 0.001,
+                "{share}: {}",
+                all.quantile(share)
+            );
             assert!((all.rank(expected) - share).abs() < 0.001);
         }
         assert!(Hdr::new(3).quantile(0.5).is_nan());

@@ -1,7 +1,8 @@
 //! `matrix_stats`: moments, covariance and correlation of several fields.
 //!
-//! The moments are updated incrementally and merged across shards in a numerically stable way (Pébay, Formulas
-//! for Robust, One-Pass Parallel Computation of Covariances and Arbitrary-Order Statistical Moments).
+//! The moments are updated incrementally and merged across shards in a numerically stable way
+//! (Pébay, Formulas for Robust, One-Pass Parallel Computation of Covariances and Arbitrary-Order
+//! Statistical Moments).
 
 use super::Unmapped;
 use crate::aggregations::answer::{Body, Metric};
@@ -44,15 +45,32 @@ struct FieldMoments {
 
 impl Matrix {
     fn new(names: &[String]) -> Self {
-        let fields = names.iter().map(|name| FieldMoments { name: name.clone(), ..FieldMoments::default() }).collect();
-        let products = (1..=names.len()).map(|position| vec![0.0; names.len() - position]).collect();
-        Matrix { count: 0, fields, products }
+        let fields = names
+            .iter()
+            .map(|name| FieldMoments {
+                name: name.clone(),
+                ..FieldMoments::default()
+            })
+            .collect();
+        let products = (1..=names.len())
+            .map(|position| vec![0.0; names.len() - position])
+            .collect();
+        Matrix {
+            count: 0,
+            fields,
+            products,
+        }
     }
 
     /// The approximate size of a matrix over these fields.
     fn bytes(names: &[String]) -> usize {
-        let per_field = size_of::<FieldMoments>() + size_of::<Vec<f64>>() + names.len() / 2 * size_of::<f64>();
-        size_of::<Matrix>() + names.iter().map(|name| name.len() + per_field).sum::<usize>()
+        let per_field =
+            size_of::<FieldMoments>() + size_of::<Vec<f64>>() + names.len() / 2 * size_of::<f64>();
+        size_of::<Matrix>()
+            + names
+                .iter()
+                .map(|name| name.len() + per_field)
+                .sum::<usize>()
     }
 
     /// Adds a document with a value for each field.
@@ -67,8 +85,9 @@ impl Matrix {
             let step = distance / count;
             let term = distance * step * (count - 1.0);
             field.mean += step;
-            field.fourth +=
-                term * step * step * (count * count - 3.0 * count + 3.0) + 6.0 * step * step * field.second - 4.0 * step * field.third;
+            field.fourth += term * step * step * (count * count - 3.0 * count + 3.0)
+                + 6.0 * step * step * field.second
+                - 4.0 * step * field.third;
             field.third += term * step * (count - 2.0) - 3.0 * step * field.second;
             field.second += term;
         }
@@ -78,7 +97,8 @@ impl Matrix {
     }
 
     fn add_products(&mut self, distances: &[f64], factor: f64) {
-        for (position, (products, distance)) in self.products.iter_mut().zip(distances).enumerate() {
+        for (position, (products, distance)) in self.products.iter_mut().zip(distances).enumerate()
+        {
             for (product, other) in products.iter_mut().zip(distances.iter().skip(position + 1)) {
                 *product += factor * distance * other;
             }
@@ -103,8 +123,10 @@ impl Matrix {
             let distance = b.mean - a.mean;
             let square = distance * distance;
             a.fourth += b.fourth
-                + square * square * mine * theirs * (mine * mine - mine * theirs + theirs * theirs) / (count * count * count)
-                + 6.0 * square * (mine * mine * b.second + theirs * theirs * a.second) / (count * count)
+                + square * square * mine * theirs * (mine * mine - mine * theirs + theirs * theirs)
+                    / (count * count * count)
+                + 6.0 * square * (mine * mine * b.second + theirs * theirs * a.second)
+                    / (count * count)
                 + 4.0 * distance * (mine * b.third - theirs * a.third) / count;
             a.third += b.third
                 + square * distance * mine * theirs * (mine - theirs) / (count * count)
@@ -114,7 +136,10 @@ impl Matrix {
             a.sum += b.sum;
         }
         for (products, others) in self.products.iter_mut().zip(&other.products) {
-            products.iter_mut().zip(others).for_each(|(product, other)| *product += other);
+            products
+                .iter_mut()
+                .zip(others)
+                .for_each(|(product, other)| *product += other);
         }
         self.add_products(&distances, mine * theirs / count);
     }
@@ -126,7 +151,10 @@ impl Matrix {
         } else {
             let first = a.min(b);
             let second = a.max(b);
-            self.products.get(first).and_then(|products| products.get(second - first - 1)).copied()
+            self.products
+                .get(first)
+                .and_then(|products| products.get(second - first - 1))
+                .copied()
         };
         sum.unwrap_or(f64::NAN) / (self.count as f64 - 1.0)
     }
@@ -138,7 +166,11 @@ impl Matrix {
         let first = self.covariance(a, a);
         let second = self.covariance(b, b);
         // Without variance there is no correlation.
-        if first == 0.0 || second == 0.0 { f64::NAN } else { self.covariance(a, b) / (first.sqrt() * second.sqrt()) }
+        if first == 0.0 || second == 0.0 {
+            f64::NAN
+        } else {
+            self.covariance(a, b) / (first.sqrt() * second.sqrt())
+        }
     }
 
     fn to_json(&self) -> Value {
@@ -146,7 +178,12 @@ impl Matrix {
         map_order(&mut order, |(_, field)| field.name.as_str());
         let count = self.count as f64;
         let with_all = |of: &dyn Fn(usize) -> f64| -> Value {
-            Value::Object(order.iter().map(|(other, field)| (field.name.clone(), number(of(*other)))).collect())
+            Value::Object(
+                order
+                    .iter()
+                    .map(|(other, field)| (field.name.clone(), number(of(*other))))
+                    .collect(),
+            )
         };
         let shown = order.iter().map(|(position, field)| {
             budget::tick();
@@ -183,7 +220,11 @@ impl Mode {
             "max" => Mode::Max,
             "sum" => Mode::Sum,
             "median" => Mode::Median,
-            _ => return Err(Error::illegal_argument(format!("Illegal sort mode: {text}"))),
+            _ => {
+                return Err(Error::illegal_argument(format!(
+                    "Illegal sort mode: {text}"
+                )));
+            }
         })
     }
 
@@ -199,7 +240,11 @@ impl Mode {
             Mode::Avg => sum() / values.len() as f64,
             Mode::Median => {
                 let upper = values.get(values.len() / 2)?;
-                if values.len() % 2 == 1 { *upper } else { f64::midpoint(*values.get(values.len() / 2 - 1)?, *upper) }
+                if values.len() % 2 == 1 {
+                    *upper
+                } else {
+                    f64::midpoint(*values.get(values.len() / 2 - 1)?, *upper)
+                }
             }
         })
     }
@@ -222,8 +267,15 @@ impl MatrixStatsAggregation {
         let mut mode = Mode::Avg;
         for field in params.node.fields() {
             let (key, value) = field?;
-            let unexpected =
-                |value: &Node<'_>| Err(parsing_at(value.location, format!("Unexpected token {} [{key}] in [{name}].", value.kind_name())));
+            let unexpected = |value: &Node<'_>| {
+                Err(parsing_at(
+                    value.location,
+                    format!(
+                        "Unexpected token {} [{key}] in [{name}].",
+                        value.kind_name()
+                    ),
+                ))
+            };
             match (key, &value.value) {
                 ("fields", NodeValue::Text(text)) => names = vec![text.to_string()],
                 ("fields", NodeValue::Array(_)) => {
@@ -251,20 +303,39 @@ impl MatrixStatsAggregation {
             field: Some(name),
             ..ValuesParams::default()
         };
-        Ok(MatrixStatsAggregation { name: name.to_owned(), fields: names.into_iter().map(values).collect(), mode })
+        Ok(MatrixStatsAggregation {
+            name: name.to_owned(),
+            fields: names.into_iter().map(values).collect(),
+            mode,
+        })
     }
 }
 
 impl Aggregation for MatrixStatsAggregation {
-    fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(
+        &'s self,
+        _subs: &'s Tree,
+        building: &CollectorContext<'s>,
+    ) -> Result<Box<dyn Collector + 's>> {
         let mut names = Vec::new();
         let mut values = Vec::new();
         for params in &self.fields {
-            let Some(field) = params.resolve("matrix_stats", Accepts::Anything, building)? else { continue };
+            let Some(field) = params.resolve("matrix_stats", Accepts::Anything, building)? else {
+                continue;
+            };
             let name = params.field.clone().unwrap_or_default();
-            if matches!(field.kind, ValuesKind::Text | ValuesKind::Ip | ValuesKind::Point) {
-                let reason = format!("The values of [{name}] are not supported for aggregation {}", self.name);
-                return Err(Error::AggregationExecution { reason, cause: None });
+            if matches!(
+                field.kind,
+                ValuesKind::Text | ValuesKind::Ip | ValuesKind::Point
+            ) {
+                let reason = format!(
+                    "The values of [{name}] are not supported for aggregation {}",
+                    self.name
+                );
+                return Err(Error::AggregationExecution {
+                    reason,
+                    cause: None,
+                });
             }
             names.push(name);
             values.push(Doubles::new(field, building.query.now_millis)?);
@@ -283,12 +354,20 @@ impl Aggregation for MatrixStatsAggregation {
     }
 
     fn finish(&self, partial: Partial, _subs: &Tree, _reducing: &Reducing) -> Result<Body> {
-        let matrix = if let Partial::Matrix(matrix) = partial { matrix } else { Matrix::default() };
+        let matrix = if let Partial::Matrix(matrix) = partial {
+            matrix
+        } else {
+            Matrix::default()
+        };
         let mut fields = Map::from_iter([("doc_count".to_owned(), matrix.count.into())]);
         if matrix.count > 0 {
             fields.insert("fields".to_owned(), matrix.to_json());
         }
-        Ok(Body::Metric(Metric { typed: "matrix_stats", fields, numbers: Vec::new() }))
+        Ok(Body::Metric(Metric {
+            typed: "matrix_stats",
+            fields,
+            numbers: Vec::new(),
+        }))
     }
 
     fn takes_subs(&self) -> bool {
@@ -309,7 +388,9 @@ struct MatrixCollector {
 
 impl Collector for MatrixCollector {
     fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
-        self.values.iter_mut().try_for_each(|values| values.open(leaf))
+        self.values
+            .iter_mut()
+            .try_for_each(|values| values.open(leaf))
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
@@ -321,7 +402,11 @@ impl Collector for MatrixCollector {
             let mut from = 0;
             for documents in values.read.at.chunk_by(|a, b| a == b) {
                 let to = from + documents.len();
-                let number = values.read.values.get(from..to).and_then(|values| self.mode.apply(values));
+                let number = values
+                    .read
+                    .values
+                    .get(from..to)
+                    .and_then(|values| self.mode.apply(values));
                 let at = documents.first().map_or(0, |at| *at as usize);
                 if let Some(slot) = self.read.get_mut(at * width + position) {
                     *slot = number.filter(|number| *number != f64::NEG_INFINITY);
@@ -331,11 +416,14 @@ impl Collector for MatrixCollector {
         }
         for (at, numbers) in self.read.chunks(width).enumerate() {
             // A document that lacks one of the fields does not count.
-            let Some(numbers) = numbers.iter().copied().collect::<Option<Vec<f64>>>() else { continue };
+            let Some(numbers) = numbers.iter().copied().collect::<Option<Vec<f64>>>() else {
+                continue;
+            };
             let owning = batch.owning.of(at) as usize;
             if self.found.len() <= owning {
                 let names = &self.names;
-                self.memory.take((owning + 1 - self.found.len()) * Matrix::bytes(names))?;
+                self.memory
+                    .take((owning + 1 - self.found.len()) * Matrix::bytes(names))?;
                 self.found.resize_with(owning + 1, || Matrix::new(names));
             }
             if let Some(matrix) = self.found.get_mut(owning) {
@@ -346,7 +434,12 @@ impl Collector for MatrixCollector {
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {
-        Ok(Partial::Matrix(self.found.get_mut(owning as usize).map(std::mem::take).unwrap_or_default()))
+        Ok(Partial::Matrix(
+            self.found
+                .get_mut(owning as usize)
+                .map(std::mem::take)
+                .unwrap_or_default(),
+        ))
     }
 }
 
@@ -363,7 +456,11 @@ mod tests {
             let mut from = 0;
             for size in parts {
                 let mut part = Matrix::new(&names);
-                documents.iter().skip(from).take(size).for_each(|values| part.add(values));
+                documents
+                    .iter()
+                    .skip(from)
+                    .take(size)
+                    .for_each(|values| part.add(values));
                 all.merge(part);
                 from += size;
             }

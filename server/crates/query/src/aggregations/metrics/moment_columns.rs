@@ -1,4 +1,5 @@
-//! The moments of many buckets, in arrays by bucket ordinal. Only the arrays that the aggregation shows exist.
+//! The moments of many buckets, in arrays by bucket ordinal. Only the arrays that the aggregation
+//! shows exist.
 
 use super::moments::{Moments, Sum};
 use crate::aggregations::collector::ByBucket;
@@ -9,7 +10,8 @@ use tandem_common::Result;
 /// The maximum span of bucket ordinals that [`MomentColumns::add_near`] handles.
 pub(super) const NEAR: usize = 64;
 
-/// The moments that must be right. The count of `Min` and `Max` only tells whether there is a value.
+/// The moments that must be right. The count of `Min` and `Max` only tells whether there is a
+/// value.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Needs {
     Min,
@@ -41,7 +43,10 @@ struct Ends {
 
 impl Default for Ends {
     fn default() -> Self {
-        Ends { min: f64::INFINITY, max: f64::NEG_INFINITY }
+        Ends {
+            min: f64::INFINITY,
+            max: f64::NEG_INFINITY,
+        }
     }
 }
 
@@ -74,12 +79,20 @@ fn entry<T: Copy + Default>(column: &[T], bucket: u32) -> T {
 
 /// Calls `add` with each value and the bucket of its document.
 fn each(read: &Read<f64>, buckets: &[u32], mut add: impl FnMut(usize, f64)) {
-    read.at.iter().zip(&read.values).for_each(|(at, value)| add(buckets[*at as usize] as usize, *value));
+    read.at
+        .iter()
+        .zip(&read.values)
+        .for_each(|(at, value)| add(buckets[*at as usize] as usize, *value));
 }
 
 impl MomentColumns {
     pub(super) fn new(needs: Needs) -> Self {
-        MomentColumns { needs, totals: Vec::new(), ends: Vec::new(), squares: Vec::new() }
+        MomentColumns {
+            needs,
+            totals: Vec::new(),
+            ends: Vec::new(),
+            squares: Vec::new(),
+        }
     }
 
     /// Makes room for the buckets up to this one. It must precede every change of a bucket.
@@ -103,16 +116,29 @@ impl MomentColumns {
     pub(super) fn of(&self, bucket: u32) -> Moments {
         let Total { count, sum } = entry(&self.totals, bucket);
         let Ends { min, max } = entry(&self.ends, bucket);
-        Moments { count, sum, min, max, squares: entry(&self.squares, bucket), ..Moments::default() }
+        Moments {
+            count,
+            sum,
+            min,
+            max,
+            squares: entry(&self.squares, bucket),
+            ..Moments::default()
+        }
     }
 
     pub(super) fn update(&mut self, bucket: u32, change: impl FnOnce(&mut Moments)) {
         let mut moments = self.of(bucket);
         let at = bucket as usize;
         change(&mut moments);
-        self.totals[at] = Total { count: moments.count, sum: moments.sum };
+        self.totals[at] = Total {
+            count: moments.count,
+            sum: moments.sum,
+        };
         if let Some(ends) = self.ends.get_mut(at) {
-            *ends = Ends { min: moments.min, max: moments.max };
+            *ends = Ends {
+                min: moments.min,
+                max: moments.max,
+            };
         }
         if let Some(squares) = self.squares.get_mut(at) {
             *squares = moments.squares;
@@ -148,8 +174,14 @@ impl MomentColumns {
         }
     }
 
-    /// Adds each document's only value to its bucket, but no squares. All bucket ordinals must be in `least..least + NEAR`.
-    pub(super) fn add_near<const WITH_ENDS: bool>(&mut self, values: &[f64], buckets: &[u32], least: u32) {
+    /// Adds each document's only value to its bucket, but no squares. All bucket ordinals must be
+    /// in `least..least + NEAR`.
+    pub(super) fn add_near<const WITH_ENDS: bool>(
+        &mut self,
+        values: &[f64],
+        buckets: &[u32],
+        least: u32,
+    ) {
         // Two accumulators per bucket, so that no addition depends on the previous one.
         let mut parts = [[Part::default(); 2]; NEAR];
         for (at, (value, bucket)) in values.iter().zip(buckets).enumerate() {
@@ -168,7 +200,10 @@ impl MomentColumns {
             self.totals[bucket].sum.add(even.sum + odd.sum);
             if WITH_ENDS {
                 let ends = &mut self.ends[bucket];
-                *ends = Ends { min: ends.min.min(even.ends.min).min(odd.ends.min), max: ends.max.max(even.ends.max).max(odd.ends.max) };
+                *ends = Ends {
+                    min: ends.min.min(even.ends.min).min(odd.ends.min),
+                    max: ends.max.max(even.ends.max).max(odd.ends.max),
+                };
             }
         }
     }
@@ -183,6 +218,8 @@ impl MomentColumns {
             "max" => |_, ends| ends.max,
             _ => return None,
         };
-        Some(Box::new(move |bucket: u32| pick(entry(&self.totals, bucket), entry(&self.ends, bucket))))
+        Some(Box::new(move |bucket: u32| {
+            pick(entry(&self.totals, bucket), entry(&self.ends, bucket))
+        }))
     }
 }

@@ -1,4 +1,5 @@
-//! `avg`, `sum`, `min`, `max`, `value_count`, `stats` and `extended_stats`: metrics derived from count, sums, minimum and maximum.
+//! `avg`, `sum`, `min`, `max`, `value_count`, `stats` and `extended_stats`: metrics derived from
+//! count, sums, minimum and maximum.
 
 use super::Unmapped;
 use super::moment_columns::Needs;
@@ -30,7 +31,14 @@ impl Default for Moments {
     fn default() -> Self {
         let sum = Sum::default();
         let squares = Sum::default();
-        Moments { count: 0, sum, squares, min: f64::INFINITY, max: f64::NEG_INFINITY, format: Format::Unmapped }
+        Moments {
+            count: 0,
+            sum,
+            squares,
+            min: f64::INFINITY,
+            max: f64::NEG_INFINITY,
+            format: Format::Unmapped,
+        }
     }
 }
 
@@ -78,7 +86,8 @@ impl Moments {
         self.max = if value > self.max { value } else { self.max };
     }
 
-    /// Adds a batch of values for one bucket. Kahan compensation is applied to the batch's subtotal, not to each value.
+    /// Adds a batch of values for one bucket. Kahan compensation is applied to the batch's
+    /// subtotal, not to each value.
     pub(super) fn add_all(&mut self, values: &[f64]) {
         let mut sum = [0.0; 4];
         let mut squares = [0.0; 4];
@@ -114,7 +123,8 @@ impl Moments {
 
     fn variance_sampling(&self) -> f64 {
         let count = self.count as f64;
-        let variance = (self.squares.value - self.sum.value * self.sum.value / count) / (count - 1.0);
+        let variance =
+            (self.squares.value - self.sum.value * self.sum.value / count) / (count - 1.0);
         if variance < 0.0 { 0.0 } else { variance }
     }
 }
@@ -157,16 +167,29 @@ impl MomentsAggregation {
     /// Invalid parameters.
     pub(in crate::aggregations) fn read(kind: &str, params: Params<'_>) -> Result<Self> {
         let known = KINDS.iter().find(|(name, _)| *name == kind);
-        let (kind, shown) = *known.ok_or_else(|| Error::internal(format!("[{kind}] has no moments")))?;
+        let (kind, shown) =
+            *known.ok_or_else(|| Error::internal(format!("[{kind}] has no moments")))?;
         let values = ValuesParams::read(&params)?;
-        let sigma = if shown == Shown::ExtendedStats { params.double("sigma")? } else { None };
+        let sigma = if shown == Shown::ExtendedStats {
+            params.double("sigma")?
+        } else {
+            None
+        };
         if let Some(sigma) = sigma.filter(|sigma| *sigma < 0.0) {
-            let reason = format!("[sigma] must be greater than or equal to 0. Found [{sigma:?}] in [{}]", params.name);
+            let reason = format!(
+                "[sigma] must be greater than or equal to 0. Found [{sigma:?}] in [{}]",
+                params.name
+            );
             return Err(params.refused("sigma", Error::illegal_argument(reason)));
         }
         params.finish()?;
         values.check_field()?;
-        Ok(MomentsAggregation { kind, shown, values, sigma: sigma.unwrap_or(2.0) })
+        Ok(MomentsAggregation {
+            kind,
+            shown,
+            values,
+            sigma: sigma.unwrap_or(2.0),
+        })
     }
 }
 
@@ -175,9 +198,19 @@ impl Aggregation for MomentsAggregation {
         false
     }
 
-    fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
-        let accepts = if self.shown == Shown::ValueCount { Accepts::Anything } else { Accepts::Numbers };
-        let Some(field) = self.values.resolve(self.kind, accepts, building)? else { return Ok(Box::new(Unmapped)) };
+    fn collector<'s>(
+        &'s self,
+        _subs: &'s Tree,
+        building: &CollectorContext<'s>,
+    ) -> Result<Box<dyn Collector + 's>> {
+        let accepts = if self.shown == Shown::ValueCount {
+            Accepts::Anything
+        } else {
+            Accepts::Numbers
+        };
+        let Some(field) = self.values.resolve(self.kind, accepts, building)? else {
+            return Ok(Box::new(Unmapped));
+        };
         if self.shown == Shown::ValueCount {
             return super::value_count::collector(field, building);
         }
@@ -193,19 +226,35 @@ impl Aggregation for MomentsAggregation {
     }
 
     fn finish(&self, partial: Partial, _subs: &Tree, _reducing: &Reducing) -> Result<Body> {
-        let moments = if let Partial::Moments(moments) = partial { moments } else { Moments::default() };
+        let moments = if let Partial::Moments(moments) = partial {
+            moments
+        } else {
+            Moments::default()
+        };
         let printer = moments.format.printer();
         let text = |value: f64| printer.number(value);
         let found = moments.count > 0;
         let metric = match self.shown {
             Shown::Sum => Metric::single("sum", Some(moments.sum.value), text(moments.sum.value)),
             Shown::ValueCount => {
-                let fields = [("value".to_owned(), moments.count.into())].into_iter().collect();
-                Metric { typed: "value_count", fields, numbers: vec![("value".into(), moments.count as f64)] }
+                let fields = [("value".to_owned(), moments.count.into())]
+                    .into_iter()
+                    .collect();
+                Metric {
+                    typed: "value_count",
+                    fields,
+                    numbers: vec![("value".into(), moments.count as f64)],
+                }
             }
             Shown::Avg => Metric::single("avg", found.then(|| moments.avg()), text(moments.avg())),
-            Shown::Min => with_pipeline_value(Metric::single("min", found.then_some(moments.min), text(moments.min)), moments.min),
-            Shown::Max => with_pipeline_value(Metric::single("max", found.then_some(moments.max), text(moments.max)), moments.max),
+            Shown::Min => with_pipeline_value(
+                Metric::single("min", found.then_some(moments.min), text(moments.min)),
+                moments.min,
+            ),
+            Shown::Max => with_pipeline_value(
+                Metric::single("max", found.then_some(moments.max), text(moments.max)),
+                moments.max,
+            ),
             Shown::Stats => stats(&moments, &printer),
             Shown::ExtendedStats => extended(&moments, &printer, self.sigma),
         };
@@ -213,12 +262,20 @@ impl Aggregation for MomentsAggregation {
     }
 
     fn sorts(&self) -> Sorts {
-        if matches!(self.shown, Shown::Stats | Shown::ExtendedStats) { Sorts::Numbers } else { Sorts::Number }
+        if matches!(self.shown, Shown::Stats | Shown::ExtendedStats) {
+            Sorts::Numbers
+        } else {
+            Sorts::Number
+        }
     }
 
     fn number(&self, partial: &Partial, name: &str) -> Option<f64> {
         let nothing = Moments::default();
-        let moments = if let Partial::Moments(moments) = partial { moments } else { &nothing };
+        let moments = if let Partial::Moments(moments) = partial {
+            moments
+        } else {
+            &nothing
+        };
         let name = match (self.shown, name) {
             (Shown::Stats | Shown::ExtendedStats, "value") => return None,
             (Shown::Stats | Shown::ExtendedStats, name) => name,
@@ -231,14 +288,21 @@ impl Aggregation for MomentsAggregation {
             "max" => Some(moments.max),
             "sum" => Some(moments.sum.value),
             "avg" => Some(moments.avg()),
-            _ => numbers(moments, self.sigma).into_iter().find(|(known, _)| *known == name).map(|(_, value)| value),
+            _ => numbers(moments, self.sigma)
+                .into_iter()
+                .find(|(known, _)| *known == name)
+                .map(|(_, value)| value),
         }
     }
 }
 
-/// Sets the value that pipeline aggregations read. For an empty `min` or `max` it is infinite, though the response has `null`.
+/// Sets the value that pipeline aggregations read. For an empty `min` or `max` it is infinite,
+/// though the response has `null`.
 fn with_pipeline_value(metric: Metric, end: f64) -> Metric {
-    Metric { numbers: vec![("value".into(), end)], ..metric }
+    Metric {
+        numbers: vec![("value".into(), end)],
+        ..metric
+    }
 }
 
 /// Returns all derived statistics, named as in bucket paths.
@@ -280,14 +344,24 @@ pub(in crate::aggregations) fn stats(moments: &Moments, printer: &Printer) -> Me
     }
     if moments.count > 0 {
         for (name, value) in all.iter().filter(|(name, _)| STATS.contains(name)) {
-            fields.extend(as_string(printer, *value).map(|text| (format!("{name}_as_string"), text)));
+            fields
+                .extend(as_string(printer, *value).map(|text| (format!("{name}_as_string"), text)));
         }
     }
-    let numbers = all.into_iter().take(5).map(|(name, value)| (name.into(), value)).collect();
-    Metric { typed: "stats", fields, numbers }
+    let numbers = all
+        .into_iter()
+        .take(5)
+        .map(|(name, value)| (name.into(), value))
+        .collect();
+    Metric {
+        typed: "stats",
+        fields,
+        numbers,
+    }
 }
 
-/// Returns the `*_as_string` value of a statistic. Booleans and unsigned longs stay JSON booleans and numbers.
+/// Returns the `*_as_string` value of a statistic. Booleans and unsigned longs stay JSON booleans
+/// and numbers.
 fn as_string(printer: &Printer, value: f64) -> Option<Value> {
     match printer {
         Printer::Boolean => Some((value != 0.0).into()),
@@ -298,19 +372,36 @@ fn as_string(printer: &Printer, value: f64) -> Option<Value> {
 
 /// Renders a statistic. Without values the sum is 0 and the others are `null`.
 fn shown(moments: &Moments, name: &str, value: f64) -> Value {
-    if moments.count > 0 || name == "sum" { number(value) } else { Value::Null }
+    if moments.count > 0 || name == "sum" {
+        number(value)
+    } else {
+        Value::Null
+    }
 }
 
-pub(in crate::aggregations) fn extended(moments: &Moments, printer: &Printer, sigma: f64) -> Metric {
+pub(in crate::aggregations) fn extended(
+    moments: &Moments,
+    printer: &Printer,
+    sigma: f64,
+) -> Metric {
     let all = numbers(moments, sigma);
     let plain = stats(moments, printer);
     let has_text = printer.number(0.0).is_some() && moments.count > 0;
     let mut fields = plain.fields;
     let bounds = |suffix: &str, show: &dyn Fn(f64) -> Value| -> Map<String, Value> {
-        let bounds = all.iter().skip(12).map(|(name, value)| (format!("{}{suffix}", &name[4..]), show(*value)));
+        let bounds = all
+            .iter()
+            .skip(12)
+            .map(|(name, value)| (format!("{}{suffix}", &name[4..]), show(*value)));
         bounds.collect()
     };
-    let show = |value: f64| if moments.count > 0 { number(value) } else { Value::Null };
+    let show = |value: f64| {
+        if moments.count > 0 {
+            number(value)
+        } else {
+            Value::Null
+        }
+    };
     for (name, value) in all.iter().take(12).skip(5) {
         fields.insert((*name).to_owned(), show(*value));
     }
@@ -320,9 +411,19 @@ pub(in crate::aggregations) fn extended(moments: &Moments, printer: &Printer, si
         for (name, value) in all.iter().take(12).skip(5) {
             fields.insert(format!("{name}_as_string"), text(*value));
         }
-        fields.insert("std_deviation_bounds_as_string".to_owned(), json!(bounds("", &text)));
+        fields.insert(
+            "std_deviation_bounds_as_string".to_owned(),
+            json!(bounds("", &text)),
+        );
     }
-    Metric { typed: "extended_stats", fields, numbers: all.into_iter().map(|(name, value)| (name.into(), value)).collect() }
+    Metric {
+        typed: "extended_stats",
+        fields,
+        numbers: all
+            .into_iter()
+            .map(|(name, value)| (name.into(), value))
+            .collect(),
+    }
 }
 
 #[cfg(test)]
@@ -342,12 +443,17 @@ mod tests {
 
     #[test]
     fn adding_a_batch_equals_adding_values_one_by_one() {
-        let values: Vec<f64> = (0..1_003).map(|value| f64::from(value % 97) - 40.5).collect();
+        let values: Vec<f64> = (0..1_003)
+            .map(|value| f64::from(value % 97) - 40.5)
+            .collect();
         let mut one = Moments::default();
         let mut all = Moments::default();
         values.iter().for_each(|value| one.add(*value));
         all.add_all(&values);
         assert_eq!((one.count, one.min, one.max), (all.count, all.min, all.max));
-        assert!((one.sum.value - all.sum.value).abs() < 1e-6 && (one.squares.value - all.squares.value).abs() < 1e-3);
+        assert!(
+            (one.sum.value - all.sum.value).abs() < 1e-6
+                && (one.squares.value - all.squares.value).abs() < 1e-3
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! The raw values of one segment's column that each bucket has met. Only these are hashed, and each of them once.
+//! The raw values of one segment's column that each bucket has met. Only these are hashed, and each
+//! of them once.
 
 use crate::aggregations::collector::{Batch, Owning};
 use crate::aggregations::reading::Read;
@@ -12,11 +13,13 @@ use tandem_index::columns::{NumberColumn, set_bits};
 
 /// The size of the bit sets of all buckets.
 const WORDS_MAX: usize = 2 << 20;
-/// More buckets have too few documents each to repay clearing and scanning their bit sets for every segment.
+/// More buckets have too few documents each to repay clearing and scanning their bit sets for every
+/// segment.
 const BUCKETS_MAX: usize = 1 << 14;
 /// The size of a bit set that a few batches can fill.
 const SMALL_WORDS: usize = 64;
-/// A bit set of numbers pays if there are at most this many bits for each document that is collected.
+/// A bit set of numbers pays if there are at most this many bits for each document that is
+/// collected.
 const BITS_PER_DOCUMENT: u64 = 16;
 /// If a search meets one in this many terms of a segment, the hashes of all are cached.
 const TERMS_PER_SEEN: usize = 16;
@@ -48,23 +51,55 @@ pub(super) struct SeenValues<'s> {
 }
 
 impl<'s> SeenValues<'s> {
-    /// Returns `None` if the segment has no values, or they are spread too widely for a search of this many documents.
-    pub(super) fn open(leaf: SegmentContext<'s>, (name, kind): (&str, RawValues), documents: u64) -> Result<Option<Self>> {
-        let Some(column) = leaf.view.numbers(leaf.segment, name)? else { return Ok(None) };
-        let least = if matches!(kind, RawValues::Terms) { 0 } else { column.least() };
+    /// Returns `None` if the segment has no values, or they are spread too widely for a search of
+    /// this many documents.
+    pub(super) fn open(
+        leaf: SegmentContext<'s>,
+        (name, kind): (&str, RawValues),
+        documents: u64,
+    ) -> Result<Option<Self>> {
+        let Some(column) = leaf.view.numbers(leaf.segment, name)? else {
+            return Ok(None);
+        };
+        let least = if matches!(kind, RawValues::Terms) {
+            0
+        } else {
+            column.least()
+        };
         let range = column.most().saturating_sub(least);
-        if !matches!(kind, RawValues::Terms) && range / BITS_PER_DOCUMENT > documents.min(column.rows().into()) {
+        if !matches!(kind, RawValues::Terms)
+            && range / BITS_PER_DOCUMENT > documents.min(column.rows().into())
+        {
             return Ok(None);
         }
         let name = name.to_owned();
         let words = range as usize / 64 + 1;
-        Ok(Some(SeenValues { leaf, name, kind, column, least, words, bits: Vec::new(), read: Read::default() }))
+        Ok(Some(SeenValues {
+            leaf,
+            name,
+            kind,
+            column,
+            least,
+            words,
+            bits: Vec::new(),
+            read: Read::default(),
+        }))
     }
 
-    /// Whether a bucket has met every value that the segment can have. Only small sets are examined.
+    /// Whether a bucket has met every value that the segment can have. Only small sets are
+    /// examined.
     pub(super) fn is_complete(&self, owning: u32) -> bool {
-        let bits = self.bits.chunks(self.words).nth(owning as usize).filter(|bits| bits.len() <= SMALL_WORDS);
-        bits.is_some_and(|bits| bits.iter().map(|word| u64::from(word.count_ones())).sum::<u64>() > self.column.most() - self.least)
+        let bits = self
+            .bits
+            .chunks(self.words)
+            .nth(owning as usize)
+            .filter(|bits| bits.len() <= SMALL_WORDS);
+        bits.is_some_and(|bits| {
+            bits.iter()
+                .map(|word| u64::from(word.count_ones()))
+                .sum::<u64>()
+                > self.column.most() - self.least
+        })
     }
 
     /// Returns `false`, and marks nothing, if the batch has more buckets than there is room for.
@@ -86,15 +121,25 @@ impl<'s> SeenValues<'s> {
             let bit = value.wrapping_sub(least);
             let first = (owning as usize).wrapping_mul(words);
             // In a small set most bits are already set, and a store would make the next load wait.
-            if let Some(word) =
-                bits.get_mut(first.wrapping_add(bit as usize / 64)).filter(|word| words > SMALL_WORDS || **word >> (bit % 64) & 1 == 0)
+            if let Some(word) = bits
+                .get_mut(first.wrapping_add(bit as usize / 64))
+                .filter(|word| words > SMALL_WORDS || **word >> (bit % 64) & 1 == 0)
             {
                 *word |= 1 << (bit % 64);
             }
         };
         match batch.owning {
-            Owning::One(owning) => self.read.values.iter().for_each(|value| mark(owning, *value)),
-            Owning::Each(owning) => self.read.at.iter().zip(&self.read.values).for_each(|(at, value)| mark(owning[*at as usize], *value)),
+            Owning::One(owning) => self
+                .read
+                .values
+                .iter()
+                .for_each(|value| mark(owning, *value)),
+            Owning::Each(owning) => self
+                .read
+                .at
+                .iter()
+                .zip(&self.read.values)
+                .for_each(|(at, value)| mark(owning[*at as usize], *value)),
         }
         true
     }
@@ -107,7 +152,10 @@ impl<'s> SeenValues<'s> {
         match (self.kind, self.column.addresses()) {
             (RawValues::Terms, _) => return self.hash_terms(take),
             (RawValues::Addresses, Some(addresses)) => {
-                self.each(|value| murmur3(&addresses.address_of(value as u32).to_be_bytes()), take);
+                self.each(
+                    |value| murmur3(&addresses.address_of(value as u32).to_be_bytes()),
+                    take,
+                );
             }
             _ => self.each(|value| mix64(tantivy::u64_to_i64(value) as u64), take),
         }
@@ -124,16 +172,24 @@ impl<'s> SeenValues<'s> {
     }
 
     fn hash_terms(&self, take: impl FnMut(u32, u64)) -> Result<()> {
-        let Some(texts) = self.leaf.view.texts(self.leaf.segment, &self.name)? else { return Ok(()) };
+        let Some(texts) = self.leaf.view.texts(self.leaf.segment, &self.name)? else {
+            return Ok(());
+        };
         let mut any = vec![0_u64; self.words];
-        self.bits.chunks(self.words).for_each(|bucket| any.iter_mut().zip(bucket).for_each(|(any, word)| *any |= word));
+        self.bits.chunks(self.words).for_each(|bucket| {
+            any.iter_mut()
+                .zip(bucket)
+                .for_each(|(any, word)| *any |= word)
+        });
         let cache = &self.leaf.view.derived;
         let key = HashesOf(self.name.clone());
         let seen: usize = any.iter().map(|word| word.count_ones() as usize).sum();
         let all = match cache.find::<_, Vec<u64>>(&key) {
-            None if seen * TERMS_PER_SEEN >= texts.num_terms() => {
-                Some(cache.get(key, |all: &Vec<u64>| size_of_val(&all[..]), || hashes(&texts, 0..texts.num_terms() as u64))?)
-            }
+            None if seen * TERMS_PER_SEEN >= texts.num_terms() => Some(cache.get(
+                key,
+                |all: &Vec<u64>| size_of_val(&all[..]),
+                || hashes(&texts, 0..texts.num_terms() as u64),
+            )?),
             cached => cached,
         };
         if let Some(all) = all {

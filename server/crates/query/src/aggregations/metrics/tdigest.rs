@@ -1,5 +1,5 @@
-//! Ted Dunning's merging t-digest, with about a hundred centroids. It uses OpenSearch's parameters, so that the percentiles of small inputs
-//! match OpenSearch's.
+//! Ted Dunning's merging t-digest, with about a hundred centroids. It uses OpenSearch's parameters,
+//! so that the percentiles of small inputs match OpenSearch's.
 
 use serde::{Deserialize, Serialize};
 
@@ -24,7 +24,14 @@ pub(in crate::aggregations) struct TDigest {
 impl TDigest {
     pub(super) fn new(compression: f64) -> Self {
         let compression = compression.max(10.0);
-        TDigest { compression, centroids: Vec::new(), waiting: Vec::new(), min: f64::INFINITY, max: f64::NEG_INFINITY, backwards: false }
+        TDigest {
+            compression,
+            centroids: Vec::new(),
+            waiting: Vec::new(),
+            min: f64::INFINITY,
+            max: f64::NEG_INFINITY,
+            backwards: false,
+        }
     }
 
     /// The approximate number of centroids to keep.
@@ -67,7 +74,9 @@ impl TDigest {
     /// Returns the digest of the absolute deviations from a value.
     pub(super) fn deviations(&self, from: f64) -> TDigest {
         let mut deviations = TDigest::new(self.compression);
-        self.centroids.iter().for_each(|(mean, weight)| deviations.add((mean - from).abs(), *weight));
+        self.centroids
+            .iter()
+            .for_each(|(mean, weight)| deviations.add((mean - from).abs(), *weight));
         deviations
     }
 
@@ -120,7 +129,9 @@ impl TDigest {
     pub(super) fn quantile(&mut self, share: f64) -> f64 {
         self.compress();
         let total = self.weight();
-        let (Some(first), Some(last)) = (self.centroids.first(), self.centroids.last()) else { return f64::NAN };
+        let (Some(first), Some(last)) = (self.centroids.first(), self.centroids.last()) else {
+            return f64::NAN;
+        };
         if self.centroids.len() == 1 {
             return first.0;
         }
@@ -162,7 +173,9 @@ impl TDigest {
     pub(super) fn rank(&mut self, value: f64) -> f64 {
         self.compress();
         let total = self.weight();
-        let (Some(first), Some(last)) = (self.centroids.first(), self.centroids.last()) else { return f64::NAN };
+        let (Some(first), Some(last)) = (self.centroids.first(), self.centroids.last()) else {
+            return f64::NAN;
+        };
         if value < self.min {
             return 0.0;
         }
@@ -175,19 +188,30 @@ impl TDigest {
         if value < first.0 {
             return match value == self.min {
                 true => 0.5 / total,
-                false => (1.0 + (value - self.min) / (first.0 - self.min) * (first.1 / 2.0 - 1.0)) / total,
+                false => {
+                    (1.0 + (value - self.min) / (first.0 - self.min) * (first.1 / 2.0 - 1.0))
+                        / total
+                }
             };
         }
         if value > last.0 {
             return match value == self.max {
                 true => 1.0 - 0.5 / total,
-                false => 1.0 - (1.0 + (self.max - value) / (self.max - last.0) * (last.1 / 2.0 - 1.0)) / total,
+                false => {
+                    1.0 - (1.0 + (self.max - value) / (self.max - last.0) * (last.1 / 2.0 - 1.0))
+                        / total
+                }
             };
         }
         let mut before = 0.0;
         for (left, right) in self.centroids.iter().zip(self.centroids.iter().skip(1)) {
             if left.0 == value {
-                let same: f64 = self.centroids.iter().filter(|(mean, _)| *mean == value).map(|(_, weight)| weight).sum();
+                let same: f64 = self
+                    .centroids
+                    .iter()
+                    .filter(|(mean, _)| *mean == value)
+                    .map(|(_, weight)| weight)
+                    .sum();
                 return (before + same / 2.0) / total;
             }
             if value < right.0 {
@@ -217,7 +241,9 @@ mod tests {
     #[test]
     fn quantiles_of_few_values_are_exact() {
         let mut digest = TDigest::new(100.0);
-        [7.0, 1.0, 5.0].into_iter().for_each(|value| digest.add(value, 1.0));
+        [7.0, 1.0, 5.0]
+            .into_iter()
+            .for_each(|value| digest.add(value, 1.0));
         let quantiles = [0.01, 0.25, 0.5, 0.75, 0.99].map(|share| digest.quantile(share));
         assert_eq!(quantiles, [1.0, 1.0, 5.0, 7.0, 7.0]);
         assert!(TDigest::new(100.0).quantile(0.5).is_nan());
@@ -237,7 +263,11 @@ mod tests {
         });
         let all = all.as_mut().unwrap();
         for (share, error) in [(0.01, 200.0), (0.5, 1_000.0), (0.99, 200.0), (0.999, 50.0)] {
-            assert!((all.quantile(share) - share * 100_000.0).abs() < error, "{share}: {}", all.quantile(share));
+            assert!(
+                (all.quantile(share) - share * 100_000.0).abs() < error,
+                "{share}: {}",
+                all.quantile(share)
+            );
             assert!((all.rank(share * 100_000.0) - share).abs() < error / 100_000.0);
         }
         assert!(all.centroids.len() < 420);

@@ -74,13 +74,29 @@ impl TopHitsAggregation {
     /// # Errors
     /// Invalid parameters.
     pub(in crate::aggregations) fn read(params: Params<'_>) -> Result<Self> {
-        if let Some((key, value)) = params.node.fields().flatten().find(|(key, _)| !KEYS.contains(key)) {
-            return Err(parsing_at(value.location, format!("Unknown key for a {} in [{key}].", value.kind_name())));
+        if let Some((key, value)) = params
+            .node
+            .fields()
+            .flatten()
+            .find(|(key, _)| !KEYS.contains(key))
+        {
+            return Err(parsing_at(
+                value.location,
+                format!("Unknown key for a {} in [{key}].", value.kind_name()),
+            ));
         }
         let mut source = SearchSource::parse(&params.node.to_value()?)?;
         source.size = source.size.or(Some(SIZE_DEFAULT));
-        let sort = if source.sort.is_empty() { vec![SortSpec::by("_score")] } else { source.sort.clone() };
-        Ok(TopHitsAggregation { name: params.name.to_owned(), source, sort })
+        let sort = if source.sort.is_empty() {
+            vec![SortSpec::by("_score")]
+        } else {
+            source.sort.clone()
+        };
+        Ok(TopHitsAggregation {
+            name: params.name.to_owned(),
+            source,
+            sort,
+        })
     }
 
     /// Whether hits include scores: the sort is by `_score` alone, or `track_scores` is set.
@@ -94,7 +110,11 @@ impl TopHitsAggregation {
     }
 
     fn compare(&self, a: &TopHit, b: &TopHit) -> Ordering {
-        let by_values = self.sort.iter().zip(a.sort.iter().zip(&b.sort)).map(|(spec, (a, b))| spec.compare(a, b));
+        let by_values = self
+            .sort
+            .iter()
+            .zip(a.sort.iter().zip(&b.sort))
+            .map(|(spec, (a, b))| spec.compare(a, b));
         let first = by_values.into_iter().find(|ordering| ordering.is_ne());
         first.unwrap_or_else(|| (&a.shard, a.rank).cmp(&(&b.shard, b.rank)))
     }
@@ -109,7 +129,11 @@ impl Aggregation for TopHitsAggregation {
         false
     }
 
-    fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
+    fn collector<'s>(
+        &'s self,
+        _subs: &'s Tree,
+        building: &CollectorContext<'s>,
+    ) -> Result<Box<dyn Collector + 's>> {
         if self.limit() == 0 {
             let reason = "numHits must be > 0; please use TotalHitCountCollectorManager if you just need the total hit count";
             return Err(Error::illegal_argument(reason));
@@ -124,8 +148,16 @@ impl Aggregation for TopHitsAggregation {
             )));
         }
         let context = building.query.clone();
-        let keys = self.sort.iter().map(|spec| SortKey::resolve(&context, spec)).collect::<Result<Vec<_>>>()?;
-        let rescored = if self.source.is_by_score() { context.search } else { None };
+        let keys = self
+            .sort
+            .iter()
+            .map(|spec| SortKey::resolve(&context, spec))
+            .collect::<Result<Vec<_>>>()?;
+        let rescored = if self.source.is_by_score() {
+            context.search
+        } else {
+            None
+        };
         let rescoring = Rescoring::new(&context, rescored.map_or(&[], |search| &search.rescore))?;
         Ok(Box::new(TopHitsCollector {
             asked: self,
@@ -145,7 +177,9 @@ impl Aggregation for TopHitsAggregation {
     }
 
     fn merge(&self, into: &mut Partial, other: Partial, _subs: &Tree) -> Result<()> {
-        let (Partial::Hits(hits), Partial::Hits(other)) = (into, other) else { return Ok(()) };
+        let (Partial::Hits(hits), Partial::Hits(other)) = (into, other) else {
+            return Ok(());
+        };
         hits.total += other.total;
         hits.max_score = match (hits.max_score, other.max_score) {
             (Some(a), Some(b)) => Some(a.max(b)),
@@ -158,23 +192,46 @@ impl Aggregation for TopHitsAggregation {
     }
 
     fn finish(&self, partial: Partial, _subs: &Tree, reducing: &Reducing) -> Result<Body> {
-        let hits = if let Partial::Hits(hits) = partial { hits } else { Hits::default() };
-        let shown: Vec<String> = hits.list.into_iter().skip(self.source.from()).take(self.source.size()).map(|hit| hit.json).collect();
+        let hits = if let Partial::Hits(hits) = partial {
+            hits
+        } else {
+            Hits::default()
+        };
+        let shown: Vec<String> = hits
+            .list
+            .into_iter()
+            .skip(self.source.from())
+            .take(self.source.size())
+            .map(|hit| hit.json)
+            .collect();
         reducing.take(shown.iter().map(String::len).sum::<usize>() * TREE_BYTES)?;
-        let max_score = if self.shows_scores() { hits.max_score } else { None };
+        let max_score = if self.shows_scores() {
+            hits.max_score
+        } else {
+            None
+        };
         let max_score = score_json(max_score);
-        Ok(Body::Hits(TopHits { total: hits.total, max_score, hits: shown }))
+        Ok(Body::Hits(TopHits {
+            total: hits.total,
+            max_score,
+            hits: shown,
+        }))
     }
 
     fn needs_scores(&self) -> bool {
-        self.source.track_scores || self.sort.iter().any(|spec| spec.field == "_score" || spec.field == "_script")
+        self.source.track_scores
+            || self
+                .sort
+                .iter()
+                .any(|spec| spec.field == "_score" || spec.field == "_script")
     }
 }
 
 /// A filtered or pretty-printed response uses about this many bytes of memory per byte of JSON.
 const TREE_BYTES: usize = 12;
 
-/// Memory is reserved up front for at most this many hits per bucket, because buckets rarely have more.
+/// Memory is reserved up front for at most this many hits per bucket, because buckets rarely have
+/// more.
 const USUAL_HITS: usize = 10;
 
 /// From this many documents of one block on, the sort keys of the whole block are read at once.
@@ -182,7 +239,9 @@ const DENSE: usize = 48;
 
 /// Converts a score to JSON without the extra digits that widening to `f64` would add.
 fn score_json(score: Option<f32>) -> Value {
-    score.and_then(|score| score.to_string().parse::<f64>().ok()).map_or(Value::Null, Value::from)
+    score
+        .and_then(|score| score.to_string().parse::<f64>().ok())
+        .map_or(Value::Null, Value::from)
 }
 
 /// A bucket's results so far. `top_docs` excludes the current segment's candidates.
@@ -215,11 +274,16 @@ struct TopHitsCollector<'s> {
 }
 
 impl TopHitsCollector<'_> {
-    /// Merges the current segment's candidates into the top docs, with sort values that compare across segments.
+    /// Merges the current segment's candidates into the top docs, with sort values that compare
+    /// across segments.
     fn close(&mut self) {
         for (best, found) in self.open.iter_mut().zip(&mut self.found) {
             let Some(best) = best.take() else { continue };
-            found.top_docs.extend(best.into_candidates().iter().map(|candidate| TopDoc::of(candidate, &self.readers)));
+            found.top_docs.extend(
+                best.into_candidates()
+                    .iter()
+                    .map(|candidate| TopDoc::of(candidate, &self.readers)),
+            );
             sort_top_docs(&self.asked.sort, &mut found.top_docs);
             found.top_docs.truncate(self.limit);
         }
@@ -230,8 +294,16 @@ impl TopHitsCollector<'_> {
         self.step.run(|| match &mut self.fetcher {
             Some(fetcher) => fetcher.fetch(top_docs, windows),
             none => {
-                budget::grant(self.context.shard.searcher.num_docs() as usize, budget::Per::Document);
-                none.insert(Fetcher::new(self.context.clone(), &self.asked.source, selector)?).fetch(top_docs, windows)
+                budget::grant(
+                    self.context.shard.searcher.num_docs() as usize,
+                    budget::Per::Document,
+                );
+                none.insert(Fetcher::new(
+                    self.context.clone(),
+                    &self.asked.source,
+                    selector,
+                )?)
+                .fetch(top_docs, windows)
             }
         })
     }
@@ -248,12 +320,24 @@ impl TopHitsCollector<'_> {
         if hit.explanation.is_some()
             && let Some(node) = node.as_ref()
         {
-            hit.origin = Some(Box::new(HitOrigin { shard: format!("[{}][{}]", shard.index, shard.shard), node: node.to_string() }));
+            hit.origin = Some(Box::new(HitOrigin {
+                shard: format!("[{}][{}]", shard.index, shard.shard),
+                node: node.to_string(),
+            }));
         }
-        let format =
-            HitFormat { named_scores: self.context.search.is_some_and(|search| search.named_queries_score), ..HitFormat::default() };
-        serde_json::to_string(&RenderedHit::new(&self.context.shard.shard.index, &hit, format))
-            .map_err(|error| Error::internal(error.to_string()))
+        let format = HitFormat {
+            named_scores: self
+                .context
+                .search
+                .is_some_and(|search| search.named_queries_score),
+            ..HitFormat::default()
+        };
+        serde_json::to_string(&RenderedHit::new(
+            &self.context.shard.shard.index,
+            &hit,
+            format,
+        ))
+        .map_err(|error| Error::internal(error.to_string()))
     }
 }
 
@@ -261,14 +345,26 @@ impl Collector for TopHitsCollector<'_> {
     fn open(&mut self, leaf: SegmentContext<'_>) -> Result<()> {
         self.close();
         self.segment = leaf.ord;
-        self.readers = self.keys.iter().map(|key| key.reader(&self.context, leaf.segment)).collect::<Result<_>>()?;
+        self.readers = self
+            .keys
+            .iter()
+            .map(|key| key.reader(&self.context, leaf.segment))
+            .collect::<Result<_>>()?;
         self.seq_nos = leaf.view.numbers(leaf.segment, "_seq_no")?;
         Ok(())
     }
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
-        let first = self.keys.first().zip(self.readers.first()).filter(|(_, reader)| reader.text_script().is_none());
-        let blocks = if batch.docs.len() >= DENSE { first.and_then(|(key, reader)| key.blocks(reader).zip(batch.block())) } else { None };
+        let first = self
+            .keys
+            .first()
+            .zip(self.readers.first())
+            .filter(|(_, reader)| reader.text_script().is_none());
+        let blocks = if batch.docs.len() >= DENSE {
+            first.and_then(|(key, reader)| key.blocks(reader).zip(batch.block()))
+        } else {
+            None
+        };
         let first_keys = blocks.map(|(blocks, block)| {
             let mut keys = [0; BLOCK];
             blocks.read(block, &mut keys);
@@ -277,20 +373,25 @@ impl Collector for TopHitsCollector<'_> {
         for (at, doc) in batch.docs.iter().enumerate() {
             let owning = batch.owning.of(at) as usize;
             if self.found.len() <= owning {
-                let each = 256 + self.limit.min(USUAL_HITS) * (size_of::<Candidate>() + size_of::<TopDoc>());
+                let each = 256
+                    + self.limit.min(USUAL_HITS) * (size_of::<Candidate>() + size_of::<TopDoc>());
                 self.memory.take((owning + 1 - self.found.len()) * each)?;
                 self.found.resize_with(owning + 1, Found::default);
                 self.open.resize_with(owning + 1, || None);
             }
             let score = batch.scores.get(at).copied().unwrap_or(f32::NAN);
-            let (Some(found), Some(best)) = (self.found.get_mut(owning), self.open.get_mut(owning)) else { continue };
+            let (Some(found), Some(best)) = (self.found.get_mut(owning), self.open.get_mut(owning))
+            else {
+                continue;
+            };
             found.total += 1;
             if !score.is_nan() {
                 found.max_score = Some(found.max_score.map_or(score, |max| max.max(score)));
             }
             let best = best.get_or_insert_with(|| Best::new(self.limit));
             let read = first_keys.as_ref().map(|keys| keys[*doc as usize % BLOCK]);
-            let first_key = read.or_else(|| first.map(|(key, reader)| key.key(reader, *doc, score)));
+            let first_key =
+                read.or_else(|| first.map(|(key, reader)| key.key(reader, *doc, score)));
             if first_key.is_some_and(|key| best.refuses(key)) {
                 continue;
             }
@@ -300,18 +401,30 @@ impl Collector for TopHitsCollector<'_> {
                 Some(key) => keys_from(key, &self.keys, &self.readers, *doc, score),
                 None => all_keys(&self.keys, &self.readers, *doc, score),
             };
-            best.offer(Candidate { keys, seq_no, segment: self.segment, doc: *doc, score });
+            best.offer(Candidate {
+                keys,
+                seq_no,
+                segment: self.segment,
+                doc: *doc,
+                score,
+            });
         }
         Ok(())
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {
         self.close();
-        let Some(mut found) = self.found.get_mut(owning as usize).map(std::mem::take) else { return Ok(Partial::Empty) };
-        let windows = self.rescoring.apply(&mut found.top_docs, &mut found.max_score)?;
+        let Some(mut found) = self.found.get_mut(owning as usize).map(std::mem::take) else {
+            return Ok(Partial::Empty);
+        };
+        let windows = self
+            .rescoring
+            .apply(&mut found.top_docs, &mut found.max_score)?;
         found.top_docs.truncate(self.asked.limit());
         if !windows.is_empty() {
-            found.top_docs.iter_mut().for_each(|top_doc| top_doc.sort = top_doc.score.map(SortValue::Float).into_iter().collect());
+            found.top_docs.iter_mut().for_each(|top_doc| {
+                top_doc.sort = top_doc.score.map(SortValue::Float).into_iter().collect()
+            });
         }
         let hits = self.fetch(&found.top_docs, windows)?;
         let shard = &self.context.shard.shard;
@@ -324,8 +437,20 @@ impl Collector for TopHitsCollector<'_> {
                 json: self.render(hit)?,
             })
         };
-        let list: Vec<TopHit> = (0..).zip(hits).zip(&found.top_docs).map(top).collect::<Result<_>>()?;
-        self.memory.take(list.iter().map(|hit| hit.json.len() + 2 * size_of::<TopHit>()).sum())?;
-        Ok(Partial::Hits(Hits { total: found.total, max_score: found.max_score, list }))
+        let list: Vec<TopHit> = (0..)
+            .zip(hits)
+            .zip(&found.top_docs)
+            .map(top)
+            .collect::<Result<_>>()?;
+        self.memory.take(
+            list.iter()
+                .map(|hit| hit.json.len() + 2 * size_of::<TopHit>())
+                .sum(),
+        )?;
+        Ok(Partial::Hits(Hits {
+            total: found.total,
+            max_score: found.max_score,
+            list,
+        }))
     }
 }

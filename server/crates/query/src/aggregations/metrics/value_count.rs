@@ -12,8 +12,14 @@ use tandem_common::Result;
 use tantivy::DocId;
 
 /// Creates a collector that counts a field's values.
-pub(super) fn collector<'s>(field: ValuesField, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
-    Ok(Box::new(ValueCount { presence: Presence::new(field, &building.memory), counts: Counts::default() }))
+pub(super) fn collector<'s>(
+    field: ValuesField,
+    building: &CollectorContext<'s>,
+) -> Result<Box<dyn Collector + 's>> {
+    Ok(Box::new(ValueCount {
+        presence: Presence::new(field, &building.memory),
+        counts: Counts::default(),
+    }))
 }
 
 struct ValueCount {
@@ -28,7 +34,9 @@ impl Collector for ValueCount {
 
     fn collect(&mut self, batch: &Batch<'_>) -> Result<()> {
         let counts = &mut self.counts;
-        self.presence.each(batch, &mut |at, values| counts.add(batch.owning.of(at), values))
+        self.presence.each(batch, &mut |at, values| {
+            counts.add(batch.owning.of(at), values)
+        })
     }
 
     fn collect_run(&mut self, docs: Range<DocId>, owning: u32) -> Result<()> {
@@ -53,6 +61,9 @@ impl Collector for ValueCount {
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {
-        Ok(Partial::Moments(Moments { count: self.counts.of(owning), ..Moments::default() }))
+        Ok(Partial::Moments(Moments {
+            count: self.counts.of(owning),
+            ..Moments::default()
+        }))
     }
 }

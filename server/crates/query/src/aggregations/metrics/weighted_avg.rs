@@ -47,7 +47,9 @@ impl WeightedAvgAggregation {
     /// Invalid parameters.
     pub(in crate::aggregations) fn read(params: Params<'_>) -> Result<Self> {
         let inner = |key: &'static str| -> Result<ValuesParams> {
-            let node = params.object(key)?.ok_or_else(|| Error::illegal_argument(format!("Required [{key}]")))?;
+            let node = params
+                .object(key)?
+                .ok_or_else(|| Error::illegal_argument(format!("Required [{key}]")))?;
             let inner = params.inner("weighted_avg", node)?;
             let values = ValuesParams::read(&inner)?;
             inner.finish()?;
@@ -68,18 +70,35 @@ impl Aggregation for WeightedAvgAggregation {
         false
     }
 
-    fn collector<'s>(&'s self, _subs: &'s Tree, building: &CollectorContext<'s>) -> Result<Box<dyn Collector + 's>> {
-        let resolve = |values: &ValuesParams| values.resolve("weighted_avg", Accepts::Numbers, building);
-        let (Some(value), Some(weight)) = (resolve(&self.value)?, resolve(&self.weight)?) else { return Ok(Box::new(Unmapped)) };
+    fn collector<'s>(
+        &'s self,
+        _subs: &'s Tree,
+        building: &CollectorContext<'s>,
+    ) -> Result<Box<dyn Collector + 's>> {
+        let resolve =
+            |values: &ValuesParams| values.resolve("weighted_avg", Accepts::Numbers, building);
+        let (Some(value), Some(weight)) = (resolve(&self.value)?, resolve(&self.weight)?) else {
+            return Ok(Box::new(Unmapped));
+        };
         let format = value.format.clone();
         let now_millis = building.query.now_millis;
         let values = Doubles::new(value, now_millis)?;
         let weights = Doubles::new(weight, now_millis)?;
-        Ok(Box::new(WeightedCollector { values, weights, format, found: Vec::new(), memory: Arc::clone(&building.memory) }))
+        Ok(Box::new(WeightedCollector {
+            values,
+            weights,
+            format,
+            found: Vec::new(),
+            memory: Arc::clone(&building.memory),
+        }))
     }
 
     fn finish(&self, partial: Partial, _subs: &Tree, _reducing: &Reducing) -> Result<Body> {
-        let weighted = if let Partial::Weighted(weighted) = partial { weighted } else { Weighted::default() };
+        let weighted = if let Partial::Weighted(weighted) = partial {
+            weighted
+        } else {
+            Weighted::default()
+        };
         let value = Some(weighted.mean()).filter(|mean| mean.is_finite());
         let text = value.and_then(|value| weighted.format.printer().number(value));
         Ok(Body::Metric(Metric::single("weighted_avg", value, text)))
@@ -90,7 +109,9 @@ impl Aggregation for WeightedAvgAggregation {
     }
 
     fn number(&self, partial: &Partial, name: &str) -> Option<f64> {
-        let Partial::Weighted(weighted) = partial else { return Some(f64::NAN) };
+        let Partial::Weighted(weighted) = partial else {
+            return Some(f64::NAN);
+        };
         (name == "value").then(|| weighted.mean())
     }
 }
@@ -124,7 +145,10 @@ impl Collector for WeightedCollector {
             }
             if weights.at.get(next + 1) == Some(at) {
                 let reason = "Encountered more than one weight for a single document. Use a script to combine multiple weights-per-doc into a single value.";
-                return Err(Error::AggregationExecution { reason: reason.to_owned(), cause: None });
+                return Err(Error::AggregationExecution {
+                    reason: reason.to_owned(),
+                    cause: None,
+                });
             }
             let weight = weights.values.get(next).copied().unwrap_or_default();
             let owning = batch.owning.of(*at as usize) as usize;
@@ -144,7 +168,14 @@ impl Collector for WeightedCollector {
     }
 
     fn take(&mut self, owning: u32) -> Result<Partial> {
-        let found = self.found.get_mut(owning as usize).map(std::mem::take).unwrap_or_default();
-        Ok(Partial::Weighted(Weighted { format: self.format.clone(), ..found }))
+        let found = self
+            .found
+            .get_mut(owning as usize)
+            .map(std::mem::take)
+            .unwrap_or_default();
+        Ok(Partial::Weighted(Weighted {
+            format: self.format.clone(),
+            ..found
+        }))
     }
 }

@@ -23,16 +23,32 @@ impl MovingFunction {
     /// # Errors
     /// Invalid parameters.
     pub(in crate::aggregations) fn read(params: Params<'_>) -> Result<Self> {
-        let required = (params.text("buckets_path")?, params.parsed("script", Script::parse)?, params.int("window")?);
+        let required = (
+            params.text("buckets_path")?,
+            params.parsed("script", Script::parse)?,
+            params.int("window")?,
+        );
         let shift = params.int("shift")?.unwrap_or(0).into();
         let gaps = GapPolicy::read(&params)?;
         let format = format(&params)?;
         params.check_known()?;
-        let (Some(path), Some(script), Some(window)) = required else { return Err(params.required(&["buckets_path", "script", "window"])) };
+        let (Some(path), Some(script), Some(window)) = required else {
+            return Err(params.required(&["buckets_path", "script", "window"]));
+        };
         if window <= 0 {
-            return Err(params.refused("script", params.not_built("[window] must be a positive, non-zero integer.")));
+            return Err(params.refused(
+                "script",
+                params.not_built("[window] must be a positive, non-zero integer."),
+            ));
         }
-        Ok(MovingFunction { path, script, window: window.into(), shift, gaps, format })
+        Ok(MovingFunction {
+            path,
+            script,
+            window: window.into(),
+            shift,
+            gaps,
+            format,
+        })
     }
 }
 
@@ -45,12 +61,22 @@ impl Pipeline for MovingFunction {
         not_in_histogram("moving_fn", name, parent).or_else(|| lacking(&self.path, beside))
     }
 
-    fn within(&self, name: &str, meta: Option<&serde_json::Value>, buckets: &mut BucketList, reducing: &Reducing) -> Result<()> {
+    fn within(
+        &self,
+        name: &str,
+        meta: Option<&serde_json::Value>,
+        buckets: &mut BucketList,
+        reducing: &Reducing,
+    ) -> Result<()> {
         let mut runner = reducing.runner(&self.script, &contexts::MOVING_FUNCTION)?;
         let mut rows = Vec::new();
         let mut values = Vec::new();
         for row in &mut buckets.rows {
-            if let Some(value) = self.gaps.number(row, &self.path)?.filter(|value| !value.is_nan()) {
+            if let Some(value) = self
+                .gaps
+                .number(row, &self.path)?
+                .filter(|value| !value.is_nan())
+            {
                 rows.push(row);
                 values.push(value);
             }
@@ -60,7 +86,16 @@ impl Pipeline for MovingFunction {
             let window = &values[bounded(end - self.window)..bounded(end)];
             budget::spend(window.len() / 8);
             runner.set(0, Value::doubles(window));
-            add(row, name, meta, simple("simple_value", runner.run_number(&mut NoDocument)?, self.format.as_ref()));
+            add(
+                row,
+                name,
+                meta,
+                simple(
+                    "simple_value",
+                    runner.run_number(&mut NoDocument)?,
+                    self.format.as_ref(),
+                ),
+            );
         }
         Ok(())
     }

@@ -1,4 +1,5 @@
-//! `cumulative_sum`, `derivative` and `serial_diff`: parent pipeline aggregations, computed from each bucket and its predecessors.
+//! `cumulative_sum`, `derivative` and `serial_diff`: parent pipeline aggregations, computed from
+//! each bucket and its predecessors.
 
 use super::{GapPolicy, Pipeline, buckets_path, format, lacking, not_in_histogram, simple};
 use crate::aggregations::answer::{AggregationResult, Body, BucketList, Metric, Row};
@@ -14,7 +15,11 @@ use tandem_script::DecimalFormat;
 
 pub(super) fn add(row: &mut Row, name: &str, meta: Option<&Value>, metric: Metric) {
     budget::tick();
-    row.subs.push(AggregationResult { name: name.to_owned(), meta: meta.cloned(), body: Body::Metric(metric) });
+    row.subs.push(AggregationResult {
+        name: name.to_owned(),
+        meta: meta.cloned(),
+        body: Body::Metric(metric),
+    });
 }
 
 /// `cumulative_sum` with its parameters.
@@ -44,11 +49,25 @@ impl Pipeline for CumulativeSum {
         vec![&self.path]
     }
 
-    fn within(&self, name: &str, meta: Option<&Value>, buckets: &mut BucketList, _reducing: &Reducing) -> Result<()> {
+    fn within(
+        &self,
+        name: &str,
+        meta: Option<&Value>,
+        buckets: &mut BucketList,
+        _reducing: &Reducing,
+    ) -> Result<()> {
         let mut sum = 0.0;
         for row in &mut buckets.rows {
-            sum += GapPolicy::InsertZeros.number(row, &self.path)?.filter(|value| value.is_finite()).unwrap_or(0.0);
-            add(row, name, meta, simple("simple_value", sum, self.format.as_ref()));
+            sum += GapPolicy::InsertZeros
+                .number(row, &self.path)?
+                .filter(|value| value.is_finite())
+                .unwrap_or(0.0);
+            add(
+                row,
+                name,
+                meta,
+                simple("simple_value", sum, self.format.as_ref()),
+            );
         }
         Ok(())
     }
@@ -71,9 +90,17 @@ impl Derivative {
         let path = buckets_path(name, &params)?;
         let gaps = GapPolicy::read(&params)?;
         let format = format(&params)?;
-        let unit = params.text("unit")?.map(|text| unit_millis(&text)).transpose()?;
+        let unit = params
+            .text("unit")?
+            .map(|text| unit_millis(&text))
+            .transpose()?;
         params.finish()?;
-        Ok(Derivative { path, gaps, format, unit })
+        Ok(Derivative {
+            path,
+            gaps,
+            format,
+            unit,
+        })
     }
 }
 
@@ -90,7 +117,8 @@ fn unit_millis(text: &str) -> Result<f64> {
         Some(DateInterval::Quarter) => 3.0 * 2_629_746.0 * second,
         Some(DateInterval::Year) => 31_556_952.0 * second,
         Some(DateInterval::Fixed(millis)) => millis as f64,
-        None => units::parse_time(text, "DerivativePipelineAggregationBuilder.unit")?.map_or(f64::NAN, |time| time.as_secs_f64() * second),
+        None => units::parse_time(text, "DerivativePipelineAggregationBuilder.unit")?
+            .map_or(f64::NAN, |time| time.as_secs_f64() * second),
     })
 }
 
@@ -103,7 +131,13 @@ impl Pipeline for Derivative {
         vec![&self.path]
     }
 
-    fn within(&self, name: &str, meta: Option<&Value>, buckets: &mut BucketList, _reducing: &Reducing) -> Result<()> {
+    fn within(
+        &self,
+        name: &str,
+        meta: Option<&Value>,
+        buckets: &mut BucketList,
+        _reducing: &Reducing,
+    ) -> Result<()> {
         let mut last: Option<(f64, f64)> = None;
         for row in &mut buckets.rows {
             let key = row.key.number().unwrap_or(f64::NAN);
@@ -115,10 +149,20 @@ impl Pipeline for Derivative {
                     && key > before_key
                 {
                     let normalized = change / ((key - before_key) / unit);
-                    let shown = if normalized.is_finite() { number(normalized) } else { Value::Null };
+                    let shown = if normalized.is_finite() {
+                        number(normalized)
+                    } else {
+                        Value::Null
+                    };
                     metric.fields.insert("normalized_value".to_owned(), shown);
-                    let text = if normalized.is_finite() { self.format.as_ref().map(|format| format.print(normalized)) } else { None };
-                    metric.fields.extend(text.map(|text| ("normalized_value_string".to_owned(), text.into())));
+                    let text = if normalized.is_finite() {
+                        self.format.as_ref().map(|format| format.print(normalized))
+                    } else {
+                        None
+                    };
+                    metric.fields.extend(
+                        text.map(|text| ("normalized_value_string".to_owned(), text.into())),
+                    );
                     metric.numbers.push(("normalized_value".into(), normalized));
                 }
                 add(row, name, meta, metric);
@@ -148,8 +192,18 @@ impl SerialDifference {
         let lag = params.int("lag")?.unwrap_or(1);
         params.finish()?;
         let lag = usize::try_from(lag).ok().filter(|lag| *lag > 0);
-        let refused = || Error::parsing(format!("Lag must be a positive, non-zero integer.  Value supplied was{}", lag.unwrap_or(0)));
-        Ok(SerialDifference { path, gaps, format, lag: lag.ok_or_else(refused)? })
+        let refused = || {
+            Error::parsing(format!(
+                "Lag must be a positive, non-zero integer.  Value supplied was{}",
+                lag.unwrap_or(0)
+            ))
+        };
+        Ok(SerialDifference {
+            path,
+            gaps,
+            format,
+            lag: lag.ok_or_else(refused)?,
+        })
     }
 }
 
@@ -162,14 +216,32 @@ impl Pipeline for SerialDifference {
         vec![&self.path]
     }
 
-    fn within(&self, name: &str, meta: Option<&Value>, buckets: &mut BucketList, _reducing: &Reducing) -> Result<()> {
+    fn within(
+        &self,
+        name: &str,
+        meta: Option<&Value>,
+        buckets: &mut BucketList,
+        _reducing: &Reducing,
+    ) -> Result<()> {
         let mut before: Vec<f64> = Vec::with_capacity(buckets.rows.len());
         for row in &mut buckets.rows {
             let value = self.gaps.number(row, &self.path)?.unwrap_or(f64::NAN);
-            let earlier = before.len().checked_sub(self.lag).and_then(|at| before.get(at)).copied();
+            let earlier = before
+                .len()
+                .checked_sub(self.lag)
+                .and_then(|at| before.get(at))
+                .copied();
             before.push(value);
-            if let Some(difference) = earlier.map(|earlier| value - earlier).filter(|difference| !difference.is_nan()) {
-                add(row, name, meta, simple("simple_value", difference, self.format.as_ref()));
+            if let Some(difference) = earlier
+                .map(|earlier| value - earlier)
+                .filter(|difference| !difference.is_nan())
+            {
+                add(
+                    row,
+                    name,
+                    meta,
+                    simple("simple_value", difference, self.format.as_ref()),
+                );
             }
         }
         Ok(())

@@ -12,13 +12,22 @@ pub(super) struct SharedBitSet {
 
 impl SharedBitSet {
     pub(super) fn new(matches: Arc<CachedMatches>) -> Self {
-        SharedBitSet { doc: first_from(&matches, 0), matches }
+        SharedBitSet {
+            doc: first_from(&matches, 0),
+            matches,
+        }
     }
 }
 
 fn first_from(matches: &CachedMatches, target: DocId) -> DocId {
     let mut mask = u64::MAX << (target % 64);
-    for (at, word) in matches.blocks.as_flattened().iter().enumerate().skip(target as usize / 64) {
+    for (at, word) in matches
+        .blocks
+        .as_flattened()
+        .iter()
+        .enumerate()
+        .skip(target as usize / 64)
+    {
         if word & mask != 0 {
             return at as DocId * 64 + (word & mask).trailing_zeros();
         }

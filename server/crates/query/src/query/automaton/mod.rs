@@ -1,9 +1,12 @@
 //! Automata that select terms by a prefix, a wildcard pattern or a regular expression.
 //!
-//! - *What it is*: a parser for Lucene's regular expressions, and a determinizer. The `regex` crates lack complement and intersection.
+//! - *What it is*: a parser for Lucene's regular expressions, and a determinizer. The `regex`
+//!   crates lack complement and intersection.
 //! - *Types to know*: [`TermAutomaton`], [`AutomatonQuery`].
-//! - **Invariants**: a pattern matches whole terms. Building an automaton takes bounded time, memory and stack.
-//! - *How it fails*: `illegal_argument_exception` for a syntax error, `too_complex_to_determinize_exception` beyond the bounds.
+//! - **Invariants**: a pattern matches whole terms. Building an automaton takes bounded time,
+//!   memory and stack.
+//! - *How it fails*: `illegal_argument_exception` for a syntax error,
+//!   `too_complex_to_determinize_exception` beyond the bounds.
 //! - *How it is tested*: by a table here, and by `scripts/compare/compare_features/patterns.py`.
 
 mod bitset;
@@ -42,7 +45,11 @@ pub(crate) struct RegexpOptions {
 
 impl Default for RegexpOptions {
     fn default() -> Self {
-        RegexpOptions { flags: RegexpFlags::ALL, case_insensitive: false, states_max: 10_000 }
+        RegexpOptions {
+            flags: RegexpFlags::ALL,
+            case_insensitive: false,
+            states_max: 10_000,
+        }
     }
 }
 
@@ -51,9 +58,11 @@ pub(crate) struct TermAutomaton {
     dfa: Dfa,
     ascii_symbols: [u8; 128],
     pattern: String,
-    /// Identifies the expression in the keys of the filter cache. Different kinds of pattern can be displayed alike.
+    /// Identifies the expression in the keys of the filter cache. Different kinds of pattern can be
+    /// displayed alike.
     fingerprint: u64,
-    /// A regular expression for a piece of every matching term. It is compiled when it is first used.
+    /// A regular expression for a piece of every matching term. It is compiled when it is first
+    /// used.
     infix_syntax: Option<String>,
     infix: OnceLock<Option<Regex>>,
 }
@@ -74,10 +83,18 @@ impl TermAutomaton {
     /// An invalid or too complex expression.
     pub(crate) fn regexp(pattern: &str, options: RegexpOptions) -> Result<Self> {
         check_length(pattern.len())?;
-        Self::new(&Expression::regexp(pattern, options)?, format!("/{pattern}/"), options)
+        Self::new(
+            &Expression::regexp(pattern, options)?,
+            format!("/{pattern}/"),
+            options,
+        )
     }
 
-    pub(super) fn new(expression: &Expression, pattern: String, options: RegexpOptions) -> Result<Self> {
+    pub(super) fn new(
+        expression: &Expression,
+        pattern: String,
+        options: RegexpOptions,
+    ) -> Result<Self> {
         let dfa = determinize(expression, options.states_max)?;
         let ascii_symbols = std::array::from_fn(|letter| dfa.symbol(letter as u32) as u8);
         let fingerprint = foldhash::quality::FixedState::default().hash_one(expression);
@@ -95,7 +112,8 @@ impl TermAutomaton {
         self.run(term).unwrap_or(false)
     }
 
-    /// Returns whether a term matches, or as the error the length of a prefix of it that no matching term has.
+    /// Returns whether a term matches, or as the error the length of a prefix of it that no
+    /// matching term has.
     #[inline]
     pub(crate) fn run(&self, term: &[u8]) -> Result<bool, usize> {
         use tantivy_fst::Automaton as _;
@@ -111,10 +129,13 @@ impl TermAutomaton {
 
     /// Returns a search for a piece that every matching term contains. The piece is never empty.
     pub(crate) fn required_infix(&self) -> Option<&Regex> {
-        self.infix.get_or_init(|| Regex::new(self.infix_syntax.as_ref()?).ok()).as_ref()
+        self.infix
+            .get_or_init(|| Regex::new(self.infix_syntax.as_ref()?).ok())
+            .as_ref()
     }
 
-    /// Returns a prefix of all matching terms, and whether so few characters can follow it that most terms can be skipped.
+    /// Returns a prefix of all matching terms, and whether so few characters can follow it that
+    /// most terms can be skipped.
     pub(crate) fn common_prefix(&self) -> (String, bool) {
         let mut prefix = String::new();
         let mut state = self.dfa.start;
@@ -122,13 +143,22 @@ impl TermAutomaton {
             prefix.push(letter);
             state = self.dfa.next(state, self.dfa.symbol(letter.into()));
         }
-        (prefix, self.ascii_symbols.iter().filter(|symbol| self.dfa.next(state, usize::from(**symbol)) != DEAD).count() < BRANCHES_MIN)
+        (
+            prefix,
+            self.ascii_symbols
+                .iter()
+                .filter(|symbol| self.dfa.next(state, usize::from(**symbol)) != DEAD)
+                .count()
+                < BRANCHES_MIN,
+        )
     }
 }
 
 pub(super) fn check_length(bytes: usize) -> Result<()> {
     if bytes > PATTERN_BYTES_MAX {
-        return Err(Error::illegal_argument(format!("a pattern cannot be longer than [{PATTERN_BYTES_MAX}] bytes")));
+        return Err(Error::illegal_argument(format!(
+            "a pattern cannot be longer than [{PATTERN_BYTES_MAX}] bytes"
+        )));
     }
     Ok(())
 }
@@ -137,7 +167,11 @@ impl tantivy_fst::Automaton for TermAutomaton {
     type State = ByteState;
 
     fn start(&self) -> ByteState {
-        ByteState { state: self.dfa.start, bits: 0, missing_bytes: 0 }
+        ByteState {
+            state: self.dfa.start,
+            bits: 0,
+            missing_bytes: 0,
+        }
     }
 
     fn is_match(&self, at: &ByteState) -> bool {
@@ -153,14 +187,30 @@ impl tantivy_fst::Automaton for TermAutomaton {
     fn accept(&self, at: &ByteState, byte: u8) -> ByteState {
         let symbol = match (self.ascii_symbols.get(usize::from(byte)), at.missing_bytes) {
             (Some(symbol), _) => usize::from(*symbol),
-            (None, 1) => self.dfa.symbol(u32::from(at.bits) << 6 | u32::from(byte & 0x3F)),
+            (None, 1) => self
+                .dfa
+                .symbol(u32::from(at.bits) << 6 | u32::from(byte & 0x3F)),
             (None, 0) => {
                 let length = byte.leading_ones() as u16;
-                return ByteState { bits: u16::from(byte) & (0x7F >> length), missing_bytes: length - 1, ..*at };
+                return ByteState {
+                    bits: u16::from(byte) & (0x7F >> length),
+                    missing_bytes: length - 1,
+                    ..*at
+                };
             }
-            (None, missing) => return ByteState { bits: at.bits << 6 | u16::from(byte & 0x3F), missing_bytes: missing - 1, ..*at },
+            (None, missing) => {
+                return ByteState {
+                    bits: at.bits << 6 | u16::from(byte & 0x3F),
+                    missing_bytes: missing - 1,
+                    ..*at
+                };
+            }
         };
-        ByteState { state: self.dfa.next(at.state, symbol), bits: 0, missing_bytes: 0 }
+        ByteState {
+            state: self.dfa.next(at.state, symbol),
+            bits: 0,
+            missing_bytes: 0,
+        }
     }
 }
 
@@ -181,7 +231,13 @@ mod tests {
     use super::*;
 
     fn compile(pattern: &str) -> Result<TermAutomaton> {
-        TermAutomaton::regexp(pattern, RegexpOptions { flags: RegexpFlags::parse("ALL|COMPLEMENT")?, ..RegexpOptions::default() })
+        TermAutomaton::regexp(
+            pattern,
+            RegexpOptions {
+                flags: RegexpFlags::parse("ALL|COMPLEMENT")?,
+                ..RegexpOptions::default()
+            },
+        )
     }
 
     #[test]
@@ -189,7 +245,12 @@ mod tests {
         for (pattern, prefix, matching, others) in [
             ("a~bc", "a", "ac adc abbc", "abc a"),
             ("@&~(ab.+)", "", "ab b", "abc"),
-            ("\u{e4}.[^\u{20ac}]", "\u{e4}", "\u{e4}\u{1f600}\u{20ad}", "\u{e4}a\u{20ac} \u{e4}\u{e4}"),
+            (
+                "\u{e4}.[^\u{20ac}]",
+                "\u{e4}",
+                "\u{e4}\u{1f600}\u{20ad}",
+                "\u{e4}a\u{20ac} \u{e4}\u{e4}",
+            ),
             ("x<8-203>", "x", "x8 x008 x99 x199 x203", "x7 x204 x x1000"),
             ("<08-12>", "", "08 12", "8 008 13"),
             ("(ab){2,3}|#", "abab", "abab ababab", "ab abababab"),
@@ -197,14 +258,30 @@ mod tests {
         ] {
             let automaton = compile(pattern).unwrap();
             assert_eq!(automaton.common_prefix().0, prefix);
-            assert!(matching.split(' ').all(|term| automaton.matches(term.as_bytes())), "{pattern}");
-            assert!(!others.split(' ').any(|term| automaton.matches(term.as_bytes())), "{pattern}");
+            assert!(
+                matching
+                    .split(' ')
+                    .all(|term| automaton.matches(term.as_bytes())),
+                "{pattern}"
+            );
+            assert!(
+                !others
+                    .split(' ')
+                    .any(|term| automaton.matches(term.as_bytes())),
+                "{pattern}"
+            );
         }
     }
 
     #[test]
     fn deep_and_large_expressions_are_refused() {
-        for pattern in ["(".repeat(9_999), "~".repeat(9_999), "+".repeat(9_999), "(){2000000000}".into(), "a{9999}{9999}".into()] {
+        for pattern in [
+            "(".repeat(9_999),
+            "~".repeat(9_999),
+            "+".repeat(9_999),
+            "(){2000000000}".into(),
+            "a{9999}{9999}".into(),
+        ] {
             assert!(compile(&pattern).is_err());
         }
     }

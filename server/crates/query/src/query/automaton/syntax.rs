@@ -37,7 +37,11 @@ impl RegexpFlags {
                 "EMPTY" => EMPTY,
                 "ANYSTRING" => ANYSTRING,
                 "INTERVAL" => INTERVAL,
-                _ => return Err(Error::illegal_argument(format!("Unknown regexp flag [{name}]"))),
+                _ => {
+                    return Err(Error::illegal_argument(format!(
+                        "Unknown regexp flag [{name}]"
+                    )));
+                }
             };
         }
         Ok(RegexpFlags(bits))
@@ -49,9 +53,17 @@ impl Expression {
         if pattern.is_empty() {
             return Ok(Expression::Sequence(Vec::new()));
         }
-        let mut parser = Parser { pattern, rest: pattern, options };
+        let mut parser = Parser {
+            pattern,
+            rest: pattern,
+            options,
+        };
         let expression = parser.alternatives(0)?;
-        if parser.rest.is_empty() { Ok(expression) } else { Err(parser.error("end-of-string expected")) }
+        if parser.rest.is_empty() {
+            Ok(expression)
+        } else {
+            Err(parser.error("end-of-string expected"))
+        }
     }
 }
 
@@ -68,7 +80,11 @@ impl<'p> Parser<'p> {
     }
 
     fn check_depth(&self, depth: usize) -> Result<()> {
-        if depth > DEPTH_MAX { Err(self.error(&format!("more than {DEPTH_MAX} nested operators"))) } else { Ok(()) }
+        if depth > DEPTH_MAX {
+            Err(self.error(&format!("more than {DEPTH_MAX} nested operators")))
+        } else {
+            Ok(())
+        }
     }
 
     fn allows(&self, flag: i64) -> bool {
@@ -76,15 +92,24 @@ impl<'p> Parser<'p> {
     }
 
     fn take(&mut self, letter: char) -> bool {
-        self.rest.strip_prefix(letter).map(|rest| self.rest = rest).is_some()
+        self.rest
+            .strip_prefix(letter)
+            .map(|rest| self.rest = rest)
+            .is_some()
     }
 
     fn require(&mut self, letter: char) -> Result<()> {
-        if self.take(letter) { Ok(()) } else { Err(self.error(&format!("expected '{letter}'"))) }
+        if self.take(letter) {
+            Ok(())
+        } else {
+            Err(self.error(&format!("expected '{letter}'")))
+        }
     }
 
     fn take_until(&mut self, ends: fn(char) -> bool) -> &'p str {
-        let (taken, rest) = self.rest.split_at(self.rest.find(ends).unwrap_or(self.rest.len()));
+        let (taken, rest) = self
+            .rest
+            .split_at(self.rest.find(ends).unwrap_or(self.rest.len()));
         self.rest = rest;
         taken
     }
@@ -92,15 +117,24 @@ impl<'p> Parser<'p> {
     /// Reads a character, which may be escaped.
     fn letter(&mut self) -> Result<char> {
         self.take('\\');
-        let letter = self.rest.chars().next().ok_or_else(|| Error::illegal_argument("unexpected end-of-string"))?;
+        let letter = self
+            .rest
+            .chars()
+            .next()
+            .ok_or_else(|| Error::illegal_argument("unexpected end-of-string"))?;
         self.take(letter);
         Ok(letter)
     }
 
-    /// Reads up to the end of a group. Juxtaposition binds tighter than `&`, and that tighter than `|`.
+    /// Reads up to the end of a group. Juxtaposition binds tighter than `&`, and that tighter than
+    /// `|`.
     fn alternatives(&mut self, depth: usize) -> Result<Expression> {
         let joined = |parts: &mut Vec<Expression>, join: fn(Vec<Expression>) -> Expression| {
-            if parts.len() == 1 { parts.remove(0) } else { join(std::mem::take(parts)) }
+            if parts.len() == 1 {
+                parts.remove(0)
+            } else {
+                join(std::mem::take(parts))
+            }
         };
         let mut union = Vec::new();
         let mut intersection = Vec::new();
@@ -114,7 +148,8 @@ impl<'p> Parser<'p> {
             }
             if ends_alternative {
                 union.push(joined(&mut intersection, |all| {
-                    Expression::Union(all.into_iter().map(Expression::complement).collect()).complement()
+                    Expression::Union(all.into_iter().map(Expression::complement).collect())
+                        .complement()
                 }));
                 if !self.take('|') {
                     return Ok(joined(&mut union, Expression::Union));
@@ -138,11 +173,19 @@ impl<'p> Parser<'p> {
     }
 
     fn counts(&mut self) -> Result<(u32, Option<u32>)> {
-        let least = self.count()?.ok_or_else(|| self.error("integer expected"))?;
-        let most = if self.take(',') { self.count()? } else { Some(least) };
+        let least = self
+            .count()?
+            .ok_or_else(|| self.error("integer expected"))?;
+        let most = if self.take(',') {
+            self.count()?
+        } else {
+            Some(least)
+        };
         self.require('}')?;
         match most {
-            Some(most) if most < least => Err(Error::illegal_argument(format!("invalid repetition range(out of order): {least}..{most}"))),
+            Some(most) if most < least => Err(Error::illegal_argument(format!(
+                "invalid repetition range(out of order): {least}..{most}"
+            ))),
             _ => Ok((least, most)),
         }
     }
@@ -150,7 +193,11 @@ impl<'p> Parser<'p> {
     fn count(&mut self) -> Result<Option<u32>> {
         match self.take_until(|letter| !letter.is_ascii_digit()) {
             "" => Ok(None),
-            digits => integer(digits).map(Some).ok_or_else(|| Error::NumberFormat { input: digits.to_owned() }),
+            digits => integer(digits)
+                .map(Some)
+                .ok_or_else(|| Error::NumberFormat {
+                    input: digits.to_owned(),
+                }),
         }
     }
 
@@ -166,11 +213,17 @@ impl<'p> Parser<'p> {
             '.' => Expression::any_letter(),
             '[' => Expression::Class(self.class()?),
             '(' if self.take(')') => Expression::Sequence(Vec::new()),
-            '(' => self.alternatives(depth + 1).and_then(|group| self.require(')').map(|()| group))?,
+            '(' => self
+                .alternatives(depth + 1)
+                .and_then(|group| self.require(')').map(|()| group))?,
             '"' => {
                 let text = self.take_until(|letter| letter == '"');
                 self.require('"')?;
-                Expression::Sequence(text.chars().map(|letter| Expression::Class(cases_of(letter, case_insensitive))).collect())
+                Expression::Sequence(
+                    text.chars()
+                        .map(|letter| Expression::Class(cases_of(letter, case_insensitive)))
+                        .collect(),
+                )
             }
             '~' if self.allows(COMPLEMENT) => self.operand(depth + 1)?.complement(),
             '#' if self.allows(EMPTY) => Expression::Union(Vec::new()),
@@ -182,16 +235,33 @@ impl<'p> Parser<'p> {
 
     /// Reads `\d`, `\s`, `\w` or one of their negations.
     fn named_class(&mut self) -> Result<Option<Ranges>> {
-        let name = self.rest.strip_prefix('\\').and_then(|rest| rest.chars().next());
-        let Some(name) = name.filter(char::is_ascii_alphabetic) else { return Ok(None) };
+        let name = self
+            .rest
+            .strip_prefix('\\')
+            .and_then(|rest| rest.chars().next());
+        let Some(name) = name.filter(char::is_ascii_alphabetic) else {
+            return Ok(None);
+        };
         let ranges: &[(char, char)] = match self.letter()?.to_ascii_lowercase() {
             'd' => &[('0', '9')],
             's' => &[('\t', '\n'), ('\r', '\r'), (' ', ' ')],
             'w' => &[('0', '9'), ('A', 'Z'), ('_', '_'), ('a', 'z')],
-            _ => return Err(Error::illegal_argument(format!("invalid character class \\{}", u32::from(name)))),
+            _ => {
+                return Err(Error::illegal_argument(format!(
+                    "invalid character class \\{}",
+                    u32::from(name)
+                )));
+            }
         };
-        let ranges = ranges.iter().map(|(low, high)| (u32::from(*low), u32::from(*high))).collect();
-        Ok(Some(if name.is_ascii_uppercase() { negated(ranges) } else { ranges }))
+        let ranges = ranges
+            .iter()
+            .map(|(low, high)| (u32::from(*low), u32::from(*high)))
+            .collect();
+        Ok(Some(if name.is_ascii_uppercase() {
+            negated(ranges)
+        } else {
+            ranges
+        }))
     }
 
     fn class(&mut self) -> Result<Ranges> {
@@ -211,7 +281,9 @@ impl<'p> Parser<'p> {
             let low = u32::from(first);
             let high = u32::from(self.letter()?);
             if low > high {
-                return Err(Error::illegal_argument(format!("invalid range: from ({low}) cannot be > to ({high})")));
+                return Err(Error::illegal_argument(format!(
+                    "invalid range: from ({low}) cannot be > to ({high})"
+                )));
             }
             ranges.push((low, high));
         }
@@ -222,14 +294,24 @@ impl<'p> Parser<'p> {
     /// Reads the rest of `<1-100>`.
     fn interval(&mut self) -> Result<Expression> {
         let text = self.take_until(|letter| letter == '>');
-        let bounds = if self.allows(INTERVAL) { text.split_once('-') } else { None };
+        let bounds = if self.allows(INTERVAL) {
+            text.split_once('-')
+        } else {
+            None
+        };
         let numbers = bounds.and_then(|(first, second)| {
             let one = u64::from(integer(first)?);
             let other = u64::from(integer(second)?);
-            Some(Expression::numbers(one.min(other), one.max(other), (first.len() == second.len()).then_some(first.len())))
+            Some(Expression::numbers(
+                one.min(other),
+                one.max(other),
+                (first.len() == second.len()).then_some(first.len()),
+            ))
         });
         let numbers = numbers.ok_or_else(|| match bounds {
-            None if self.allows(AUTOMATON) => Error::illegal_argument(format!("'{text}' not found")),
+            None if self.allows(AUTOMATON) => {
+                Error::illegal_argument(format!("'{text}' not found"))
+            }
             _ => self.error("interval syntax error"),
         });
         self.require('>').and(numbers)

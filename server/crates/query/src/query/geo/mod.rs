@@ -1,4 +1,5 @@
-//! `geo_distance`, `geo_bounding_box` and `geo_polygon`: points within a distance, a box or a polygon.
+//! `geo_distance`, `geo_bounding_box` and `geo_polygon`: points within a distance, a box or a
+//! polygon.
 
 mod parse;
 
@@ -35,7 +36,12 @@ pub(super) enum Shape {
     /// A circle with a radius in meters.
     Circle { center: GeoPoint, meters: f64 },
     /// A bounding box. It crosses the date line if `left` is greater than `right`.
-    Box { top: f64, left: f64, bottom: f64, right: f64 },
+    Box {
+        top: f64,
+        left: f64,
+        bottom: f64,
+        right: f64,
+    },
     /// A polygon with straight edges.
     Outline(Vec<GeoPoint>),
 }
@@ -52,7 +58,11 @@ pub(super) enum Validation {
 impl GeoQuery {
     /// The field type that the error for a missing field names.
     fn wanted_type(&self) -> &'static str {
-        if self.name == "geo_polygon" { "geo_point" } else { "geo" }
+        if self.name == "geo_polygon" {
+            "geo_point"
+        } else {
+            "geo"
+        }
     }
 
     fn valid_shape(&self, context: &QueryContext<'_>) -> Result<Shape> {
@@ -61,10 +71,20 @@ impl GeoQuery {
         let mut first = None;
         let mut check = |what: &str, value: f64, limit: f64| {
             if is_wrong(value, limit) {
-                let kind = if limit > 90.0 { "longitude" } else { "latitude" };
+                let kind = if limit > 90.0 {
+                    "longitude"
+                } else {
+                    "latitude"
+                };
                 let shown = java_double(value);
-                first.get_or_insert_with(|| format!("invalid {kind} {shown}; must be between -{limit:.1} and {limit:.1}"));
-                wrong.push(format!("[{}] {what} is invalid: {}", self.name, java_double(value)));
+                first.get_or_insert_with(|| {
+                    format!("invalid {kind} {shown}; must be between -{limit:.1} and {limit:.1}")
+                });
+                wrong.push(format!(
+                    "[{}] {what} is invalid: {}",
+                    self.name,
+                    java_double(value)
+                ));
             }
         };
         match &self.shape {
@@ -72,7 +92,12 @@ impl GeoQuery {
                 check("center point latitude", center.latitude, 90.0);
                 check("center point longitude", center.longitude, 180.0);
             }
-            Shape::Box { top, left, bottom, right } => {
+            Shape::Box {
+                top,
+                left,
+                bottom,
+                right,
+            } => {
                 check("top latitude", *top, 90.0);
                 check("left longitude", *left, 180.0);
                 check("bottom latitude", *bottom, 90.0);
@@ -85,28 +110,60 @@ impl GeoQuery {
         }
         match (wrong.is_empty(), self.validation, &self.shape) {
             (true, ..) => Ok(self.shape.clone()),
-            (false, Validation::Coerce, Shape::Circle { center, meters }) => {
-                Ok(Shape::Circle { center: center.normalized(), meters: *meters })
-            }
-            (false, Validation::Coerce, Shape::Box { top, left, bottom, right }) => {
-                let upper = GeoPoint { latitude: *top, longitude: *left }.normalized();
-                let lower = GeoPoint { latitude: *bottom, longitude: *right }.normalized();
+            (false, Validation::Coerce, Shape::Circle { center, meters }) => Ok(Shape::Circle {
+                center: center.normalized(),
+                meters: *meters,
+            }),
+            (
+                false,
+                Validation::Coerce,
+                Shape::Box {
+                    top,
+                    left,
+                    bottom,
+                    right,
+                },
+            ) => {
+                let upper = GeoPoint {
+                    latitude: *top,
+                    longitude: *left,
+                }
+                .normalized();
+                let lower = GeoPoint {
+                    latitude: *bottom,
+                    longitude: *right,
+                }
+                .normalized();
                 if upper.latitude < lower.latitude {
                     return Err(Error::illegal_argument("max y cannot be less than min x"));
                 }
                 // The edges of a box that goes round the world would meet.
                 let is_whole = right > left && (right - left) % 360.0 == 0.0;
-                let (left, right) = if is_whole { (-180.0, 180.0) } else { (upper.longitude, lower.longitude) };
-                Ok(Shape::Box { top: upper.latitude, left, bottom: lower.latitude, right })
+                let (left, right) = if is_whole {
+                    (-180.0, 180.0)
+                } else {
+                    (upper.longitude, lower.longitude)
+                };
+                Ok(Shape::Box {
+                    top: upper.latitude,
+                    left,
+                    bottom: lower.latitude,
+                    right,
+                })
             }
-            (false, Validation::Coerce, Shape::Outline(points)) => {
-                Ok(Shape::Outline(points.iter().map(|point| point.normalized()).collect()))
-            }
+            (false, Validation::Coerce, Shape::Outline(points)) => Ok(Shape::Outline(
+                points.iter().map(|point| point.normalized()).collect(),
+            )),
             // Validation is skipped, but building the shape still fails.
-            (false, Validation::IgnoreMalformed, _) => Err(Error::illegal_argument(first.unwrap_or_default())),
+            (false, Validation::IgnoreMalformed, _) => {
+                Err(Error::illegal_argument(first.unwrap_or_default()))
+            }
             _ => {
                 let cause = Error::Validation { reasons: wrong };
-                Err(context.query_shard("couldn't validate latitude/ longitude values".to_owned(), Some(Box::new(cause))))
+                Err(context.query_shard(
+                    "couldn't validate latitude/ longitude values".to_owned(),
+                    Some(Box::new(cause)),
+                ))
             }
         }
     }
@@ -119,10 +176,17 @@ impl QueryBuilder for GeoQuery {
         let leaf = match FieldTarget::find(context, field) {
             FieldTarget::Leaf(_, leaf) => leaf,
             _ if self.ignore_unmapped => return Ok(nothing()),
-            _ => return Err(context.query_shard(format!("failed to find {} field [{field}]", self.wanted_type()), None)),
+            _ => {
+                return Err(context.query_shard(
+                    format!("failed to find {} field [{field}]", self.wanted_type()),
+                    None,
+                ));
+            }
         };
         if leaf.field_type != FieldType::GeoPoint && name == "geo_polygon" {
-            return Err(context.query_shard(format!("field [{field}] is not a geo_point field"), None));
+            return Err(
+                context.query_shard(format!("field [{field}] is not a geo_point field"), None)
+            );
         }
         if !matches!(leaf.field_type, FieldType::GeoPoint | FieldType::GeoShape) {
             let type_name = leaf.field_type.name();
@@ -155,7 +219,12 @@ impl QueryBuilder for GeoQuery {
                 self.field.as_str(): pair(center), "distance": meters, "distance_type": "arc",
                 "validation_method": "STRICT", "ignore_unmapped": self.ignore_unmapped,
             }),
-            Shape::Box { top, left, bottom, right } => json!({
+            Shape::Box {
+                top,
+                left,
+                bottom,
+                right,
+            } => json!({
                 self.field.as_str(): {"top_left": [left, top], "bottom_right": [right, bottom]},
                 "validation_method": "STRICT", "type": "MEMORY", "ignore_unmapped": self.ignore_unmapped,
             }),
@@ -170,54 +239,130 @@ impl QueryBuilder for GeoQuery {
 }
 
 impl Shape {
-    /// Returns the geometry for a `geo_shape` field, or `None` for `geo_polygon`, which such a field does not support.
+    /// Returns the geometry for a `geo_shape` field, or `None` for `geo_polygon`, which such a
+    /// field does not support.
     fn geometry(&self) -> Option<Geometry> {
         match *self {
             Shape::Circle { center, meters } => Some(Geometry::Circle(center.into(), meters)),
-            Shape::Box { top, left, bottom, right } => {
-                Some(Geometry::Envelope(Bounds { min: Point { x: left, y: bottom }, max: Point { x: right, y: top } }))
-            }
+            Shape::Box {
+                top,
+                left,
+                bottom,
+                right,
+            } => Some(Geometry::Envelope(Bounds {
+                min: Point { x: left, y: bottom },
+                max: Point { x: right, y: top },
+            })),
             Shape::Outline(_) => None,
         }
     }
 
-    /// Returns boxes that together contain the shape, all between the same latitudes. They may reach beyond the valid coordinates.
+    /// Returns boxes that together contain the shape, all between the same latitudes. They may
+    /// reach beyond the valid coordinates.
     fn envelopes(&self) -> Vec<Bounds> {
-        let envelope = |(left, right), (bottom, top)| Bounds { min: Point { x: left, y: bottom }, max: Point { x: right, y: top } };
+        let envelope = |(left, right), (bottom, top)| Bounds {
+            min: Point { x: left, y: bottom },
+            max: Point { x: right, y: top },
+        };
         match *self {
-            Shape::Circle { center, meters } => shapes::circle_envelopes(center.into(), meters + ROUNDING_METERS),
-            Shape::Box { top, left, bottom, right } if left <= right => vec![envelope((left, right), (bottom, top))],
-            Shape::Box { top, left, bottom, right } => [(left, 180.0), (-180.0, right)].map(|sides| envelope(sides, (bottom, top))).into(),
+            Shape::Circle { center, meters } => {
+                shapes::circle_envelopes(center.into(), meters + ROUNDING_METERS)
+            }
+            Shape::Box {
+                top,
+                left,
+                bottom,
+                right,
+            } if left <= right => vec![envelope((left, right), (bottom, top))],
+            Shape::Box {
+                top,
+                left,
+                bottom,
+                right,
+            } => [(left, 180.0), (-180.0, right)]
+                .map(|sides| envelope(sides, (bottom, top)))
+                .into(),
             Shape::Outline(ref points) => {
-                let ends =
-                    |of: fn(&GeoPoint) -> f64| points.iter().map(of).fold((180.0, -180.0), |(low, high), at| (at.min(low), at.max(high)));
-                vec![envelope(ends(|point| point.longitude), ends(|point| point.latitude))]
+                let ends = |of: fn(&GeoPoint) -> f64| {
+                    points
+                        .iter()
+                        .map(of)
+                        .fold((180.0, -180.0), |(low, high), at| {
+                            (at.min(low), at.max(high))
+                        })
+                };
+                vec![envelope(
+                    ends(|point| point.longitude),
+                    ends(|point| point.latitude),
+                )]
             }
         }
     }
 
-    /// Returns the query for the points of a column that the shape holds. Most others are ruled out by their latitude, which leads their
-    /// encoding, or by an envelope.
+    /// Returns the query for the points of a column that the shape holds. Most others are ruled out
+    /// by their latitude, which leads their encoding, or by an envelope.
     fn points_in(self, path: String) -> ColumnPredicate {
         let envelopes = self.envelopes();
         let key = format!("{self:?}");
-        let (bottom, top) = envelopes.first().map_or((-90.0, 90.0), |envelope| (envelope.min.y.max(-90.0), envelope.max.y.min(90.0)));
-        let bounds = (GeoPoint { latitude: bottom, longitude: -180.0 }.encode(), GeoPoint { latitude: top, longitude: 180.0 }.encode());
-        let encoded = |longitude: f64| GeoPoint { latitude: 0.0, longitude: longitude.clamp(-180.0, 180.0) }.encode() as u32;
-        let longitudes = envelopes.iter().map(|envelope| (encoded(envelope.min.x), encoded(envelope.max.x))).collect();
-        let circle = if let Shape::Circle { center, meters } = self { Some(CircleBounds::new(center, meters)) } else { None };
+        let (bottom, top) = envelopes.first().map_or((-90.0, 90.0), |envelope| {
+            (envelope.min.y.max(-90.0), envelope.max.y.min(90.0))
+        });
+        let bounds = (
+            GeoPoint {
+                latitude: bottom,
+                longitude: -180.0,
+            }
+            .encode(),
+            GeoPoint {
+                latitude: top,
+                longitude: 180.0,
+            }
+            .encode(),
+        );
+        let encoded = |longitude: f64| {
+            GeoPoint {
+                latitude: 0.0,
+                longitude: longitude.clamp(-180.0, 180.0),
+            }
+            .encode() as u32
+        };
+        let longitudes = envelopes
+            .iter()
+            .map(|envelope| (encoded(envelope.min.x), encoded(envelope.max.x)))
+            .collect();
+        let circle = if let Shape::Circle { center, meters } = self {
+            Some(CircleBounds::new(center, meters))
+        } else {
+            None
+        };
         let accepts = Arc::new(move |bits| {
             let point = GeoPoint::decode(bits);
-            envelopes.iter().any(|envelope| (envelope.min.x..=envelope.max.x).contains(&point.longitude))
-                && circle.as_ref().and_then(|circle| circle.contains(point)).unwrap_or_else(|| self.holds(point))
+            envelopes
+                .iter()
+                .any(|envelope| (envelope.min.x..=envelope.max.x).contains(&point.longitude))
+                && circle
+                    .as_ref()
+                    .and_then(|circle| circle.contains(point))
+                    .unwrap_or_else(|| self.holds(point))
         });
-        ColumnPredicate { path, bounds, longitudes, accepts, key: Some(key) }
+        ColumnPredicate {
+            path,
+            bounds,
+            longitudes,
+            accepts,
+            key: Some(key),
+        }
     }
 
     fn holds(&self, place: GeoPoint) -> bool {
         match self {
             Shape::Circle { center, meters } => distance(*center, place) <= *meters,
-            Shape::Box { top, left, bottom, right } => {
+            Shape::Box {
+                top,
+                left,
+                bottom,
+                right,
+            } => {
                 let between = if left <= right {
                     (*left..=*right).contains(&place.longitude)
                 } else {
@@ -249,7 +394,10 @@ mod tests {
     use tandem_mapping::distance::meters;
 
     fn at(latitude: f64, longitude: f64) -> GeoPoint {
-        GeoPoint { latitude, longitude }
+        GeoPoint {
+            latitude,
+            longitude,
+        }
     }
 
     #[test]
@@ -262,18 +410,41 @@ mod tests {
     #[test]
     fn no_point_of_a_shape_is_ruled_out_by_its_envelopes() {
         let random = &mut crate::tests::fast_paths::Random(1);
-        let mut degrees = |limit: u64| (random.below(2 * limit / 15 + 1) * 15) as f64 - limit as f64;
+        let mut degrees =
+            |limit: u64| (random.below(2 * limit / 15 + 1) * 15) as f64 - limit as f64;
         let points: Vec<GeoPoint> = (0..400).map(|_| at(degrees(90), degrees(180))).collect();
         for corners in points.chunks(4) {
-            let [a, b, c, d] = *corners else { unreachable!() };
+            let [a, b, c, d] = *corners else {
+                unreachable!()
+            };
             let top = a.latitude.max(b.latitude);
             let bottom = a.latitude.min(b.latitude);
-            let circle = Shape::Circle { center: a, meters: distance(a, b) };
-            for shape in [circle, Shape::Box { top, left: c.longitude, bottom, right: d.longitude }, Shape::Outline(corners.to_vec())] {
-                let ColumnPredicate { bounds: (low, high), accepts, .. } = shape.clone().points_in(String::new());
+            let circle = Shape::Circle {
+                center: a,
+                meters: distance(a, b),
+            };
+            for shape in [
+                circle,
+                Shape::Box {
+                    top,
+                    left: c.longitude,
+                    bottom,
+                    right: d.longitude,
+                },
+                Shape::Outline(corners.to_vec()),
+            ] {
+                let ColumnPredicate {
+                    bounds: (low, high),
+                    accepts,
+                    ..
+                } = shape.clone().points_in(String::new());
                 for bits in points.iter().map(|point| point.encode()) {
                     let point = GeoPoint::decode(bits);
-                    assert_eq!((low..=high).contains(&bits) && accepts(bits), shape.holds(point), "{shape:?} {point:?}");
+                    assert_eq!(
+                        (low..=high).contains(&bits) && accepts(bits),
+                        shape.holds(point),
+                        "{shape:?} {point:?}"
+                    );
                 }
             }
         }
@@ -281,17 +452,42 @@ mod tests {
 
     #[test]
     fn lengths_have_units() {
-        for (text, unit, expected) in [("1km", 1.0, 1000.0), ("100mi", 1.0, 160_934.4), ("5", 1000.0, 5000.0), ("2 NM", 1.0, 3704.0)] {
-            assert!((meters(text, unit).unwrap() - expected).abs() < 1e-9, "{text}");
+        for (text, unit, expected) in [
+            ("1km", 1.0, 1000.0),
+            ("100mi", 1.0, 160_934.4),
+            ("5", 1000.0, 5000.0),
+            ("2 NM", 1.0, 3704.0),
+        ] {
+            assert!(
+                (meters(text, unit).unwrap() - expected).abs() < 1e-9,
+                "{text}"
+            );
         }
-        assert_eq!(meters("abc", 1.0).unwrap_err().to_string(), "For input string: \"abc\"");
+        assert_eq!(
+            meters("abc", 1.0).unwrap_err().to_string(),
+            "For input string: \"abc\""
+        );
     }
 
     #[test]
     fn boxes_cross_the_date_line_and_polygons_are_closed() {
-        let date_line = Shape::Box { top: 1.0, left: 179.0, bottom: -1.0, right: -179.0 };
-        assert!(date_line.holds(at(0.0, 179.9)) && date_line.holds(at(0.0, -179.9)) && !date_line.holds(at(0.0, 0.0)));
+        let date_line = Shape::Box {
+            top: 1.0,
+            left: 179.0,
+            bottom: -1.0,
+            right: -179.0,
+        };
+        assert!(
+            date_line.holds(at(0.0, 179.9))
+                && date_line.holds(at(0.0, -179.9))
+                && !date_line.holds(at(0.0, 0.0))
+        );
         let square = Shape::Outline(vec![at(0.0, 0.0), at(0.0, 5.0), at(5.0, 5.0), at(5.0, 0.0)]);
-        assert!(square.holds(at(1.0, 2.0)) && square.holds(at(4.9, 4.9)) && !square.holds(at(6.0, 1.0)) && !square.holds(at(1.0, 5.5)));
+        assert!(
+            square.holds(at(1.0, 2.0))
+                && square.holds(at(4.9, 4.9))
+                && !square.holds(at(6.0, 1.0))
+                && !square.holds(at(1.0, 5.5))
+        );
     }
 }

@@ -29,7 +29,8 @@ pub(crate) struct InnerHitsQuery<'q> {
 
 impl<'q> InnerHitsQuery<'q> {
     pub(crate) fn name(&self) -> &'q str {
-        let (Relation::Nested(default) | Relation::Child(default) | Relation::Parent(default)) = self.relation;
+        let (Relation::Nested(default) | Relation::Child(default) | Relation::Parent(default)) =
+            self.relation;
         self.request.name.as_deref().unwrap_or(default)
     }
 }
@@ -37,10 +38,20 @@ impl<'q> InnerHitsQuery<'q> {
 impl Query {
     pub(crate) fn inner_hits(&self) -> Option<InnerHitsQuery<'_>> {
         let (relation, query, request) = match self.downcast::<NestedQuery>() {
-            Some(nested) => (Relation::Nested(&nested.path), &*nested.query, &nested.inner_hits),
-            None => self.downcast::<ParentChildQuery>().map(|join| (join.relation(), &join.query, &join.inner_hits))?,
+            Some(nested) => (
+                Relation::Nested(&nested.path),
+                &*nested.query,
+                &nested.inner_hits,
+            ),
+            None => self
+                .downcast::<ParentChildQuery>()
+                .map(|join| (join.relation(), &join.query, &join.inner_hits))?,
         };
-        Some(InnerHitsQuery { relation, query, request: request.as_deref()? })
+        Some(InnerHitsQuery {
+            relation,
+            query,
+            request: request.as_deref()?,
+        })
     }
 
     /// Returns the scope of the queries inside this one, which itself runs in `scope`.
@@ -52,20 +63,32 @@ impl Query {
     }
 }
 
-/// Returns the joining queries with `inner_hits`, except those inside another joining query or below `must_not`.
+/// Returns the joining queries with `inner_hits`, except those inside another joining query or
+/// below `must_not`.
 ///
 /// # Errors
 /// Two have the same name.
-pub(crate) fn inner_hits_of<'q>(queries: impl IntoIterator<Item = &'q Query>) -> Result<Vec<InnerHitsQuery<'q>>> {
+pub(crate) fn inner_hits_of<'q>(
+    queries: impl IntoIterator<Item = &'q Query>,
+) -> Result<Vec<InnerHitsQuery<'q>>> {
     let mut pending = Vec::from_iter(queries);
     let mut found = Vec::<InnerHitsQuery<'q>>::new();
     while let Some(query) = pending.pop() {
         match (query.inner_hits(), query.downcast::<BoolQuery>()) {
             (Some(join), _) if found.iter().any(|other| other.name() == join.name()) => {
-                return Err(Error::illegal_argument(format!("[inner_hits] already contains an entry for key [{}]", join.name())));
+                return Err(Error::illegal_argument(format!(
+                    "[inner_hits] already contains an entry for key [{}]",
+                    join.name()
+                )));
             }
             (Some(join), _) => found.push(join),
-            (None, Some(clauses)) => pending.extend(clauses.must.iter().chain(&clauses.filter).chain(&clauses.should)),
+            (None, Some(clauses)) => pending.extend(
+                clauses
+                    .must
+                    .iter()
+                    .chain(&clauses.filter)
+                    .chain(&clauses.should),
+            ),
             (None, _) if query.is_join() => {}
             (None, _) => pending.extend(query.children()),
         }

@@ -1,4 +1,5 @@
-//! The joining queries between parent and child documents, and the code that all joining queries share.
+//! The joining queries between parent and child documents, and the code that all joining queries
+//! share.
 
 mod inner_hits;
 mod levels;
@@ -17,4 +18,5 @@ pub(crate) use relation::Join;
 pub(super) use score_mode::{ScoreMode, Scores};
 pub(crate) use weight::JoinQuery;
 
-pub(super) const TOO_EXPENSIVE: &str = "[joining] queries cannot be executed when 'search.allow_expensive_queries' is set to false.";
+pub(super) const TOO_EXPENSIVE: &str =
+    "[joining] queries cannot be executed when 'search.allow_expensive_queries' is set to false.";

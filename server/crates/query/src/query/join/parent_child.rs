@@ -2,7 +2,9 @@
 
 use super::weight::JoinQuery;
 use super::{Join, Relation, ScoreMode, TOO_EXPENSIVE};
-use crate::query::{Built, Common, Query, QueryBuilder, QueryContext, flag, nothing, text, unsupported, whole};
+use crate::query::{
+    Built, Common, Query, QueryBuilder, QueryContext, flag, nothing, text, unsupported, whole,
+};
 use crate::source::InnerHitsRequest;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -59,15 +61,26 @@ fn parse(side: Side, body: &Node<'_>, depth: usize) -> Result<Query> {
     let mut ignore_unmapped = false;
     for field in body.fields() {
         let (key, value) = field?;
-        let count = || u32::try_from(whole(value)?).map_err(|_| refused(&format!("requires non-negative '{key}' field")));
+        let count = || {
+            u32::try_from(whole(value)?)
+                .map_err(|_| refused(&format!("requires non-negative '{key}' field")))
+        };
         match (key, side) {
             ("query", _) if value.is_object() => query = Some(Query::parse_at(value, depth + 1)?),
-            ("inner_hits", _) if value.is_object() => inner_hits = Some(Arc::new(InnerHitsRequest::read(value)?)),
+            ("inner_hits", _) if value.is_object() => {
+                inner_hits = Some(Arc::new(InnerHitsRequest::read(value)?))
+            }
             ("ignore_unmapped", _) => ignore_unmapped = flag(value)?,
             ("score_mode", Side::Child) => score_mode = ScoreMode::parse(&text(value)?)?,
             ("min_children", Side::Child) => min = count()?,
             ("max_children", Side::Child) => max = count()?,
-            ("score", Side::Parent) => score_mode = if flag(value)? { ScoreMode::Max } else { ScoreMode::None },
+            ("score", Side::Parent) => {
+                score_mode = if flag(value)? {
+                    ScoreMode::Max
+                } else {
+                    ScoreMode::None
+                }
+            }
             _ if key == relation_key => relation = Some(text(value)?),
             _ if common.take(key, value)? => {}
             _ => return Err(unsupported(name, key, value)),
@@ -80,7 +93,15 @@ fn parse(side: Side, body: &Node<'_>, depth: usize) -> Result<Query> {
     }
     common.query(
         side.names().0,
-        ParentChildQuery { side, relation, query, score_mode, counts: min.max(1)..=max, ignore_unmapped, inner_hits },
+        ParentChildQuery {
+            side,
+            relation,
+            query,
+            score_mode,
+            counts: min.max(1)..=max,
+            ignore_unmapped,
+            inner_hits,
+        },
     )
 }
 
@@ -104,11 +125,23 @@ impl QueryBuilder for ParentChildQuery {
         };
         let reason = match (join, context.shard.schema.mapping().join_field()) {
             (Some(join), _) => {
-                let inner = self.query.build(&QueryContext { scope: None, ..context.clone() })?;
-                return Ok(Box::new(JoinQuery::new(context.shard, join, inner, self.score_mode, self.counts.clone())));
+                let inner = self.query.build(&QueryContext {
+                    scope: None,
+                    ..context.clone()
+                })?;
+                return Ok(Box::new(JoinQuery::new(
+                    context.shard,
+                    join,
+                    inner,
+                    self.score_mode,
+                    self.counts.clone(),
+                )));
             }
             _ if self.ignore_unmapped => return Ok(nothing()),
-            (None, Some((_, field))) => format!("[{name}] join field [{}] doesn't hold [{relation}] as a {role}", field.path),
+            (None, Some((_, field))) => format!(
+                "[{name}] join field [{}] doesn't hold [{relation}] as a {role}",
+                field.path
+            ),
             (None, None) => format!("[{name}] no join field has been configured"),
         };
         Err(context.query_shard(reason, None))

@@ -1,7 +1,10 @@
 //! `parent_id`: the children of one parent.
 
 use super::{Join, TOO_EXPENSIVE};
-use crate::query::{Built, Common, Constant, Query, QueryBuilder, QueryContext, any_of, flag, nothing, text, unsupported};
+use crate::query::{
+    Built, Common, Constant, Query, QueryBuilder, QueryContext, any_of, flag, nothing, text,
+    unsupported,
+};
 use crate::sort::keys::index_error;
 use tandem_common::json::Node;
 use tandem_common::{Error, Result};
@@ -31,10 +34,15 @@ pub(crate) fn parse(body: &Node<'_>) -> Result<Query> {
             _ => return Err(unsupported("parent_id", key, value)),
         }
     }
-    let required = |key: &str| Error::illegal_argument(format!("[parent_id] requires '{key}' field"));
+    let required =
+        |key: &str| Error::illegal_argument(format!("[parent_id] requires '{key}' field"));
     common.query(
         "parent_id",
-        ParentIdQuery { child: child.ok_or_else(|| required("type"))?, id: id.ok_or_else(|| required("id"))?, ignore_unmapped },
+        ParentIdQuery {
+            child: child.ok_or_else(|| required("type"))?,
+            id: id.ok_or_else(|| required("id"))?,
+            ignore_unmapped,
+        },
     )
 }
 
@@ -50,8 +58,13 @@ impl QueryBuilder for ParentIdQuery {
                 return Ok(Constant::of(Box::new(children), score));
             }
             None if self.ignore_unmapped => return Ok(nothing()),
-            None if shard.schema.mapping().join_field().is_some() => format!("[parent_id] no relation found for child [{}]", self.child),
-            None => format!("[parent_id] no join field found for index [{}]", shard.shard.index),
+            None if shard.schema.mapping().join_field().is_some() => {
+                format!("[parent_id] no relation found for child [{}]", self.child)
+            }
+            None => format!(
+                "[parent_id] no join field found for index [{}]",
+                shard.shard.index
+            ),
         };
         Err(context.query_shard(reason, None))
     }

@@ -10,7 +10,8 @@ use tantivy::query::{BooleanQuery, EnableScoring, Query as _};
 use tantivy::schema::Field;
 use tantivy::{DocAddress, Term};
 
-/// A join from parents to their children with one relation name, or from all children to their parents.
+/// A join from parents to their children with one relation name, or from all children to their
+/// parents.
 #[derive(Clone, Debug)]
 pub(crate) struct Join {
     /// The column of each document's relation name.
@@ -28,8 +29,19 @@ pub(crate) struct Join {
 impl Join {
     /// Returns `None` unless `child` is a child relation in the mapping.
     pub(crate) fn to_children(shard: &ShardSearcher, child: &str) -> Option<Join> {
-        let parent = shard.schema.mapping().join_field()?.1.options().relations.parent_of(child)?;
-        Some(Join { from: vec![parent.to_owned()], to: child.to_owned(), ..Self::to_parent(shard, parent)? })
+        let parent = shard
+            .schema
+            .mapping()
+            .join_field()?
+            .1
+            .options()
+            .relations
+            .parent_of(child)?;
+        Some(Join {
+            from: vec![parent.to_owned()],
+            to: child.to_owned(),
+            ..Self::to_parent(shard, parent)?
+        })
     }
 
     /// Returns `None` unless `parent` is a parent relation in the mapping.
@@ -39,7 +51,12 @@ impl Join {
         let id_column = parent_id_path(&leaf.path, parent);
         Some(Join {
             name_column: leaf.path.to_string(),
-            from: leaf.options().relations.children_of(parent).map(str::to_owned).collect(),
+            from: leaf
+                .options()
+                .relations
+                .children_of(parent)
+                .map(str::to_owned)
+                .collect(),
             to: parent.to_owned(),
             parent: parent.to_owned(),
             name_field: schema.leaf_field(number)?,
@@ -69,12 +86,21 @@ impl Join {
     /// Returns the live target documents for a parent id, in index order.
     pub(crate) fn targets_of(&self, shard: &ShardSearcher, id: &str) -> Result<Vec<DocAddress>> {
         let query = BooleanQuery::intersection(vec![any_of([self.id_term(id)]), self.targets()]);
-        let weight = query.weight(EnableScoring::disabled_from_searcher(&shard.searcher)).map_err(index_error)?;
+        let weight = query
+            .weight(EnableScoring::disabled_from_searcher(&shard.searcher))
+            .map_err(index_error)?;
         let mut found = Vec::new();
         for SegmentContext { segment, ord, .. } in SegmentContext::all(shard) {
-            let mut add =
-                |docs: &[u32]| found.extend(docs.iter().filter(|doc| !segment.is_deleted(**doc)).map(|doc| DocAddress::new(ord, *doc)));
-            weight.for_each_no_score(segment, &mut add).map_err(index_error)?;
+            let mut add = |docs: &[u32]| {
+                found.extend(
+                    docs.iter()
+                        .filter(|doc| !segment.is_deleted(**doc))
+                        .map(|doc| DocAddress::new(ord, *doc)),
+                )
+            };
+            weight
+                .for_each_no_score(segment, &mut add)
+                .map_err(index_error)?;
         }
         Ok(found)
     }

@@ -13,16 +13,29 @@ pub(crate) enum ScoreMode {
 }
 
 impl ScoreMode {
-    const ALL: [(&'static str, ScoreMode); 5] =
-        [("avg", ScoreMode::Avg), ("sum", ScoreMode::Sum), ("min", ScoreMode::Min), ("max", ScoreMode::Max), ("none", ScoreMode::None)];
+    const ALL: [(&'static str, ScoreMode); 5] = [
+        ("avg", ScoreMode::Avg),
+        ("sum", ScoreMode::Sum),
+        ("min", ScoreMode::Min),
+        ("max", ScoreMode::Max),
+        ("none", ScoreMode::None),
+    ];
 
     pub(crate) fn parse(name: &str) -> Result<Self> {
-        let found = Self::ALL.iter().find(|(known, _)| *known == name).map(|(_, mode)| *mode);
-        found.ok_or_else(|| Error::illegal_argument(format!("No score mode for child query [{name}] found")))
+        let found = Self::ALL
+            .iter()
+            .find(|(known, _)| *known == name)
+            .map(|(_, mode)| *mode);
+        found.ok_or_else(|| {
+            Error::illegal_argument(format!("No score mode for child query [{name}] found"))
+        })
     }
 
     pub(crate) fn name(self) -> &'static str {
-        Self::ALL.iter().find(|(_, known)| *known == self).map_or("", |(name, _)| name)
+        Self::ALL
+            .iter()
+            .find(|(_, known)| *known == self)
+            .map_or("", |(name, _)| name)
     }
 }
 
@@ -45,6 +58,10 @@ impl Scores {
     }
 
     pub(crate) fn combined(self, mode: ScoreMode) -> Score {
-        (if mode == ScoreMode::Avg { self.value / f64::from(self.count) } else { self.value }) as Score
+        (if mode == ScoreMode::Avg {
+            self.value / f64::from(self.count)
+        } else {
+            self.value
+        }) as Score
     }
 }

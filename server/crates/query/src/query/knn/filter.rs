@@ -1,4 +1,5 @@
-//! The filter of a search among nested vectors, whose clauses may be about the nested documents or about their roots.
+//! The filter of a search among nested vectors, whose clauses may be about the nested documents or
+//! about their roots.
 
 use crate::filter::{Filter, Order, SegmentContext};
 use crate::query::bool::BoolQuery;
@@ -15,7 +16,12 @@ pub(super) enum VectorFilter {
     /// A filter on their root documents.
     Roots(Filter),
     /// A `bool` query that names nested fields. Each of its clauses may be of either kind.
-    Bool { required: Vec<VectorFilter>, excluded: Vec<VectorFilter>, optional: Vec<VectorFilter>, optional_min: usize },
+    Bool {
+        required: Vec<VectorFilter>,
+        excluded: Vec<VectorFilter>,
+        optional: Vec<VectorFilter>,
+        optional_min: usize,
+    },
 }
 
 impl VectorFilter {
@@ -24,30 +30,67 @@ impl VectorFilter {
     /// # Errors
     /// The query does not fit the index.
     pub(super) fn of(context: &QueryContext<'_>, query: &Query, json: &Value) -> Result<Self> {
-        let scope = context.scope.filter(|path| names_field_below(json, &format!("{path}.")));
+        let scope = context
+            .scope
+            .filter(|path| names_field_below(json, &format!("{path}.")));
         if let (Some(boolean), Some(_)) = (query.downcast::<BoolQuery>(), scope) {
             let clauses = |key: &str, queries: &[Query]| {
                 // A `bool` may spell a key in two ways, and then has the clauses of both, in order.
-                let is_key = |given: &str| given == key || (given == "mustNot" && key == "must_not");
-                let given = json["bool"].as_object().into_iter().flatten().filter(|(given, _)| is_key(given));
-                let each = given.flat_map(|(_, given)| given.as_array().map_or(std::slice::from_ref(given), Vec::as_slice));
-                queries.iter().zip(each).map(|(query, json)| Self::of(context, query, json)).collect::<Result<Vec<_>>>()
+                let is_key =
+                    |given: &str| given == key || (given == "mustNot" && key == "must_not");
+                let given = json["bool"]
+                    .as_object()
+                    .into_iter()
+                    .flatten()
+                    .filter(|(given, _)| is_key(given));
+                let each = given.flat_map(|(_, given)| {
+                    given
+                        .as_array()
+                        .map_or(std::slice::from_ref(given), Vec::as_slice)
+                });
+                queries
+                    .iter()
+                    .zip(each)
+                    .map(|(query, json)| Self::of(context, query, json))
+                    .collect::<Result<Vec<_>>>()
             };
             let mut required = clauses("must", &boolean.must)?;
             required.extend(clauses("filter", &boolean.filter)?);
             let excluded = clauses("must_not", &boolean.must_not)?;
             let optional = clauses("should", &boolean.should)?;
-            return Ok(VectorFilter::Bool { required, excluded, optional, optional_min: boolean.minimum_should()? });
+            return Ok(VectorFilter::Bool {
+                required,
+                excluded,
+                optional,
+                optional_min: boolean.minimum_should()?,
+            });
         }
-        let filter = Filter::of(context.shard, &*query.build(&QueryContext { scope, ..context.clone() })?)?.cacheable();
-        Ok(if context.scope.is_some() && scope.is_none() { VectorFilter::Roots(filter) } else { VectorFilter::Own(filter) })
+        let filter = Filter::of(
+            context.shard,
+            &*query.build(&QueryContext {
+                scope,
+                ..context.clone()
+            })?,
+        )?
+        .cacheable();
+        Ok(if context.scope.is_some() && scope.is_none() {
+            VectorFilter::Roots(filter)
+        } else {
+            VectorFilter::Own(filter)
+        })
     }
 
-    /// Returns a bit for each document of a segment. It is set for those of `docs` that are live and match, and may be for others.
+    /// Returns a bit for each document of a segment. It is set for those of `docs` that are live
+    /// and match, and may be for others.
     ///
     /// # Errors
     /// The index cannot be read.
-    pub(super) fn matches(&self, leaf: SegmentContext<'_>, docs: &[DocId], roots: Option<&Bits>) -> Result<Vec<BlockBits>> {
+    pub(super) fn matches(
+        &self,
+        leaf: SegmentContext<'_>,
+        docs: &[DocId],
+        roots: Option<&Bits>,
+    ) -> Result<Vec<BlockBits>> {
         let blocks = (leaf.segment.max_doc() as usize).div_ceil(BLOCK);
         let read = |filter: &Filter| -> Result<Vec<BlockBits>> {
             let mut matches = filter.open(leaf, Order::Ascending)?;
@@ -70,15 +113,29 @@ impl VectorFilter {
             VectorFilter::Own(filter) => read(filter),
             VectorFilter::Roots(filter) => {
                 let found = read(filter)?;
-                Ok(selected(&|doc| has(&found, roots.map_or(doc, |roots| roots.next(doc)))))
+                Ok(selected(&|doc| {
+                    has(&found, roots.map_or(doc, |roots| roots.next(doc)))
+                }))
             }
-            VectorFilter::Bool { required, excluded, optional, optional_min } => {
-                let each = |filters: &[Self]| filters.iter().map(|filter| filter.matches(leaf, docs, roots)).collect::<Result<Vec<_>>>();
+            VectorFilter::Bool {
+                required,
+                excluded,
+                optional,
+                optional_min,
+            } => {
+                let each = |filters: &[Self]| {
+                    filters
+                        .iter()
+                        .map(|filter| filter.matches(leaf, docs, roots))
+                        .collect::<Result<Vec<_>>>()
+                };
                 let required = each(required)?;
                 let excluded = each(excluded)?;
                 let optional = each(optional)?;
                 Ok(selected(&|doc| {
-                    let count = |found: &[Vec<BlockBits>]| found.iter().filter(|bits| has(bits, doc)).count();
+                    let count = |found: &[Vec<BlockBits>]| {
+                        found.iter().filter(|bits| has(bits, doc)).count()
+                    };
                     !leaf.segment.is_deleted(doc)
                         && count(&required) == required.len()
                         && count(&excluded) == 0
@@ -90,20 +147,41 @@ impl VectorFilter {
 }
 
 pub(super) fn has(blocks: &[BlockBits], doc: DocId) -> bool {
-    blocks.as_flattened().get(doc as usize / 64).is_some_and(|word| word >> (doc % 64) & 1 == 1)
+    blocks
+        .as_flattened()
+        .get(doc as usize / 64)
+        .is_some_and(|word| word >> (doc % 64) & 1 == 1)
 }
 
-/// Whether a filter names a field with this prefix outside of `nested` queries. If so it selects nested documents, otherwise roots.
+/// Whether a filter names a field with this prefix outside of `nested` queries. If so it selects
+/// nested documents, otherwise roots.
 fn names_field_below(filter: &Value, prefix: &str) -> bool {
     let is_below = |name: &Value| name.as_str().is_some_and(|name| name.starts_with(prefix));
-    let is_qualified = |word: &str| word.contains(':') && word.trim_start_matches(['(', '+', '-', '!']).starts_with(prefix);
+    let is_qualified = |word: &str| {
+        word.contains(':')
+            && word
+                .trim_start_matches(['(', '+', '-', '!'])
+                .starts_with(prefix)
+    };
     match filter {
         Value::Object(fields) => fields.iter().any(|(key, value)| match key.as_str() {
             name if name.starts_with(prefix) => true,
             "nested" => false,
             "field" | "default_field" | "fields" if is_below(value) => true,
-            "fields" if value.as_array().is_some_and(|names| names.iter().any(is_below)) => true,
-            "query_string" if value["query"].as_str().is_some_and(|text| text.split_whitespace().any(is_qualified)) => true,
+            "fields"
+                if value
+                    .as_array()
+                    .is_some_and(|names| names.iter().any(is_below)) =>
+            {
+                true
+            }
+            "query_string"
+                if value["query"]
+                    .as_str()
+                    .is_some_and(|text| text.split_whitespace().any(is_qualified)) =>
+            {
+                true
+            }
             _ => names_field_below(value, prefix),
         }),
         Value::Array(items) => items.iter().any(|item| names_field_below(item, prefix)),

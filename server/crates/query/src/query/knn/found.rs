@@ -17,11 +17,17 @@ pub(super) struct FoundQuery {
 impl FoundQuery {
     pub(super) fn new(field: &str, mut hits: Vec<(SegmentId, DocId, Score)>) -> Self {
         hits.sort_by_key(|(_, doc, _)| *doc);
-        Self { field: field.to_owned(), hits: hits.into() }
+        Self {
+            field: field.to_owned(),
+            hits: hits.into(),
+        }
     }
 
     fn in_segment(&self, segment: SegmentId) -> impl Iterator<Item = (DocId, Score)> {
-        self.hits.iter().filter(move |(id, ..)| *id == segment).map(|(_, doc, score)| (*doc, *score))
+        self.hits
+            .iter()
+            .filter(move |(id, ..)| *id == segment)
+            .map(|(_, doc, score)| (*doc, *score))
     }
 }
 
@@ -39,12 +45,22 @@ impl Query for FoundQuery {
 
 impl Weight for FoundQuery {
     fn scorer(&self, reader: &SegmentReader, boost: Score) -> tantivy::Result<Box<dyn Scorer>> {
-        Ok(ListedScorer::boxed(self.in_segment(reader.segment_id()).collect(), boost))
+        Ok(ListedScorer::boxed(
+            self.in_segment(reader.segment_id()).collect(),
+            boost,
+        ))
     }
 
     fn explain(&self, reader: &SegmentReader, doc: DocId) -> tantivy::Result<Explanation> {
-        let found = self.in_segment(reader.segment_id()).find(|(found, _)| *found == doc);
-        let (_, score) = found.ok_or_else(|| TantivyError::InvalidArgument(format!("Document #({doc}) does not match")))?;
-        Ok(Explanation::new_with_string(format!("within top {} docs", self.hits.len()), score))
+        let found = self
+            .in_segment(reader.segment_id())
+            .find(|(found, _)| *found == doc);
+        let (_, score) = found.ok_or_else(|| {
+            TantivyError::InvalidArgument(format!("Document #({doc}) does not match"))
+        })?;
+        Ok(Explanation::new_with_string(
+            format!("within top {} docs", self.hits.len()),
+            score,
+        ))
     }
 }

@@ -1,6 +1,7 @@
 //! `knn`: the documents of a shard whose vectors are nearest to the query's.
 //!
-//! The search runs while the query is built. Enclosing queries see a fixed list of documents with scores.
+//! The search runs while the query is built. Enclosing queries see a fixed list of documents with
+//! scores.
 
 mod filter;
 mod found;
@@ -78,23 +79,38 @@ impl QueryBuilder for KnnQuery {
         if mapped.is_none() && self.ignore_unmapped {
             return Ok(nothing());
         }
-        let found = mapped.and_then(|(number, leaf)| schema.leaf_field(number).zip(leaf.options().vector.as_ref()));
-        let (field, options) = found.ok_or_else(|| Error::illegal_argument(format!("Field '{name}' is not knn_vector type.")))?;
+        let found = mapped.and_then(|(number, leaf)| {
+            schema
+                .leaf_field(number)
+                .zip(leaf.options().vector.as_ref())
+        });
+        let (field, options) = found.ok_or_else(|| {
+            Error::illegal_argument(format!("Field '{name}' is not knn_vector type."))
+        })?;
         if !INDEX_KNN.get(context.settings) {
-            return Err(Error::illegal_argument(format!("Field '{name}' is not built for ANN search.")));
+            return Err(Error::illegal_argument(format!(
+                "Field '{name}' is not built for ANN search."
+            )));
         }
         self.check(options)?;
-        let ef = self.ef_search.or(options.ef_search).unwrap_or_else(|| KNN_EF_SEARCH.get(context.settings));
+        let ef = self
+            .ef_search
+            .or(options.ef_search)
+            .unwrap_or_else(|| KNN_EF_SEARCH.get(context.settings));
         // The engine `lucene` takes the inner product itself as the distance.
-        let is_negated = options.space == SpaceType::InnerProduct && options.engine == VectorEngine::Lucene;
+        let is_negated =
+            options.space == SpaceType::InnerProduct && options.engine == VectorEngine::Lucene;
         let nearest = Nearest {
             query: self,
             context,
             field,
             space: options.space,
             limit: self.k.unwrap_or_else(|| self.radial_limit(context)),
-            ef: ef.max((self.k.unwrap_or(1) as f64 * self.oversample_factor.unwrap_or(1.0)) as usize),
-            max_distance: self.max_distance.map(|distance| if is_negated { -distance } else { distance }),
+            ef: ef
+                .max((self.k.unwrap_or(1) as f64 * self.oversample_factor.unwrap_or(1.0)) as usize),
+            max_distance: self
+                .max_distance
+                .map(|distance| if is_negated { -distance } else { distance }),
         };
         Ok(Box::new(FoundQuery::new(name, nearest.find()?)))
     }
@@ -103,11 +119,14 @@ impl QueryBuilder for KnnQuery {
 impl KnnQuery {
     /// Returns how many of the documents within the radius must be found.
     ///
-    /// A search that only ranks them by their distance needs those that it may show or count, and one more to know that its total is a
-    /// lower bound. Anything else that is done with them would be wrong without all.
+    /// A search that only ranks them by their distance needs those that it may show or count, and
+    /// one more to know that its total is a lower bound. Anything else that is done with them would
+    /// be wrong without all.
     fn radial_limit(&self, context: &QueryContext<'_>) -> usize {
         let all = usize::MAX;
-        let Some(search) = context.search else { return all };
+        let Some(search) = context.search else {
+            return all;
+        };
         if !self.is_only_ranked_by(search) {
             return all;
         }
@@ -119,10 +138,13 @@ impl KnnQuery {
             None => TRACK_TOTAL_HITS_DEFAULT,
         };
         let counted = usize::try_from(counted).unwrap_or(all);
-        counted.max(MAX_RESULT_WINDOW.get(context.settings)).saturating_add(1)
+        counted
+            .max(MAX_RESULT_WINDOW.get(context.settings))
+            .saturating_add(1)
     }
 
-    /// Whether this is the whole query of a search that neither filters, sorts, groups nor aggregates its matches.
+    /// Whether this is the whole query of a search that neither filters, sorts, groups nor
+    /// aggregates its matches.
     fn is_only_ranked_by(&self, search: &SearchSource) -> bool {
         let whole_query = search.query.as_ref().and_then(Query::downcast::<KnnQuery>);
         whole_query.is_some_and(|query| std::ptr::eq(query, self))
@@ -143,7 +165,9 @@ impl KnnQuery {
         let given = self.vector.len() * if is_binary { 8 } else { 1 };
         let dimension = options.dimension;
         if given != dimension {
-            return refuse(&format!("Query vector has invalid dimension: {given}. Dimension should be: {dimension}"));
+            return refuse(&format!(
+                "Query vector has invalid dimension: {given}. Dimension should be: {dimension}"
+            ));
         }
         if is_binary && self.k.is_none() {
             return refuse("Binary data type does not support radial search");

@@ -36,7 +36,11 @@ pub(in crate::query) fn parse(body: &Node<'_>) -> Result<Query> {
         fields: None,
         like: Examples::default(),
         unlike: Examples::default(),
-        filter: TermFilter { term_freq: (2, usize::MAX), doc_freq: (5, usize::MAX), ..TermFilter::default() },
+        filter: TermFilter {
+            term_freq: (2, usize::MAX),
+            doc_freq: (5, usize::MAX),
+            ..TermFilter::default()
+        },
         stop_words: HashSet::new(),
         analyzer: None,
         minimum_should_match: MinimumShouldMatch("30%".to_owned()),
@@ -52,8 +56,11 @@ pub(in crate::query) fn parse(body: &Node<'_>) -> Result<Query> {
             "unlike" => query.unlike = Examples::read(value)?,
             "fields" if value.is_array() => query.fields = Some(texts(NAME, key, value)?),
             "stop_words" if value.is_array() => query.stop_words.extend(texts(NAME, key, value)?),
-            _ if value.is_array() || value.is_object() => return Err(unsupported(NAME, key, value)),
-            // OpenSearch skips a null, and CirrusSearch sends one for what it leaves at its default.
+            _ if value.is_array() || value.is_object() => {
+                return Err(unsupported(NAME, key, value));
+            }
+            // OpenSearch skips a null, and CirrusSearch sends one for what it leaves at its
+            // default.
             _ if matches!(value.value, tandem_common::json::NodeValue::Null) => {}
             "max_query_terms" => query.filter.terms_max = count()?,
             "min_term_freq" => query.filter.term_freq.0 = count()?,
@@ -62,7 +69,9 @@ pub(in crate::query) fn parse(body: &Node<'_>) -> Result<Query> {
             "min_word_length" => query.filter.word_length.0 = count()?,
             "max_word_length" => query.filter.word_length.1 = count()?,
             "analyzer" => query.analyzer = Some(text(value)?),
-            "minimum_should_match" => query.minimum_should_match = MinimumShouldMatch::read(NAME, value)?,
+            "minimum_should_match" => {
+                query.minimum_should_match = MinimumShouldMatch::read(NAME, value)?
+            }
             "boost_terms" => query.boost_terms = number(value)? as f32,
             "include" => query.include = flag(value)?,
             "fail_on_unsupported_field" => query.fail_on_unsupported_field = flag(value)?,
@@ -76,13 +85,24 @@ pub(in crate::query) fn parse(body: &Node<'_>) -> Result<Query> {
 
 fn validate(query: &MoreLikeThis, body: &Node<'_>) -> Result<()> {
     if query.like.texts.is_empty() && query.like.items.is_empty() {
-        Err(parsing_at(body.close, "more_like_this requires 'like' to be specified"))
+        Err(parsing_at(
+            body.close,
+            "more_like_this requires 'like' to be specified",
+        ))
     } else if query.fields.as_ref().is_some_and(Vec::is_empty) {
-        Err(parsing_at(body.close, "more_like_this requires 'fields' to be non-empty"))
+        Err(parsing_at(
+            body.close,
+            "more_like_this requires 'fields' to be non-empty",
+        ))
     } else if query.filter.terms_max == 0 {
-        Err(Error::illegal_argument("requires 'maxQueryTerms' to be greater than 0"))
+        Err(Error::illegal_argument(
+            "requires 'maxQueryTerms' to be greater than 0",
+        ))
     } else if !(0.0..f32::INFINITY).contains(&query.boost_terms) {
-        Err(Error::illegal_argument(format!("boost must be a positive float, got {:?}", query.boost_terms)))
+        Err(Error::illegal_argument(format!(
+            "boost must be a positive float, got {:?}",
+            query.boost_terms
+        )))
     } else {
         Ok(())
     }
@@ -91,11 +111,17 @@ fn validate(query: &MoreLikeThis, body: &Node<'_>) -> Result<()> {
 impl Examples {
     fn read(value: &Node<'_>) -> Result<Self> {
         let mut examples = Examples::default();
-        for example in if value.is_array() { value.items().collect::<Result<Vec<_>>>()? } else { vec![value] } {
+        for example in if value.is_array() {
+            value.items().collect::<Result<Vec<_>>>()?
+        } else {
+            vec![value]
+        } {
             if example.is_object() {
                 examples.items.push(Item::read(example)?);
             } else if example.is_array() || example.is_null() {
-                return Err(Error::illegal_argument("Content of 'like' parameter should either be a string or an object"));
+                return Err(Error::illegal_argument(
+                    "Content of 'like' parameter should either be a string or an object",
+                ));
             } else {
                 examples.texts.push(text(example)?);
             }
@@ -106,7 +132,11 @@ impl Examples {
 
 impl Item {
     fn read(object: &Node<'_>) -> Result<Self> {
-        let refuse = |what: &str| Err(Error::parse(format!("failed to parse More Like This item. {what}")));
+        let refuse = |what: &str| {
+            Err(Error::parse(format!(
+                "failed to parse More Like This item. {what}"
+            )))
+        };
         let mut item = Item::default();
         let mut index = None;
         let mut id = None;
@@ -132,7 +162,14 @@ impl Item {
             (Some(_), Some(_)) => refuse("either [id] or [doc] can be specified, but not both!"),
             (None, None) => refuse("neither [id] nor [doc] is specified!"),
             _ => Ok(Item {
-                lookup: id.map(|id| Lookup { index, id, routing, version, search: None, purpose: LookupPurpose::MoreLikeThis }),
+                lookup: id.map(|id| Lookup {
+                    index,
+                    id,
+                    routing,
+                    version,
+                    search: None,
+                    purpose: LookupPurpose::MoreLikeThis,
+                }),
                 ..item
             }),
         }

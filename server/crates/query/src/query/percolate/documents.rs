@@ -14,12 +14,22 @@ pub(super) fn index(context: &QueryContext<'_>, sources: Vec<Bytes>) -> Result<M
     let mut schema = Arc::clone(&context.shard.schema);
     let limits = DocumentLimits::from_settings(settings);
     for source in &sources {
-        let parsed = schema.mapping().parse_document_within(ShardSearcher::TEMPORARY_ID, source, ParseMode::Strict, limits)?;
+        let parsed = schema.mapping().parse_document_within(
+            ShardSearcher::TEMPORARY_ID,
+            source,
+            ParseMode::Strict,
+            limits,
+        )?;
         if let Some(update) = parsed.dynamic_update
             && PERCOLATE_UNMAPPED_AS_TEXT.get(settings)
         {
-            let mapping = schema.mapping().merge(&only_texts(update), &MappingRules::from_settings(settings))?;
-            schema = Arc::new(ShardSchema::derive(Arc::new(mapping), Some(schema.tantivy())));
+            let mapping = schema
+                .mapping()
+                .merge(&only_texts(update), &MappingRules::from_settings(settings))?;
+            schema = Arc::new(ShardSchema::derive(
+                Arc::new(mapping),
+                Some(schema.tantivy()),
+            ));
         }
     }
     MemoryIndex::new(context, schema, sources)

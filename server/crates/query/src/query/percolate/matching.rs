@@ -1,4 +1,5 @@
-//! The tantivy query of `percolate`. It runs a segment's candidate queries once, when the segment is first searched.
+//! The tantivy query of `percolate`. It runs a segment's candidate queries once, when the segment
+//! is first searched.
 
 use super::MemoryIndex;
 use super::condition::Contents;
@@ -33,25 +34,51 @@ impl std::fmt::Debug for MatchingQueries {
 }
 
 impl MatchingQueries {
-    pub(super) fn of(context: &QueryContext<'_>, path: Arc<str>, documents: MemoryIndex) -> Result<Built> {
+    pub(super) fn of(
+        context: &QueryContext<'_>,
+        path: Arc<str>,
+        documents: MemoryIndex,
+    ) -> Result<Built> {
         let shard = context.shard.clone();
         let contents = Contents::of(&documents.index)?;
-        let found = shard.searcher.segment_readers().iter().map(|segment| (segment.segment_id(), OnceLock::new())).collect();
-        Ok(Box::new(MatchingQueries(Arc::new(Percolation { shard, path, documents, contents, found, failure: context.failure.clone() }))))
+        let found = shard
+            .searcher
+            .segment_readers()
+            .iter()
+            .map(|segment| (segment.segment_id(), OnceLock::new()))
+            .collect();
+        Ok(Box::new(MatchingQueries(Arc::new(Percolation {
+            shard,
+            path,
+            documents,
+            contents,
+            found,
+            failure: context.failure.clone(),
+        }))))
     }
 }
 
 impl Percolation {
     fn matches(&self, segment: &SegmentReader) -> Listed {
-        let run = || self.run(segment).map_err(|error| self.failure.record(error)).unwrap_or_default();
-        self.found.get(&segment.segment_id()).map_or_else(run, |found| Arc::clone(found.get_or_init(run)))
+        let run = || {
+            self.run(segment)
+                .map_err(|error| self.failure.record(error))
+                .unwrap_or_default()
+        };
+        self.found
+            .get(&segment.segment_id())
+            .map_or_else(run, |found| Arc::clone(found.get_or_init(run)))
     }
 
     fn run(&self, segment: &SegmentReader) -> Result<Listed> {
         let stored = StoredQueries::of(&self.shard, segment, &self.path, &self.documents)?;
         let mut matches = Vec::new();
         for candidate in stored.candidates(&self.contents) {
-            let mut live = candidate.docs.iter().filter(|doc| !segment.is_deleted(**doc)).peekable();
+            let mut live = candidate
+                .docs
+                .iter()
+                .filter(|doc| !segment.is_deleted(**doc))
+                .peekable();
             if live.peek().is_some()
                 && let Some(best) = self
                     .documents
@@ -80,8 +107,14 @@ impl Weight for MatchingQueries {
     }
 
     fn explain(&self, segment: &SegmentReader, doc: DocId) -> tantivy::Result<Explanation> {
-        let found =
-            self.0.matches(segment).iter().find(|(known, _)| *known == doc).map(|(_, score)| Explanation::new("PercolateQuery", *score));
-        found.ok_or_else(|| TantivyError::InvalidArgument(format!("Document #({doc}) does not match")))
+        let found = self
+            .0
+            .matches(segment)
+            .iter()
+            .find(|(known, _)| *known == doc)
+            .map(|(_, score)| Explanation::new("PercolateQuery", *score));
+        found.ok_or_else(|| {
+            TantivyError::InvalidArgument(format!("Document #({doc}) does not match"))
+        })
     }
 }

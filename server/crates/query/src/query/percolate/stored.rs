@@ -46,22 +46,41 @@ pub(super) struct StoredQueries {
 }
 
 impl StoredQueries {
-    /// Returns the stored queries of a segment. Their conditions are built with the mapping of `documents`.
-    pub(super) fn of(shard: &ShardSearcher, segment: &SegmentReader, path: &str, documents: &MemoryIndex) -> Result<Arc<Self>> {
+    /// Returns the stored queries of a segment. Their conditions are built with the mapping of
+    /// `documents`.
+    pub(super) fn of(
+        shard: &ShardSearcher,
+        segment: &SegmentReader,
+        path: &str,
+        documents: &MemoryIndex,
+    ) -> Result<Arc<Self>> {
         let view = shard.view(segment);
-        // Fields that were mapped dynamically for these documents may differ next time, so no cached condition may rely on them.
-        let mapping_version = Arc::ptr_eq(&shard.schema, &documents.index.schema).then_some(shard.schema.mapping().version);
+        // Fields that were mapped dynamically for these documents may differ next time, so no
+        // cached condition may rely on them.
+        let mapping_version = Arc::ptr_eq(&shard.schema, &documents.index.schema)
+            .then_some(shard.schema.mapping().version);
         let read = || {
             let mut stored = StoredQueries::default();
-            let Some(column) = view.numbers(segment, path)? else { return Ok(stored) };
+            let Some(column) = view.numbers(segment, path)? else {
+                return Ok(stored);
+            };
             let mut positions: HashMap<Vec<u64>, usize> = HashMap::new();
             for doc in (0..segment.max_doc()).filter(|doc| column.count(*doc) > 0) {
-                let position = *positions.entry(column.values(doc).collect()).or_insert(stored.queries.len());
+                let position = *positions
+                    .entry(column.values(doc).collect())
+                    .or_insert(stored.queries.len());
                 if position == stored.queries.len() {
                     let query = parse_stored(column.values(doc))?;
-                    let condition = mapping_version.map_or(Condition::Always, |_| Condition::of(&query, &documents.context()));
-                    stored.push(StoredQuery { docs: Vec::new(), query, condition });
-                    stored.bytes += size_of::<StoredQuery>() + column.count(doc) as usize * BYTES_PER_WORD;
+                    let condition = mapping_version.map_or(Condition::Always, |_| {
+                        Condition::of(&query, &documents.context())
+                    });
+                    stored.push(StoredQuery {
+                        docs: Vec::new(),
+                        query,
+                        condition,
+                    });
+                    stored.bytes +=
+                        size_of::<StoredQuery>() + column.count(doc) as usize * BYTES_PER_WORD;
                 }
                 stored.queries[position].docs.push(doc);
                 stored.bytes += size_of::<DocId>();
@@ -70,13 +89,23 @@ impl StoredQueries {
             Ok(stored)
         };
         let default_fields = QUERY_DEFAULT_FIELD.get(documents.context().settings);
-        view.derived.get(QueriesIn { path: path.to_owned(), mapping_version, default_fields }, |stored: &Self| stored.bytes, read)
+        view.derived.get(
+            QueriesIn {
+                path: path.to_owned(),
+                mapping_version,
+                default_fields,
+            },
+            |stored: &Self| stored.bytes,
+            read,
+        )
     }
 
     fn push(&mut self, query: StoredQuery) {
         let position = self.queries.len();
         match query.condition.needed_terms() {
-            Some(terms) => self.by_term.extend(terms.into_iter().map(|(key, _)| (key, position))),
+            Some(terms) => self
+                .by_term
+                .extend(terms.into_iter().map(|(key, _)| (key, position))),
             None => self.termless.push(position),
         }
         self.queries.push(query);
@@ -87,11 +116,18 @@ impl StoredQueries {
         let mut positions = self.termless.clone();
         for key in &contents.terms {
             let from = self.by_term.partition_point(|(known, _)| known < key);
-            positions.extend(self.by_term[from..].iter().take_while(|(known, _)| known == key).map(|(_, position)| *position));
+            positions.extend(
+                self.by_term[from..]
+                    .iter()
+                    .take_while(|(known, _)| known == key)
+                    .map(|(_, position)| *position),
+            );
         }
         positions.retain(|position| self.queries[*position].condition.holds(contents));
         positions.sort_unstable();
         positions.dedup();
-        positions.into_iter().map(|position| &self.queries[position])
+        positions
+            .into_iter()
+            .map(|position| &self.queries[position])
     }
 }

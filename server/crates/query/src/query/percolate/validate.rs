@@ -28,10 +28,27 @@ impl<'a> StoredQueryCheck<'a> {
     ///
     /// # Errors
     /// The in-memory index cannot be created.
-    pub fn new(searcher: &ShardSearcher, mapping: Arc<Mapping>, settings: &'a Settings, scripts: &StoredScripts) -> Result<Self> {
+    pub fn new(
+        searcher: &ShardSearcher,
+        mapping: Arc<Mapping>,
+        settings: &'a Settings,
+        scripts: &StoredScripts,
+    ) -> Result<Self> {
         let schema = Arc::new(ShardSchema::derive(mapping, None));
-        let empty = ShardSearcher::in_memory(searcher.shard.clone(), schema, Arc::clone(&searcher.analysis), &["{}".into()])?;
-        Ok(Self { empty, settings, resolved: Arc::new(Resolved { scripts: scripts.clone(), ..Resolved::default() }) })
+        let empty = ShardSearcher::in_memory(
+            searcher.shard.clone(),
+            schema,
+            Arc::clone(&searcher.analysis),
+            &["{}".into()],
+        )?;
+        Ok(Self {
+            empty,
+            settings,
+            resolved: Arc::new(Resolved {
+                scripts: scripts.clone(),
+                ..Resolved::default()
+            }),
+        })
     }
 
     /// Checks one document.
@@ -44,21 +61,39 @@ impl<'a> StoredQueryCheck<'a> {
             resolved: Arc::clone(&self.resolved),
             ..QueryContext::new(&self.empty, self.settings, clock::wall_millis())
         };
-        let mut values = document.nested.iter().flat_map(|nested| &nested.values).chain(&document.values);
-        let checked = values.try_for_each(|(number, value)| match (value, self.empty.schema.mapping().leaf(*number)) {
-            (FieldValue::Packed(words), Some(leaf)) if leaf.field_type == FieldType::Percolator => check_query(words, &context()),
-            _ => Ok(()),
+        let mut values = document
+            .nested
+            .iter()
+            .flat_map(|nested| &nested.values)
+            .chain(&document.values);
+        let checked = values.try_for_each(|(number, value)| {
+            match (value, self.empty.schema.mapping().leaf(*number)) {
+                (FieldValue::Packed(words), Some(leaf))
+                    if leaf.field_type == FieldType::Percolator =>
+                {
+                    check_query(words, &context())
+                }
+                _ => Ok(()),
+            }
         });
-        checked.map_err(|cause| Error::MapperParsing { reason: "failed to parse".to_owned(), cause: Some(Box::new(cause)) })
+        checked.map_err(|cause| Error::MapperParsing {
+            reason: "failed to parse".to_owned(),
+            cause: Some(Box::new(cause)),
+        })
     }
 }
 
 fn check_query(words: &[u64], context: &QueryContext<'_>) -> Result<()> {
     let query = parse_stored(words.iter().copied())?;
     let mut unsupported = None;
-    query.visit(&mut |inner| unsupported = unsupported.or(Some(inner.type_name).filter(|name| UNSUPPORTED.contains(name))));
+    query.visit(&mut |inner| {
+        unsupported =
+            unsupported.or(Some(inner.type_name).filter(|name| UNSUPPORTED.contains(name)))
+    });
     if let Some(name) = unsupported {
-        return Err(Error::illegal_argument(format!("the [{name}] query is unsupported inside a percolator query")));
+        return Err(Error::illegal_argument(format!(
+            "the [{name}] query is unsupported inside a percolator query"
+        )));
     }
     let built = query.build(context);
     context.failure.check()?;

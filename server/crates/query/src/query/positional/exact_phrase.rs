@@ -9,7 +9,8 @@ use tantivy::{DocId, DocSet, Term};
 
 #[derive(Default)]
 pub(crate) struct ExactPhrase {
-    /// The terms, rarest first, each with its distance from the last word. Empty if the segment lacks one.
+    /// The terms, rarest first, each with its distance from the last word. Empty if the segment
+    /// lacks one.
     terms: Vec<(SegmentPostings, u32)>,
     /// The positions at which the phrase may end, given the terms that have been read.
     ends: Vec<u32>,
@@ -22,7 +23,9 @@ impl ExactPhrase {
     pub(crate) fn open(leaf: SegmentContext<'_>, terms: &[Term]) -> Result<Self> {
         let mut infos = Vec::with_capacity(terms.len());
         for (distance, term) in (0..).zip(terms.iter().rev()) {
-            let Some(info) = term_info(leaf, term)? else { return Ok(Self::default()) };
+            let Some(info) = term_info(leaf, term)? else {
+                return Ok(Self::default());
+            };
             infos.push((info, term.field(), distance));
         }
         infos.sort_by_key(|(info, ..)| info.doc_freq);
@@ -30,9 +33,16 @@ impl ExactPhrase {
         for (info, field, distance) in infos {
             budget::tick();
             let index = leaf.inverted_index(field)?;
-            opened.push((index.read_postings_from_terminfo(&info, IndexRecordOption::WithFreqsAndPositions)?, distance));
+            opened.push((
+                index
+                    .read_postings_from_terminfo(&info, IndexRecordOption::WithFreqsAndPositions)?,
+                distance,
+            ));
         }
-        Ok(ExactPhrase { terms: opened, ..Self::default() })
+        Ok(ExactPhrase {
+            terms: opened,
+            ..Self::default()
+        })
     }
 
     /// Call it in doc id order.

@@ -1,4 +1,5 @@
-//! Builds the exact phrase over a token graph without gaps as a span query, as OpenSearch does: the IDFs of the terms of all paths add up.
+//! Builds the exact phrase over a token graph without gaps as a span query, as OpenSearch does: the
+//! IDFs of the terms of all paths add up.
 
 use super::source::Operator;
 use super::span_multi::indexed_prefix;
@@ -21,17 +22,33 @@ pub(in crate::query) fn graph_phrase(
     if parts.is_empty() {
         return Ok(nothing());
     }
-    let builder = Builder { context, leaf, field };
+    let builder = Builder {
+        context,
+        leaf,
+        field,
+    };
     let mut clauses = Vec::with_capacity(parts.len());
     for (number, part) in parts.iter().enumerate() {
-        let expansions_max = if number + 1 == parts.len() { expansions_max } else { None };
+        let expansions_max = if number + 1 == parts.len() {
+            expansions_max
+        } else {
+            None
+        };
         let choices: Result<Vec<Spans>> = match part {
-            Part::Stacked(words) => words.iter().map(|word| builder.word(word, expansions_max)).collect(),
-            Part::Paths(paths) => paths.iter().map(|path| builder.path(path, expansions_max)).collect(),
+            Part::Stacked(words) => words
+                .iter()
+                .map(|word| builder.word(word, expansions_max))
+                .collect(),
+            Part::Paths(paths) => paths
+                .iter()
+                .map(|path| builder.path(path, expansions_max))
+                .collect(),
         };
         clauses.push(either(choices?));
     }
-    Ok(in_order(clauses).into_query(context)?.map_or_else(nothing, |query| Box::new(query)))
+    Ok(in_order(clauses)
+        .into_query(context)?
+        .map_or_else(nothing, |query| Box::new(query)))
 }
 
 struct Builder<'b> {
@@ -42,9 +59,19 @@ struct Builder<'b> {
 
 impl Builder<'_> {
     fn word(&self, word: &str, expansions_max: Option<usize>) -> Result<Spans> {
-        let Builder { context, leaf, field } = *self;
+        let Builder {
+            context,
+            leaf,
+            field,
+        } = *self;
         context.count_leaves(1)?;
-        let Some(limit) = expansions_max else { return Spans::of_terms(context, &leaf.path, vec![Term::from_field_text(field, word)]) };
+        let Some(limit) = expansions_max else {
+            return Spans::of_terms(
+                context,
+                &leaf.path,
+                vec![Term::from_field_text(field, word)],
+            );
+        };
         match indexed_prefix(context, (leaf, field), word)? {
             Some(spans) => Ok(spans),
             None => {
@@ -58,7 +85,11 @@ impl Builder<'_> {
     fn path(&self, path: &[(usize, &str)], expansions_max: Option<usize>) -> Result<Spans> {
         let mut clauses = Vec::with_capacity(path.len());
         for (number, (_, word)) in path.iter().enumerate() {
-            let expansions_max = if number + 1 == path.len() { expansions_max } else { None };
+            let expansions_max = if number + 1 == path.len() {
+                expansions_max
+            } else {
+                None
+            };
             clauses.push(self.word(word, expansions_max)?);
         }
         Ok(in_order(clauses))
@@ -69,7 +100,11 @@ fn either(mut choices: Vec<Spans>) -> Spans {
     if choices.len() == 1 {
         return choices.remove(0);
     }
-    let described = choices.iter().map(|choice| choice.description.as_str()).collect::<Vec<_>>().join(", ");
+    let described = choices
+        .iter()
+        .map(|choice| choice.description.as_str())
+        .collect::<Vec<_>>()
+        .join(", ");
     Spans::combine(Operator::SpanOr, choices, format!("spanOr([{described}])"))
 }
 
@@ -77,7 +112,18 @@ fn in_order(mut clauses: Vec<Spans>) -> Spans {
     if clauses.len() == 1 {
         return clauses.remove(0);
     }
-    let described = clauses.iter().map(|clause| clause.description.as_str()).collect::<Vec<_>>().join(", ");
-    let operator = Operator::SpanOrdered { gaps: vec![0; clauses.len() + 1], slop: 0 };
-    Spans::combine(operator, clauses, format!("spanNear([{described}], 0, true)"))
+    let described = clauses
+        .iter()
+        .map(|clause| clause.description.as_str())
+        .collect::<Vec<_>>()
+        .join(", ");
+    let operator = Operator::SpanOrdered {
+        gaps: vec![0; clauses.len() + 1],
+        slop: 0,
+    };
+    Spans::combine(
+        operator,
+        clauses,
+        format!("spanNear([{described}], 0, true)"),
+    )
 }

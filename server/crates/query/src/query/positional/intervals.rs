@@ -31,19 +31,30 @@ pub(super) struct IntervalsQuery {
 
 impl QueryBuilder for IntervalsQuery {
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
-        let Some((leaf, field)) = searchable(context, &self.field)? else { return Ok(nothing()) };
+        let Some((leaf, field)) = searchable(context, &self.field)? else {
+            return Ok(nothing());
+        };
         if !self.rule.is_mapped(context) {
             return Ok(nothing());
         }
         let source = self.rule.source(context, &self.field)?;
         let description = format!("{}:{}", leaf.path, source.describe());
-        Ok(Box::new(PositionalQuery::new(context, field, source, None, &description)))
+        Ok(Box::new(PositionalQuery::new(
+            context,
+            field,
+            source,
+            None,
+            &description,
+        )))
     }
 }
 
 impl Rule {
     fn is_mapped(&self, context: &QueryContext<'_>) -> bool {
-        self.use_field.iter().all(|field| leaf_of(context, field).is_some()) && self.intervals.iter().all(|rule| rule.is_mapped(context))
+        self.use_field
+            .iter()
+            .all(|field| leaf_of(context, field).is_some())
+            && self.intervals.iter().all(|rule| rule.is_mapped(context))
     }
 
     fn source(&self, context: &QueryContext<'_>, field: &str) -> Result<Source> {
@@ -63,38 +74,68 @@ impl Rule {
         match self.filter.as_deref() {
             None => Ok(source),
             Some(Filter::Related(name, other)) => {
-                let relation = Relation::named(name).ok_or_else(|| Error::illegal_argument(format!("Unknown filter type [{name}]")))?;
+                let relation = Relation::named(name).ok_or_else(|| {
+                    Error::illegal_argument(format!("Unknown filter type [{name}]"))
+                })?;
                 related(source, relation, other.source(context, field)?)
             }
             Some(Filter::Script(script)) => {
                 let compiled = script.compile(&INTERVAL, &context.resolved.scripts)?;
-                Ok(Operator::Scripted(Arc::new(FilterScript { script: script.clone(), compiled })).of([source]))
+                Ok(Operator::Scripted(Arc::new(FilterScript {
+                    script: script.clone(),
+                    compiled,
+                }))
+                .of([source]))
             }
         }
     }
 
     fn leaf_source(&self, context: &QueryContext<'_>, name: &str) -> Result<Source> {
-        let Some((leaf, field)) = searchable(context, name)? else { return Ok(Source::terms([])) };
-        if matches!(self.kind, RuleKind::Match | RuleKind::Prefix) && !matches!(leaf.field_type, FieldType::Text | FieldType::MatchOnlyText)
+        let Some((leaf, field)) = searchable(context, name)? else {
+            return Ok(Source::terms([]));
+        };
+        if matches!(self.kind, RuleKind::Match | RuleKind::Prefix)
+            && !matches!(leaf.field_type, FieldType::Text | FieldType::MatchOnlyText)
         {
             let type_name = leaf.field_type.name();
-            let reason = format!("Can only use interval queries on text fields - not on [{name}] which is of type [{type_name}]");
+            let reason = format!(
+                "Can only use interval queries on text fields - not on [{name}] which is of type [{type_name}]"
+            );
             return Err(Error::illegal_argument(reason));
         }
         if !has_positions(leaf) {
-            return Err(Error::illegal_argument(format!("Cannot create intervals over field [{name}] with no positions indexed")));
+            return Err(Error::illegal_argument(format!(
+                "Cannot create intervals over field [{name}] with no positions indexed"
+            )));
         }
         // OpenSearch falls back to the field's analyzer if the named one does not exist.
-        let named = self.analyzer.as_deref().filter(|analyzer| words(context, "intervals", analyzer, "").is_ok());
+        let named = self
+            .analyzer
+            .as_deref()
+            .filter(|analyzer| words(context, "intervals", analyzer, "").is_ok());
         let analyzer = named.unwrap_or_else(|| context.shard.analysis.search_analyzer(leaf));
         if self.kind == RuleKind::Match {
             return self.analyzed(context, field, analyzer);
         }
-        Ok(Operator::Expanded(self.pattern()).of([Source::terms(self.expanded(context, (leaf, field), analyzer)?)]))
+        Ok(
+            Operator::Expanded(self.pattern()).of([Source::terms(self.expanded(
+                context,
+                (leaf, field),
+                analyzer,
+            )?)]),
+        )
     }
 
     fn pattern(&self) -> String {
-        format!("{}{}", self.text, if self.kind == RuleKind::Prefix { "*" } else { "" })
+        format!(
+            "{}{}",
+            self.text,
+            if self.kind == RuleKind::Prefix {
+                "*"
+            } else {
+                ""
+            }
+        )
     }
 
     fn analyzed(&self, context: &QueryContext<'_>, field: Field, analyzer: &str) -> Result<Source> {
@@ -103,16 +144,29 @@ impl Rule {
         let mut sources = Vec::new();
         let mut next_position = 0;
         for stacked in words.chunk_by(|one, next| one.position == next.position) {
-            let source = any_of(stacked.iter().map(|word| Source::terms([Term::from_field_text(field, &word.text)])));
+            let source = any_of(
+                stacked
+                    .iter()
+                    .map(|word| Source::terms([Term::from_field_text(field, &word.text)])),
+            );
             // The positions of removed stop words do not count as gaps.
             let removed = stacked[0].position.saturating_sub(next_position);
-            sources.push(if removed > 0 && words.len() > 1 { Operator::Extended(removed as i64).of([source]) } else { source });
+            sources.push(if removed > 0 && words.len() > 1 {
+                Operator::Extended(removed as i64).of([source])
+            } else {
+                source
+            });
             next_position = stacked[0].position + 1;
         }
         all_of(sources, self.mode, self.gaps_max)
     }
 
-    fn expanded(&self, context: &QueryContext<'_>, (leaf, field): (&LeafField, Field), analyzer: &str) -> Result<Vec<Term>> {
+    fn expanded(
+        &self,
+        context: &QueryContext<'_>,
+        (leaf, field): (&LeafField, Field),
+        analyzer: &str,
+    ) -> Result<Vec<Term>> {
         let limit = self.expansions_max.unwrap_or(EXPANSIONS_DEFAULT);
         if self.expansions_max > Some(context.clauses_max) {
             return Err(Error::illegal_argument(format!(
@@ -121,20 +175,31 @@ impl Rule {
             )));
         }
         let text = normalized_pattern(context, analyzer, &self.text);
-        let matching = |text: &str, kind| PatternQuery::new(&leaf.path, text.to_owned(), kind).terms(context, field, limit + 1);
+        let matching = |text: &str, kind| {
+            PatternQuery::new(&leaf.path, text.to_owned(), kind).terms(context, field, limit + 1)
+        };
         let mut terms = match self.kind {
-            RuleKind::Prefix if is_cheap_prefix(leaf, &text) => return all_prefix_terms(context, field, &text),
+            RuleKind::Prefix if is_cheap_prefix(leaf, &text) => {
+                return all_prefix_terms(context, field, &text);
+            }
             RuleKind::Prefix => matching(&text, PatternKind::Prefix)?,
             RuleKind::Wildcard => matching(&text, PatternKind::Wildcard)?,
             RuleKind::Regexp => {
                 check_regexp_length(context, &self.text, "[intervals]")?;
                 matching(&self.text, PatternKind::Regexp(self.regexp))?
             }
-            _ => near_terms(context, field, &text, &self.fuzzy)?.iter().map(|near| near.term.clone()).collect(),
+            _ => near_terms(context, field, &text, &self.fuzzy)?
+                .iter()
+                .map(|near| near.term.clone())
+                .collect(),
         };
         if terms.len() > limit {
-            let reason = format!("Automaton [{}] expanded to too many terms (limit {limit})", self.pattern());
-            // OpenSearch detects this during the search, so it is not reported as a failure to create the query.
+            let reason = format!(
+                "Automaton [{}] expanded to too many terms (limit {limit})",
+                self.pattern()
+            );
+            // OpenSearch detects this during the search, so it is not reported as a failure to
+            // create the query.
             context.failure.record(Error::IllegalState { reason });
             terms.clear();
         }

@@ -1,9 +1,11 @@
 //! Queries on the positions of terms: spans, intervals, and phrases with slop or alternatives.
 //!
-//! - *What it is*: each of them becomes a tree of operators over terms. Postings give candidate documents, and in each candidate every
-//!   operator computes its list of spans from the lists of its inputs.
+//! - *What it is*: each of them becomes a tree of operators over terms. Postings give candidate
+//!   documents, and in each candidate every operator computes its list of spans from the lists of
+//!   its inputs.
 //! - *Types to know*: [`PositionalQuery`], `Source`, `Span`.
-//! - **Invariants**: patterns are expanded when the query is built. Lists are ordered by start, and reused from document to document.
+//! - **Invariants**: patterns are expanded when the query is built. Lists are ordered by start, and
+//!   reused from document to document.
 //! - *How it fails*: like other queries; a tree that grows too large is refused.
 //! - *How it is tested*: by scenarios, and by `scripts/compare/compare_features/positions.py`.
 

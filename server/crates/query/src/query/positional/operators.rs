@@ -5,7 +5,8 @@ use smallvec::SmallVec;
 use std::cmp::Reverse;
 use tandem_common::budget;
 
-/// The maximum number of start positions that a leading `span_gap` tries before a span, regardless of the slop.
+/// The maximum number of start positions that a leading `span_gap` tries before a span, regardless
+/// of the slop.
 const LEADING_STARTS_MAX: i64 = 1_024;
 
 /// The spans of one input, with a cursor that only moves forward.
@@ -32,7 +33,9 @@ impl List {
 
     /// Returns how many positions the current span fills.
     fn covered(&self) -> i64 {
-        self.current().map_or(0, |span| span.length() - if self.shows_gaps { span.slack } else { 0 })
+        self.current().map_or(0, |span| {
+            span.length() - if self.shows_gaps { span.slack } else { 0 }
+        })
     }
 }
 
@@ -54,8 +57,8 @@ pub(super) fn any_of(lists: &[List], out: &mut Vec<Span>) {
     out.dedup_by(|later, kept| later.start <= kept.start);
 }
 
-/// Extends a match from `end` with the nearest span of each list, skipping the gap before it. Returns the new end and the number of
-/// uncovered positions.
+/// Extends a match from `end` with the nearest span of each list, skipping the gap before it.
+/// Returns the new end and the number of uncovered positions.
 fn chain(lists: &mut [List], gaps: &[i64], mut end: i64) -> Option<(i64, i64)> {
     budget::spend(1 + lists.len());
     let mut slack = 0;
@@ -75,7 +78,11 @@ fn chains<'l>(lists: &'l mut [List], gaps: &'l [i64]) -> impl Iterator<Item = Sp
         let covered = first.covered();
         first.at += 1;
         let (end, slack) = chain(others, gaps, head.end)?;
-        Some(Span { start: head.start, end, slack: slack + head.length() - covered })
+        Some(Span {
+            start: head.start,
+            end,
+            slack: slack + head.length() - covered,
+        })
     })
 }
 
@@ -95,7 +102,9 @@ pub(super) fn span_ordered(lists: &mut [List], gaps: &[i64], slop: i64, out: &mu
     let mut start = 0;
     while let Some(head) = lists[0].seek(start + gaps[0]) {
         start = start.max(head.start - gaps[0] - slop.clamp(0, LEADING_STARTS_MAX));
-        let Some((end, slack)) = chain(lists, gaps, start) else { return };
+        let Some((end, slack)) = chain(lists, gaps, start) else {
+            return;
+        };
         if slack <= slop {
             out.push(Span { start, end, slack });
         }
@@ -103,10 +112,11 @@ pub(super) fn span_ordered(lists: &mut [List], gaps: &[i64], slop: i64, out: &mu
     }
 }
 
-/// Visits the window that encloses the current spans of all lists, advancing the leftmost span after each visit. The slack of a window is
-/// the number of positions that its spans do not cover.
+/// Visits the window that encloses the current spans of all lists, advancing the leftmost span
+/// after each visit. The slack of a window is the number of positions that its spans do not cover.
 ///
-/// The number of windows depends on which of two equal spans advances. This heap swaps only unequal entries, so that scores match Lucene's.
+/// The number of windows depends on which of two equal spans advances. This heap swaps only unequal
+/// entries, so that scores match Lucene's.
 fn windows(lists: &mut [List], order: impl Fn(&Span) -> (i64, i64), mut visit: impl FnMut(Span)) {
     let mut heap = SmallVec::<[((i64, i64), usize); 8]>::new();
     let mut end = 0;
@@ -123,7 +133,11 @@ fn windows(lists: &mut [List], order: impl Fn(&Span) -> (i64, i64), mut visit: i
     }
     while let Some(&((start, _), number)) = heap.first() {
         budget::tick();
-        visit(Span { start, end, slack: end - start - covered });
+        visit(Span {
+            start,
+            end,
+            slack: end - start - covered,
+        });
         let list = &mut lists[number];
         covered -= list.covered();
         list.at += 1;
@@ -131,7 +145,9 @@ fn windows(lists: &mut [List], order: impl Fn(&Span) -> (i64, i64), mut visit: i
         (end, covered) = (span.end.max(end), covered + list.covered());
         heap[0].0 = order(&span);
         let mut at = 0;
-        while let Some(child) = (2 * at + 1..heap.len()).take(2).min_by_key(|child| heap[*child].0)
+        while let Some(child) = (2 * at + 1..heap.len())
+            .take(2)
+            .min_by_key(|child| heap[*child].0)
             && heap[child].0 < heap[at].0
         {
             heap.swap(at, child);
@@ -142,7 +158,10 @@ fn windows(lists: &mut [List], order: impl Fn(&Span) -> (i64, i64), mut visit: i
 
 pub(super) fn unordered(lists: &mut [List], out: &mut Vec<Span>) {
     let keep_minimal = |span: Span| {
-        if !out.last().is_some_and(|last| last.start == span.start && last.end < span.end) {
+        if !out
+            .last()
+            .is_some_and(|last| last.start == span.start && last.end < span.end)
+        {
             push_minimal(out, span);
         }
     };
@@ -153,7 +172,10 @@ pub(super) fn span_unordered(lists: &mut [List], slop: i64, out: &mut Vec<Span>)
     // Lucene scores an unordered match by its whole length.
     let keep_near = |span: Span| {
         if span.slack <= slop {
-            out.push(Span { slack: span.length(), ..span });
+            out.push(Span {
+                slack: span.length(),
+                ..span
+            });
         }
     };
     windows(lists, |span| (span.start, span.end), keep_near);
@@ -163,6 +185,10 @@ pub(super) fn repeated(spans: &[Span], times: usize, out: &mut Vec<Span>) {
     out.extend(spans.windows(times).map(|run| {
         let start = run[0].start;
         let end = run[times - 1].end;
-        Span { start, end, slack: end - start - run.iter().map(Span::length).sum::<i64>() }
+        Span {
+            start,
+            end,
+            slack: end - start - run.iter().map(Span::length).sum::<i64>(),
+        }
     }));
 }

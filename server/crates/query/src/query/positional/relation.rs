@@ -22,8 +22,18 @@ impl Relation {
     /// Returns the filter of an `intervals` query with this name.
     pub(super) fn named(name: &str) -> Option<Relation> {
         use Relation::*;
-        let all = [Containing, ContainedBy, NotContaining, NotContainedBy, Overlapping, Apart { pre: 0, post: 0 }, Before, After];
-        all.into_iter().find(|relation| relation.name().eq_ignore_ascii_case(name))
+        let all = [
+            Containing,
+            ContainedBy,
+            NotContaining,
+            NotContainedBy,
+            Overlapping,
+            Apart { pre: 0, post: 0 },
+            Before,
+            After,
+        ];
+        all.into_iter()
+            .find(|relation| relation.name().eq_ignore_ascii_case(name))
     }
 
     pub(super) fn name(self) -> &'static str {
@@ -41,19 +51,26 @@ impl Relation {
 
     /// Whether the relation holds when there are no other spans.
     pub(super) fn is_negative(self) -> bool {
-        matches!(self, Relation::NotContaining | Relation::NotContainedBy | Relation::Apart { .. })
+        matches!(
+            self,
+            Relation::NotContaining | Relation::NotContainedBy | Relation::Apart { .. }
+        )
     }
 
-    /// Returns whether the relation holds for `span`, or `None` if `other` is too far left to affect this span or any later one.
+    /// Returns whether the relation holds for `span`, or `None` if `other` is too far left to
+    /// affect this span or any later one.
     fn decide(self, span: &Span, other: &Span) -> Option<bool> {
         match self {
             Relation::Containing => (other.start >= span.start).then_some(other.end <= span.end),
             Relation::ContainedBy => (other.end >= span.end).then_some(other.start <= span.start),
             // Lucene also drops a span whose end merely overlaps the other.
-            Relation::NotContaining => (other.start >= span.start || other.end >= span.end).then_some(other.start >= span.end),
+            Relation::NotContaining => (other.start >= span.start || other.end >= span.end)
+                .then_some(other.start >= span.end),
             Relation::NotContainedBy => (other.end >= span.end).then_some(other.start > span.start),
             Relation::Overlapping => (other.end > span.start).then_some(other.start < span.end),
-            Relation::Apart { pre, post } => (other.end > span.start - pre).then_some(other.start >= span.end + post),
+            Relation::Apart { pre, post } => {
+                (other.end > span.start - pre).then_some(other.start >= span.end + post)
+            }
             // Lucene treats position 0 as being before itself.
             Relation::Before => (other.start.max(1) >= span.end).then_some(true),
             Relation::After => Some(other.end <= span.start),

@@ -10,13 +10,18 @@ use tantivy::Term;
 pub(super) struct Span {
     pub(super) start: i64,
     pub(super) end: i64,
-    /// How loose the match is: the gaps of an interval, the width of a span, the edit distance of a phrase.
+    /// How loose the match is: the gaps of an interval, the width of a span, the edit distance of a
+    /// phrase.
     pub(super) slack: i64,
 }
 
 impl Span {
     pub(super) fn at(position: u32) -> Span {
-        Span { start: position.into(), end: i64::from(position) + 1, slack: 0 }
+        Span {
+            start: position.into(),
+            end: i64::from(position) + 1,
+            slack: 0,
+        }
     }
 
     pub(super) fn length(&self) -> i64 {
@@ -57,7 +62,8 @@ pub(super) enum Operator {
     AnyOf,
     Ordered,
     Unordered,
-    /// The terms that this pattern expands to. Different patterns do not count as a repetition, even if they expand to the same terms.
+    /// The terms that this pattern expands to. Different patterns do not count as a repetition,
+    /// even if they expand to the same terms.
     Expanded(String),
     /// In order and without gaps.
     Block,
@@ -83,7 +89,10 @@ impl PartialEq for FilterScript {
 
 impl Operator {
     pub(super) fn of(self, inputs: impl Into<Vec<Source>>) -> Source {
-        Source { operator: self, inputs: inputs.into() }
+        Source {
+            operator: self,
+            inputs: inputs.into(),
+        }
     }
 
     pub(super) fn is_disjunction(&self) -> bool {
@@ -98,7 +107,11 @@ impl Source {
 
     /// Returns the terms of a leaf.
     pub(super) fn own_terms(&self) -> &[Term] {
-        if let Operator::Terms(terms) = &self.operator { terms } else { &[] }
+        if let Operator::Terms(terms) = &self.operator {
+            terms
+        } else {
+            &[]
+        }
     }
 
     /// Returns the inputs, except the excluded input of a negative relation.
@@ -112,7 +125,9 @@ impl Source {
     /// Visits the terms that can take part in a match.
     pub(super) fn visit_terms<'s>(&'s self, visitor: &mut dyn FnMut(&'s Term)) {
         self.own_terms().iter().for_each(&mut *visitor);
-        self.positive_inputs().iter().for_each(|input| input.visit_terms(visitor));
+        self.positive_inputs()
+            .iter()
+            .for_each(|input| input.visit_terms(visitor));
     }
 
     /// Returns the number of operators in the tree.
@@ -120,7 +135,8 @@ impl Source {
         1 + self.inputs.iter().map(Source::size).sum::<usize>()
     }
 
-    /// Returns the length of an interval that counts as a perfect match. As in Lucene, repetitions count once.
+    /// Returns the length of an interval that counts as a perfect match. As in Lucene, repetitions
+    /// count once.
     pub(super) fn least_length(&self) -> i64 {
         let mut lengths = self.inputs.iter().map(Source::least_length);
         match self.operator {
@@ -134,17 +150,40 @@ impl Source {
 
     /// Formats intervals and phrases in Lucene's notation, without the field.
     pub(super) fn describe(&self) -> String {
-        let words = |source: &Source| source.own_terms().iter().map(text_of_term).collect::<Vec<_>>();
-        let inputs = self.inputs.iter().map(Source::describe).collect::<Vec<_>>().join(",");
+        let words = |source: &Source| {
+            source
+                .own_terms()
+                .iter()
+                .map(text_of_term)
+                .collect::<Vec<_>>()
+        };
+        let inputs = self
+            .inputs
+            .iter()
+            .map(Source::describe)
+            .collect::<Vec<_>>()
+            .join(",");
         match &self.operator {
             Operator::Terms(terms) if terms.len() == 1 => words(self).concat(),
             Operator::Terms(_) => format!("or({})", words(self).join(",")),
             Operator::Phrase { offsets, slop } => {
                 let mut slots = vec!["?".to_owned(); offsets.last().map_or(0, |last| last + 1)];
                 for (offset, words) in offsets.iter().zip(self.inputs.iter().map(words)) {
-                    slots[*offset] = if words.len() == 1 { words.concat() } else { format!("({})", words.join(" ")) };
+                    slots[*offset] = if words.len() == 1 {
+                        words.concat()
+                    } else {
+                        format!("({})", words.join(" "))
+                    };
                 }
-                format!("\"{}\"{}", slots.join(" "), if *slop > 0 { format!("~{slop}") } else { String::new() })
+                format!(
+                    "\"{}\"{}",
+                    slots.join(" "),
+                    if *slop > 0 {
+                        format!("~{slop}")
+                    } else {
+                        String::new()
+                    }
+                )
             }
             Operator::Related(relation) => format!("{}({inputs})", relation.name().to_uppercase()),
             Operator::AnyOf => format!("or({inputs})"),
@@ -152,7 +191,10 @@ impl Source {
             Operator::Repeated(times) => vec![inputs; *times].join(","),
             Operator::Extended(before) => format!("EXTEND({inputs},{before},0)"),
             Operator::MaxGaps(gaps) => format!("MAXGAPS/{gaps}({inputs})"),
-            Operator::Scripted(filter) => format!("FILTER({})({inputs})", filter.script.source.as_deref().unwrap_or_default()),
+            Operator::Scripted(filter) => format!(
+                "FILTER({})({inputs})",
+                filter.script.source.as_deref().unwrap_or_default()
+            ),
             other => format!("{}({inputs})", format!("{other:?}").to_uppercase()),
         }
     }

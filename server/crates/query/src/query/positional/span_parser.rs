@@ -9,12 +9,22 @@ use tandem_common::json::Node;
 use tandem_common::{Error, Result};
 
 pub(in crate::query) fn parse(name: &'static str, body: &Node<'_>, depth: usize) -> Result<Query> {
-    let mut parser = Parser { name, body, depth, common: Common::new(), options: HashMap::new(), clauses: Vec::new() };
+    let mut parser = Parser {
+        name,
+        body,
+        depth,
+        common: Common::new(),
+        options: HashMap::new(),
+        clauses: Vec::new(),
+    };
     let kind = match name {
         "span_term" => parser.term()?,
         "span_gap" => parser.gap()?,
         "span_near" => parser.near()?,
-        "span_or" => parser.read(&["clauses"])?.clause_list().map(|()| SpanKind::Or)?,
+        "span_or" => parser
+            .read(&["clauses"])?
+            .clause_list()
+            .map(|()| SpanKind::Or)?,
         "span_not" => parser.exclusion()?,
         "span_first" => parser.first()?,
         "span_multi" => parser.multi()?,
@@ -22,7 +32,13 @@ pub(in crate::query) fn parse(name: &'static str, body: &Node<'_>, depth: usize)
         "span_within" => parser.containment(Relation::ContainedBy)?,
         _ => parser.mask()?,
     };
-    parser.common.query(name, SpanQuery { kind, clauses: parser.clauses })
+    parser.common.query(
+        name,
+        SpanQuery {
+            kind,
+            clauses: parser.clauses,
+        },
+    )
 }
 
 struct Parser<'b> {
@@ -53,18 +69,31 @@ impl Parser<'_> {
     }
 
     fn number(&self, key: &str) -> Result<Option<i64>> {
-        self.options.get(key).map(|value| integer(value)).transpose()
+        self.options
+            .get(key)
+            .map(|value| integer(value))
+            .transpose()
     }
 
     fn add_clause(&mut self, key: &str, value: &Node<'_>) -> Result<()> {
         let name = self.name;
         let clause = Query::parse_at(value, self.depth + 1)?;
         if clause.downcast::<SpanQuery>().is_none() {
-            let subject = if key == "query" { format!("[{name}] query") } else { format!("{name} [{key}]") };
-            return Err(parsing_at(value.close, format!("{subject} must be of type span query")));
+            let subject = if key == "query" {
+                format!("[{name}] query")
+            } else {
+                format!("{name} [{key}]")
+            };
+            return Err(parsing_at(
+                value.close,
+                format!("{subject} must be of type span query"),
+            ));
         }
         if clause.boost != 1.0 {
-            let reason = format!("{name} [{key}] as a nested span clause can't have non-default boost value [{:?}]", clause.boost);
+            let reason = format!(
+                "{name} [{key}] as a nested span clause can't have non-default boost value [{:?}]",
+                clause.boost
+            );
             return Err(parsing_at(value.close, reason));
         }
         self.clauses.push(clause);
@@ -73,7 +102,9 @@ impl Parser<'_> {
 
     fn clause(&mut self, key: &str) -> Result<()> {
         let value = *self.options.get(key).ok_or_else(|| match self.name {
-            "span_containing" => Error::illegal_argument(format!("inner clause [{key}] cannot be null.")),
+            "span_containing" => {
+                Error::illegal_argument(format!("inner clause [{key}] cannot be null."))
+            }
             "span_within" => self.error(&format!("must include [{key}]")),
             _ => self.error(&format!("must have [{key}] span query clause")),
         })?;
@@ -82,9 +113,14 @@ impl Parser<'_> {
 
     fn clause_list(&mut self) -> Result<()> {
         if let Some(list) = self.options.remove("clauses") {
-            list.items().try_for_each(|item| self.add_clause("clauses", item?))?;
+            list.items()
+                .try_for_each(|item| self.add_clause("clauses", item?))?;
         }
-        if self.clauses.is_empty() { Err(self.error("must include [clauses]")) } else { Ok(()) }
+        if self.clauses.is_empty() {
+            Err(self.error("must include [clauses]"))
+        } else {
+            Ok(())
+        }
     }
 
     fn term(&mut self) -> Result<SpanKind> {
@@ -97,25 +133,39 @@ impl Parser<'_> {
         if value.is_null() || value.is_object() || value.is_array() {
             return Err(Error::illegal_argument("value cannot be null"));
         }
-        Ok(SpanKind::Term { field: field.to_owned(), value: text(value)? })
+        Ok(SpanKind::Term {
+            field: field.to_owned(),
+            value: text(value)?,
+        })
     }
 
     fn gap(&mut self) -> Result<SpanKind> {
         match single_field(self.name, self.body, &mut self.common)? {
             Some((_, width)) if width.is_null() => Ok(SpanKind::Gap { width: 0 }),
-            Some((_, width)) => Ok(SpanKind::Gap { width: integer(width)?.max(0) }),
-            None => Err(Error::illegal_argument("[span_gap] field name is null or empty")),
+            Some((_, width)) => Ok(SpanKind::Gap {
+                width: integer(width)?.max(0),
+            }),
+            None => Err(Error::illegal_argument(
+                "[span_gap] field name is null or empty",
+            )),
         }
     }
 
     fn near(&mut self) -> Result<SpanKind> {
         self.read(&["clauses", "slop", "in_order"])?.clause_list()?;
-        let in_order = self.options.get("in_order").map_or(Ok(true), |value| flag(value))?;
-        Ok(SpanKind::Near { slop: self.number("slop")?.unwrap_or(0), in_order })
+        let in_order = self
+            .options
+            .get("in_order")
+            .map_or(Ok(true), |value| flag(value))?;
+        Ok(SpanKind::Near {
+            slop: self.number("slop")?.unwrap_or(0),
+            in_order,
+        })
     }
 
     fn exclusion(&mut self) -> Result<SpanKind> {
-        self.read(&["include", "exclude", "pre", "post", "dist"])?.clause("include")?;
+        self.read(&["include", "exclude", "pre", "post", "dist"])?
+            .clause("include")?;
         self.clause("exclude")?;
         let pre = self.number("pre")?;
         let post = self.number("post")?;
@@ -131,7 +181,9 @@ impl Parser<'_> {
         self.read(&["match", "end"])?.clause("match")?;
         match self.number("end")? {
             None => Err(self.error("must have [end] set for it")),
-            Some(..0) => Err(Error::illegal_argument("parameter [end] needs to be positive.")),
+            Some(..0) => Err(Error::illegal_argument(
+                "parameter [end] needs to be positive.",
+            )),
             Some(end) => Ok(SpanKind::First { end }),
         }
     }
@@ -144,18 +196,33 @@ impl Parser<'_> {
 
     fn multi(&mut self) -> Result<SpanKind> {
         let Some(value) = self.read(&["match"])?.options.remove("match") else {
-            return Err(parsing_at(self.body.close, "[span_multi] must have [match] multi term query clause"));
+            return Err(parsing_at(
+                self.body.close,
+                "[span_multi] must have [match] multi term query clause",
+            ));
         };
         let query = Query::parse_at(value, self.depth + 1)?;
-        let field =
-            field_of_multi_term(&query).ok_or_else(|| parsing_at(value.close, "[span_multi] [match] must be of type multi term query"))?;
-        Ok(SpanKind::Multi { field: field.to_owned(), query: Box::new(query) })
+        let field = field_of_multi_term(&query).ok_or_else(|| {
+            parsing_at(
+                value.close,
+                "[span_multi] [match] must be of type multi term query",
+            )
+        })?;
+        Ok(SpanKind::Multi {
+            field: field.to_owned(),
+            query: Box::new(query),
+        })
     }
 
     fn mask(&mut self) -> Result<SpanKind> {
         self.read(&["query", "field"])?.clause("query")?;
-        let field = self.options.get("field").ok_or_else(|| self.error("must have [field] set for it"))?;
-        Ok(SpanKind::Mask { field: text(field)? })
+        let field = self
+            .options
+            .get("field")
+            .ok_or_else(|| self.error("must have [field] set for it"))?;
+        Ok(SpanKind::Mask {
+            field: text(field)?,
+        })
     }
 }
 

@@ -33,7 +33,14 @@ impl TermWeights {
     ) -> Result<Self> {
         let model = TermScoring::of(context, leaf, field);
         let field = context.shared_field_counts(field, field_counts(context, leaf, field));
-        let mut weights = TermWeights { model: None, omits_norms: false, field, terms: Vec::new(), words: Vec::new(), relative_idf: 0.0 };
+        let mut weights = TermWeights {
+            model: None,
+            omits_norms: false,
+            field,
+            terms: Vec::new(),
+            words: Vec::new(),
+            relative_idf: 0.0,
+        };
         if let Some(model) = model {
             for term in terms {
                 weights.add(term, term_counts(context, term, &model)?);
@@ -45,8 +52,12 @@ impl TermWeights {
 
     pub(super) fn add(&mut self, term: &Term, counts: Counts) {
         if counts.documents > 0 {
-            let word =
-                WordStatistics::new(self.field.documents.max(1), counts.documents, counts.occurrences, self.field.occurrences.max(1));
+            let word = WordStatistics::new(
+                self.field.documents.max(1),
+                counts.documents,
+                counts.occurrences,
+                self.field.occurrences.max(1),
+            );
             self.terms.push((term.clone(), counts.documents));
             self.words.push(word);
             self.relative_idf += word.idf() / self.words[0].idf();
@@ -55,7 +66,9 @@ impl TermWeights {
 
     /// Returns an upper bound on [`TermWeights::score`], which may be infinite.
     pub(super) fn max_score(&self, boost: Score) -> Score {
-        self.model.as_ref().map_or(boost, |model| model.max_score(&self.words, boost))
+        self.model
+            .as_ref()
+            .map_or(boost, |model| model.max_score(&self.words, boost))
     }
 
     pub(super) fn score(&self, frequency: f32, length: u32, boost: Score) -> Score {
@@ -83,6 +96,10 @@ impl Bm25StatisticsProvider for TermWeights {
     }
 
     fn doc_freq(&self, term: &Term) -> tantivy::Result<u64> {
-        Ok(self.terms.iter().find(|(known, _)| known == term).map_or(0, |(_, documents)| *documents))
+        Ok(self
+            .terms
+            .iter()
+            .find(|(known, _)| known == term)
+            .map_or(0, |(_, documents)| *documents))
     }
 }

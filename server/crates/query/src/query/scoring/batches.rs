@@ -15,7 +15,8 @@ const BATCH_DOCUMENTS: usize = 256;
 /// Scores every match of a formula query. It is faster than a scorer, which must not read ahead.
 pub(crate) struct BatchScoring {
     weight: FormulaWeight,
-    /// The matches of the inner query and the score that they share, if they can be found block by block.
+    /// The matches of the inner query and the score that they share, if they can be found block by
+    /// block.
     alike: Option<(Filter, Score)>,
 }
 
@@ -31,10 +32,14 @@ impl BatchScoring {
             None
         };
         let alike = match score {
-            Some(score) => Some((Filter::of(&query.shard, &*inner)?, score)).filter(|(filter, _)| filter.is_known()),
+            Some(score) => Some((Filter::of(&query.shard, &*inner)?, score))
+                .filter(|(filter, _)| filter.is_known()),
             None => None,
         };
-        Ok(BatchScoring { weight: query.scoring_weight().map_err(crate::index_error)?, alike })
+        Ok(BatchScoring {
+            weight: query.scoring_weight().map_err(crate::index_error)?,
+            alike,
+        })
     }
 
     /// Passes each live match among `docs` to `collect` with its score.
@@ -45,12 +50,19 @@ impl BatchScoring {
         deadline: &Deadline,
         mut collect: impl FnMut(DocId, Score),
     ) -> Result<()> {
-        let FormulaWeight { query, inner, filters } = &self.weight;
+        let FormulaWeight {
+            query,
+            inner,
+            filters,
+        } = &self.weight;
         let segment = leaf.segment;
         let (inner_boost, factor) = query.split_boost(1.0);
-        let mut evaluate = query.formula.open_batches(segment, query.filter_scorers(segment, filters)?)?;
+        let mut evaluate = query
+            .formula
+            .open_batches(segment, query.filter_scorers(segment, filters)?)?;
 
-        // A timeout drops the current batch. The first ones are short, so that a slow script still yields hits.
+        // A timeout drops the current batch. The first ones are short, so that a slow script still
+        // yields hits.
         let mut batch_length = 1;
         let mut results = Vec::with_capacity(BATCH_DOCUMENTS);
         let mut score_matches = |mut matches: &[(DocId, Score)]| -> Result<()> {
@@ -78,7 +90,11 @@ impl BatchScoring {
             while block != NO_BLOCK && block * BLOCK < docs.end as usize && !deadline.ends() {
                 let bits = matches.block(block)?;
                 let in_block = set_bits(&bits).map(|at| (block * BLOCK + at) as DocId);
-                found.extend(in_block.filter(|doc| docs.contains(doc)).map(|doc| (doc, *score)));
+                found.extend(
+                    in_block
+                        .filter(|doc| docs.contains(doc))
+                        .map(|doc| (doc, *score)),
+                );
                 if found.len() >= BATCH_DOCUMENTS / 2 {
                     score_matches(&found)?;
                     found.clear();
@@ -88,10 +104,16 @@ impl BatchScoring {
             return score_matches(&found);
         }
 
-        let mut inner = inner.scorer(segment, inner_boost).map_err(crate::index_error)?;
+        let mut inner = inner
+            .scorer(segment, inner_boost)
+            .map_err(crate::index_error)?;
         let needs_score = query.needs_score();
         let mut wanted = 1;
-        let mut doc = if inner.doc() < docs.start { inner.seek(docs.start) } else { inner.doc() };
+        let mut doc = if inner.doc() < docs.start {
+            inner.seek(docs.start)
+        } else {
+            inner.doc()
+        };
         while doc < docs.end && !deadline.ends() {
             while doc < docs.end && found.len() < wanted {
                 budget::tick();

@@ -24,7 +24,14 @@ pub(super) const SCORE_MODES: [(&str, Mode); 6] = modes("first");
 pub(super) const BOOST_MODES: [(&str, Mode); 6] = modes("replace");
 
 const fn modes(first: &'static str) -> [(&'static str, Mode); 6] {
-    [("multiply", Mode::Multiply), ("sum", Mode::Sum), ("avg", Mode::Avg), ("max", Mode::Max), ("min", Mode::Min), (first, Mode::First)]
+    [
+        ("multiply", Mode::Multiply),
+        ("sum", Mode::Sum),
+        ("avg", Mode::Avg),
+        ("max", Mode::Max),
+        ("min", Mode::Min),
+        (first, Mode::First),
+    ]
 }
 
 impl Mode {
@@ -51,7 +58,11 @@ pub(super) struct Modes {
 
 impl Default for Modes {
     fn default() -> Self {
-        Modes { score: Mode::Multiply, boost: Mode::Multiply, max_boost: f32::MAX }
+        Modes {
+            score: Mode::Multiply,
+            boost: Mode::Multiply,
+            max_boost: f32::MAX,
+        }
     }
 }
 
@@ -66,12 +77,20 @@ impl Modes {
             Mode::Min => (1.0, 0.0),
             Mode::First => (0.0, factor),
         };
-        (0.0..f64::MAX).contains(&factor).then_some(LinearBound { slope, offset })
+        (0.0..f64::MAX)
+            .contains(&factor)
+            .then_some(LinearBound { slope, offset })
     }
 
     fn final_score(self, factor: f64, query: Score) -> Score {
-        let combined = self.boost.apply(Mode::Min.apply(factor, self.max_boost.into()), query.into());
-        (if self.boost == Mode::Avg { combined / 2.0 } else { combined }) as Score
+        let combined = self
+            .boost
+            .apply(Mode::Min.apply(factor, self.max_boost.into()), query.into());
+        (if self.boost == Mode::Avg {
+            combined / 2.0
+        } else {
+            combined
+        }) as Score
     }
 }
 
@@ -84,7 +103,10 @@ struct Factor {
 
 impl Factor {
     fn add(&mut self, mode: Mode, value: f64, weight: f64) {
-        self.total = Some(self.total.map_or(value * weight, |total| mode.apply(total, value * weight)));
+        self.total = Some(
+            self.total
+                .map_or(value * weight, |total| mode.apply(total, value * weight)),
+        );
         self.weights += weight;
     }
 
@@ -121,17 +143,33 @@ impl Weighted {
         }
     }
 
-    fn explain(&self, query: &FormulaQuery, at: Explainer<'_>, value: Score, inner: &Explanation) -> Result<Explanation> {
+    fn explain(
+        &self,
+        query: &FormulaQuery,
+        at: Explainer<'_>,
+        value: Score,
+        inner: &Explanation,
+    ) -> Result<Explanation> {
         let mut own = match &self.function {
             Some(function) => function.explain(at, value, &self.label, inner)?,
-            None => Explanation::new(1.0, format!("constant score 1.0{} - no function provided", self.label)),
+            None => Explanation::new(
+                1.0,
+                format!("constant score 1.0{} - no function provided", self.label),
+            ),
         };
         if let Some(weight) = self.weight {
-            own = Explanation::new(value * weight, "product of:").with([own, Explanation::new(weight, "weight")]);
+            own = Explanation::new(value * weight, "product of:")
+                .with([own, Explanation::new(weight, "weight")]);
         }
         if let Some(filter) = self.filter {
-            let matched =
-                Explanation::new(1.0, format!("match filter{}: {}", self.filter_label, describe(at.shard, &*query.filters[filter])));
+            let matched = Explanation::new(
+                1.0,
+                format!(
+                    "match filter{}: {}",
+                    self.filter_label,
+                    describe(at.shard, &*query.filters[filter])
+                ),
+            );
             own = Explanation::new(own.value(), "function score, product of:").with([matched, own]);
         }
         Ok(own)
@@ -147,21 +185,42 @@ pub(super) struct Combination {
 }
 
 impl Combination {
-    pub(super) fn new(shard: &ShardSearcher, functions: Vec<Weighted>, modes: Modes, query_label: String) -> Self {
+    pub(super) fn new(
+        shard: &ShardSearcher,
+        functions: Vec<Weighted>,
+        modes: Modes,
+        query_label: String,
+    ) -> Self {
         let modes = match functions.as_slice() {
             [] => Modes::default(),
-            [Weighted { filter: None, .. }] => Modes { score: Mode::First, ..modes },
+            [Weighted { filter: None, .. }] => Modes {
+                score: Mode::First,
+                ..modes
+            },
             _ => modes,
         };
-        Combination { shard: shard.clone(), functions, modes, query_label }
+        Combination {
+            shard: shard.clone(),
+            functions,
+            modes,
+            query_label,
+        }
     }
 
-    fn explain_factor(&self, query: &FormulaQuery, at: Explainer<'_>, inner: &Explanation) -> Result<(f64, Explanation)> {
+    fn explain_factor(
+        &self,
+        query: &FormulaQuery,
+        at: Explainer<'_>,
+        inner: &Explanation,
+    ) -> Result<(f64, Explanation)> {
         let mode = self.modes.score;
         let mut factor = Factor::default();
         let mut details = Vec::new();
         for function in &self.functions {
-            if function.filter.map_or(Ok(true), |filter| query.filter_matches(filter, at))? {
+            if function
+                .filter
+                .map_or(Ok(true), |filter| query.filter_matches(filter, at))?
+            {
                 let value = function.open(at.shard, at.segment)?(at.doc, inner.value())?;
                 factor.add(mode, value, function.weight());
                 details.push(function.explain(query, at, value as Score, inner)?);
@@ -171,7 +230,14 @@ impl Combination {
         let explanation = match self.functions.as_slice() {
             _ if details.is_empty() => Explanation::new(1.0, "No function matched"),
             [Weighted { filter: None, .. }] => details.remove(0),
-            _ => Explanation::new(factor as Score, format!("function score, score mode [{}]", SCORE_MODES[mode as usize].0)).with(details),
+            _ => Explanation::new(
+                factor as Score,
+                format!(
+                    "function score, score mode [{}]",
+                    SCORE_MODES[mode as usize].0
+                ),
+            )
+            .with(details),
         };
         Ok((factor, explanation))
     }
@@ -179,7 +245,12 @@ impl Combination {
 
 impl Formula for Combination {
     fn needs_score(&self) -> bool {
-        self.modes.boost != Mode::First || self.functions.iter().flat_map(|item| &item.function).any(|function| function.needs_score())
+        self.modes.boost != Mode::First
+            || self
+                .functions
+                .iter()
+                .flat_map(|item| &item.function)
+                .any(|function| function.needs_score())
     }
 
     fn boosts_inner(&self) -> bool {
@@ -187,8 +258,13 @@ impl Formula for Combination {
     }
 
     fn open(&self, segment: &SegmentReader, mut filters: Vec<Box<dyn Scorer>>) -> Result<Evaluate> {
-        let open = |item: &Weighted| Ok((item.filter, item.open(&self.shard, segment)?, item.weight()));
-        let mut functions = self.functions.iter().map(open).collect::<Result<Vec<_>>>()?;
+        let open =
+            |item: &Weighted| Ok((item.filter, item.open(&self.shard, segment)?, item.weight()));
+        let mut functions = self
+            .functions
+            .iter()
+            .map(open)
+            .collect::<Result<Vec<_>>>()?;
         let modes = self.modes;
         Ok(Box::new(move |doc, score| {
             let mut factor = Factor::default();
@@ -208,7 +284,10 @@ impl Formula for Combination {
             Err(Error::named(
                 "exception",
                 500,
-                format!("function score query returned an invalid score: {} for doc: {doc}", java_float(score)),
+                format!(
+                    "function score query returned an invalid score: {} for doc: {doc}",
+                    java_float(score)
+                ),
             ))
         }))
     }
@@ -220,14 +299,23 @@ impl Formula for Combination {
                 Some(function) => function.max_values(&self.shard, segment)?,
                 None => Some(Box::new(|_| Some(1.0)) as MaxValues),
             };
-            let Some(max_values) = max_values else { return Ok(None) };
+            let Some(max_values) = max_values else {
+                return Ok(None);
+            };
             functions.push((max_values, item.weight(), item.filter.is_some()));
         }
         let modes = self.modes;
         // The factor is 1 for a document to which no function with a weight applies.
-        let may_be_neutral = self.functions.iter().all(|item| item.filter.is_some() || item.weight() == 0.0);
+        let may_be_neutral = self
+            .functions
+            .iter()
+            .all(|item| item.filter.is_some() || item.weight() == 0.0);
         Ok(Some(Box::new(move |blocks| {
-            let mut factor: f64 = if modes.score == Mode::Multiply { 1.0 } else { 0.0 };
+            let mut factor: f64 = if modes.score == Mode::Multiply {
+                1.0
+            } else {
+                0.0
+            };
             for (max_values, weight, has_filter) in &functions {
                 let value = max_values(blocks.clone())?;
                 factor = match modes.score {
@@ -237,21 +325,45 @@ impl Formula for Combination {
                     Mode::Max | Mode::Min | Mode::First => factor.max(value * weight),
                 };
             }
-            modes.bound(if may_be_neutral { factor.max(1.0) } else { factor })
+            modes.bound(if may_be_neutral {
+                factor.max(1.0)
+            } else {
+                factor
+            })
         })))
     }
 
     fn describe(&self, query: &FormulaQuery, shard: &ShardSearcher) -> String {
         let item = |item: &Weighted| {
-            let filter = item.filter.map(|filter| format!("filter({})", describe(shard, &*query.filters[filter])));
+            let filter = item
+                .filter
+                .map(|filter| format!("filter({})", describe(shard, &*query.filters[filter])));
             let function = item.function.as_ref().map(|function| function.describe());
-            let weight = item.weight.map(|weight| format!("weight({})", java_float(weight)));
-            format!("{{{}}}", [filter, function, weight].into_iter().flatten().collect::<Vec<_>>().join(", "))
+            let weight = item
+                .weight
+                .map(|weight| format!("weight({})", java_float(weight)));
+            format!(
+                "{{{}}}",
+                [filter, function, weight]
+                    .into_iter()
+                    .flatten()
+                    .collect::<Vec<_>>()
+                    .join(", ")
+            )
         };
-        format!("function score ({}, functions: [{}])", describe(shard, &*query.inner), self.functions.iter().map(item).collect::<String>())
+        format!(
+            "function score ({}, functions: [{}])",
+            describe(shard, &*query.inner),
+            self.functions.iter().map(item).collect::<String>()
+        )
     }
 
-    fn explain(&self, query: &FormulaQuery, at: Explainer<'_>, mut inner: Explanation) -> Result<Explanation> {
+    fn explain(
+        &self,
+        query: &FormulaQuery,
+        at: Explainer<'_>,
+        mut inner: Explanation,
+    ) -> Result<Explanation> {
         if !self.query_label.is_empty() {
             inner.description = format!("{} {}", inner.description, self.query_label);
         }
@@ -260,7 +372,8 @@ impl Formula for Combination {
         }
         let (factor, functions) = self.explain_factor(query, at, &inner)?;
         let max_boost = self.modes.max_boost;
-        let capped = Explanation::new(max_boost.min(factor as Score), "min of:").with([functions, Explanation::new(max_boost, "maxBoost")]);
+        let capped = Explanation::new(max_boost.min(factor as Score), "min of:")
+            .with([functions, Explanation::new(max_boost, "maxBoost")]);
         let description = match self.modes.boost {
             Mode::First => return Ok(capped),
             Mode::Multiply => "function score, product of:",
@@ -269,6 +382,9 @@ impl Formula for Combination {
             Mode::Max => "max of:",
             Mode::Min => "min of",
         };
-        Ok(Explanation::new(self.modes.final_score(factor, inner.value()), description).with([inner, capped]))
+        Ok(
+            Explanation::new(self.modes.final_score(factor, inner.value()), description)
+                .with([inner, capped]),
+        )
     }
 }

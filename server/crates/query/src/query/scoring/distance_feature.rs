@@ -3,7 +3,10 @@
 use super::feature::{Curve, Feature, FeatureQuery};
 use super::required;
 use crate::explain::Explanation;
-use crate::query::{Built, Common, Query, QueryBuilder, QueryContext, nothing, text, text_of, unknown_field, wrong_kind};
+use crate::query::{
+    Built, Common, Query, QueryBuilder, QueryContext, nothing, text, text_of, unknown_field,
+    wrong_kind,
+};
 use crate::sort::geo::distance_at_least;
 use crate::sort::keys::no_columns;
 use serde_json::Value;
@@ -33,21 +36,41 @@ pub(in crate::query) fn parse(body: &Node<'_>, _depth: usize) -> Result<Query> {
     for field in body.fields() {
         let (key, value) = field?;
         match key {
-            "field" | "pivot" if value.as_str().is_none() => return Err(wrong_kind(NAME, key, value)),
+            "field" | "pivot" if value.as_str().is_none() => {
+                return Err(wrong_kind(NAME, key, value));
+            }
             "field" => name = Some(text(value)?),
             "pivot" => pivot = Some(text(value)?),
             "origin" => origin = Some(value.to_value()?),
             _ if common.take_strictly(NAME, key, value)? => {}
-            _ => return Err(unknown_field(NAME, key, value, &["field", "origin", "pivot", "boost", "_name"])),
+            _ => {
+                return Err(unknown_field(
+                    NAME,
+                    key,
+                    value,
+                    &["field", "origin", "pivot", "boost", "_name"],
+                ));
+            }
         }
     }
-    let (Some(field), Some(origin), Some(pivot)) = (name, origin, pivot) else { return Err(required(body, &["field", "origin", "pivot"])) };
-    common.query(NAME, DistanceFeatureQuery { field, origin, pivot })
+    let (Some(field), Some(origin), Some(pivot)) = (name, origin, pivot) else {
+        return Err(required(body, &["field", "origin", "pivot"]));
+    };
+    common.query(
+        NAME,
+        DistanceFeatureQuery {
+            field,
+            origin,
+            pivot,
+        },
+    )
 }
 
 impl QueryBuilder for DistanceFeatureQuery {
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
-        let Some((number, leaf)) = context.shard.schema.mapping().field(&self.field) else { return Ok(nothing()) };
+        let Some((number, leaf)) = context.shard.schema.mapping().field(&self.field) else {
+            return Ok(nothing());
+        };
         let origin = match leaf.field_type {
             FieldType::Date | FieldType::DateNanos => self.date(leaf, context.now_millis),
             FieldType::GeoPoint => self.point(),
@@ -56,20 +79,31 @@ impl QueryBuilder for DistanceFeatureQuery {
                 other.name()
             ))),
         };
-        let curve = Arc::new(Closeness { path: Arc::clone(&leaf.path), origin: origin.map_err(|cause| context.failed_to_create(cause))? });
+        let curve = Arc::new(Closeness {
+            path: Arc::clone(&leaf.path),
+            origin: origin.map_err(|cause| context.failed_to_create(cause))?,
+        });
         no_columns(&self.field, leaf).map_or(Ok(()), Err)?;
         context.count_leaves(1)?;
         Ok(context
             .shard
             .schema
             .leaf_field(number)
-            .map_or_else(nothing, |field| FeatureQuery::of(context.shard, Feature::Column(field), curve)))
+            .map_or_else(nothing, |field| {
+                FeatureQuery::of(context.shard, Feature::Column(field), curve)
+            }))
     }
 }
 
 impl DistanceFeatureQuery {
     fn date(&self, leaf: &LeafField, now_millis: i64) -> Result<Origin> {
-        let moment = Moment::parse_math(&text_of(&self.origin), &leaf.options().date_format, now_millis, Rounding::Up, None)?;
+        let moment = Moment::parse_math(
+            &text_of(&self.origin),
+            &leaf.options().date_format,
+            now_millis,
+            Rounding::Up,
+            None,
+        )?;
         let pivot = parse_time(&self.pivot, "distance_feature.pivot")?.unwrap_or_default();
         let (origin, pivot) = match leaf.field_type {
             FieldType::DateNanos => (moment.to_nanos()?, pivot.as_nanos()),
@@ -78,7 +112,10 @@ impl DistanceFeatureQuery {
         if pivot == 0 {
             return Err(Error::illegal_argument("pivotDistance must be > 0, got 0"));
         }
-        Ok(Origin::Date { origin, pivot: pivot.try_into().unwrap_or(i64::MAX) })
+        Ok(Origin::Date {
+            origin,
+            pivot: pivot.try_into().unwrap_or(i64::MAX),
+        })
     }
 
     fn point(&self) -> Result<Origin> {
@@ -88,7 +125,10 @@ impl DistanceFeatureQuery {
         }
         let origin = GeoPoint::read(&self.origin, false)?;
         let pivot = meters(&self.pivot, 1.0)?;
-        for (name, value, limit) in [("latitude", origin.latitude, 90.0), ("longitude", origin.longitude, 180.0)] {
+        for (name, value, limit) in [
+            ("latitude", origin.latitude, 90.0),
+            ("longitude", origin.longitude, 180.0),
+        ] {
             if !(-limit..=limit).contains(&value) {
                 return Err(Error::illegal_argument(format!(
                     "invalid {name} {}; must be between -{limit:.1} and {limit:.1}",
@@ -97,7 +137,10 @@ impl DistanceFeatureQuery {
             }
         }
         if !pivot.is_finite() || pivot <= 0.0 {
-            return Err(Error::illegal_argument(format!("pivotDistance must be > 0, got {}", java_double(pivot))));
+            return Err(Error::illegal_argument(format!(
+                "pivotDistance must be > 0, got {}",
+                java_double(pivot)
+            )));
         }
         Ok(Origin::Point { origin, pivot })
     }
@@ -120,25 +163,36 @@ struct Closeness {
 impl Curve for Closeness {
     fn score(&self, code: u64) -> f64 {
         match self.origin {
-            Origin::Date { origin, pivot } => pivot as f64 / (pivot as f64 + u64_to_i64(code).abs_diff(origin) as f64),
-            Origin::Point { origin, pivot } => pivot / (pivot + distance(origin, GeoPoint::decode(code))),
+            Origin::Date { origin, pivot } => {
+                pivot as f64 / (pivot as f64 + u64_to_i64(code).abs_diff(origin) as f64)
+            }
+            Origin::Point { origin, pivot } => {
+                pivot / (pivot + distance(origin, GeoPoint::decode(code)))
+            }
         }
     }
 
     fn bound(&self, low: u64, high: u64) -> f64 {
         match self.origin {
             Origin::Date { origin, .. } => self.score(i64_to_u64(origin).max(low).min(high)),
-            Origin::Point { origin, pivot } if low == high => pivot / (pivot + distance_at_least(origin, GeoPoint::decode(low))),
+            Origin::Point { origin, pivot } if low == high => {
+                pivot / (pivot + distance_at_least(origin, GeoPoint::decode(low)))
+            }
             Origin::Point { .. } => 1.0,
         }
     }
 
     fn describe(&self) -> String {
         match self.origin {
-            Origin::Date { origin, pivot } => format!("LongDistanceFeatureQuery(field=,origin={origin},pivotDistance={pivot})"),
+            Origin::Date { origin, pivot } => {
+                format!("LongDistanceFeatureQuery(field=,origin={origin},pivotDistance={pivot})")
+            }
             Origin::Point { origin, pivot } => {
-                let [latitude, longitude, pivot] = [origin.latitude, origin.longitude, pivot].map(java_double);
-                format!("LatLonPointDistanceFeatureQuery(field=,originLat={latitude},originLon={longitude},pivotDistance={pivot})")
+                let [latitude, longitude, pivot] =
+                    [origin.latitude, origin.longitude, pivot].map(java_double);
+                format!(
+                    "LatLonPointDistanceFeatureQuery(field=,originLat={latitude},originLon={longitude},pivotDistance={pivot})"
+                )
             }
         }
     }
@@ -169,6 +223,9 @@ impl Curve for Closeness {
     }
 
     fn describe_missing(&self, doc: DocId) -> String {
-        format!("Document {doc} doesn't have a value for field {}", self.path)
+        format!(
+            "Document {doc} doesn't have a value for field {}",
+            self.path
+        )
     }
 }

@@ -1,6 +1,7 @@
 //! A query that matches the documents with a value in a field, and scores that value.
 //!
-//! The range of values in each block of a column is known, so a search for the top hits skips the blocks that cannot compete.
+//! The range of values in each block of a column is known, so a search for the top hits skips the
+//! blocks that cannot compete.
 
 use super::function::value_range;
 use crate::explain::{Explain, Explainer, Explanation, score_only};
@@ -52,16 +53,25 @@ pub(super) enum Feature {
 impl Feature {
     pub(super) fn open(&self, shard: &ShardSearcher, segment: &SegmentReader) -> Result<Cursor> {
         let source = match self {
-            Feature::Column(field) => {
-                shard.view(segment).numbers(segment, shard.schema.tantivy().get_field_name(*field))?.map(Source::Column)
-            }
+            Feature::Column(field) => shard
+                .view(segment)
+                .numbers(segment, shard.schema.tantivy().get_field_name(*field))?
+                .map(Source::Column),
             Feature::Positions(term) => {
-                let index = shard.view(segment).inverted_index(segment, term.field()).map_err(crate::index_error)?;
-                let postings = index.read_postings(term, IndexRecordOption::WithFreqsAndPositions)?;
+                let index = shard
+                    .view(segment)
+                    .inverted_index(segment, term.field())
+                    .map_err(crate::index_error)?;
+                let postings =
+                    index.read_postings(term, IndexRecordOption::WithFreqsAndPositions)?;
                 postings.map(|postings| Source::Positions(Box::new(postings), Vec::new()))
             }
         };
-        let mut cursor = Cursor { source, doc: 0, end: segment.max_doc() };
+        let mut cursor = Cursor {
+            source,
+            doc: 0,
+            end: segment.max_doc(),
+        };
         cursor.seek(0);
         Ok(cursor)
     }
@@ -84,7 +94,9 @@ impl Cursor {
         let target = target.clamp(self.doc, TERMINATED);
         self.doc = match &mut self.source {
             None => TERMINATED,
-            Some(Source::Column(column)) => (target..self.end).find(|doc| column.count(*doc) > 0).unwrap_or(TERMINATED),
+            Some(Source::Column(column)) => (target..self.end)
+                .find(|doc| column.count(*doc) > 0)
+                .unwrap_or(TERMINATED),
             Some(Source::Positions(postings, _)) => postings.seek(target.max(postings.doc())),
         };
         self.doc
@@ -94,7 +106,9 @@ impl Cursor {
     pub(super) fn best(&mut self, score: impl Fn(u64) -> f64) -> u64 {
         let code = match &mut self.source {
             None => None,
-            Some(Source::Column(column)) => column.values(self.doc).max_by(|a, b| score(*a).total_cmp(&score(*b))),
+            Some(Source::Column(column)) => column
+                .values(self.doc)
+                .max_by(|a, b| score(*a).total_cmp(&score(*b))),
             Some(Source::Positions(postings, positions)) => {
                 postings.positions(positions);
                 positions.first().copied().map(u64::from)
@@ -116,50 +130,95 @@ pub(crate) struct FeatureQuery {
 impl FeatureQuery {
     pub(super) fn of(shard: &ShardSearcher, feature: Feature, curve: Arc<dyn Curve>) -> Built {
         let present: Arc<dyn IndexQuery> = match &feature {
-            Feature::Positions(term) => Arc::new(TermQuery::new(term.clone(), IndexRecordOption::Basic)),
+            Feature::Positions(term) => {
+                Arc::new(TermQuery::new(term.clone(), IndexRecordOption::Basic))
+            }
             Feature::Column(field) => {
-                let is_signed = shard.schema.tantivy().get_field_entry(*field).field_type().value_type() == Type::I64;
-                let lowest = if is_signed { Term::from_field_i64(*field, i64::MIN) } else { Term::from_field_u64(*field, 0) };
+                let is_signed = shard
+                    .schema
+                    .tantivy()
+                    .get_field_entry(*field)
+                    .field_type()
+                    .value_type()
+                    == Type::I64;
+                let lowest = if is_signed {
+                    Term::from_field_i64(*field, i64::MIN)
+                } else {
+                    Term::from_field_u64(*field, 0)
+                };
                 Arc::new(Between::new(Bound::Included(lowest), Bound::Unbounded))
             }
         };
-        Box::new(FeatureQuery { present, feature, curve, shard: Arc::new(shard.clone()) })
+        Box::new(FeatureQuery {
+            present,
+            feature,
+            curve,
+            shard: Arc::new(shard.clone()),
+        })
     }
 
-    /// Returns the first document of the block with the highest minimum score, if the values are in a column. Choosing by maximum score
-    /// would often pick a block with a wide value range, at the boundary of two merged segments.
+    /// Returns the first document of the block with the highest minimum score, if the values are in
+    /// a column. Choosing by maximum score would often pick a block with a wide value range, at the
+    /// boundary of two merged segments.
     pub(crate) fn best_block(&self, segment: &SegmentReader) -> Result<Option<DocId>> {
-        let Some(Source::Column(column)) = self.feature.open(&self.shard, segment)?.source else { return Ok(None) };
-        let worse_end = |(low, high): (u64, u64)| self.curve.bound(low, low).min(self.curve.bound(high, high));
-        let bounded = |block: usize| column.document_bounds(block).0.map(|ends| (block, worse_end(ends)));
-        let best = (0..(segment.max_doc() as usize).div_ceil(BLOCK)).filter_map(bounded).max_by(|(_, a), (_, b)| a.total_cmp(b));
+        let Some(Source::Column(column)) = self.feature.open(&self.shard, segment)?.source else {
+            return Ok(None);
+        };
+        let worse_end =
+            |(low, high): (u64, u64)| self.curve.bound(low, low).min(self.curve.bound(high, high));
+        let bounded = |block: usize| {
+            column
+                .document_bounds(block)
+                .0
+                .map(|ends| (block, worse_end(ends)))
+        };
+        let best = (0..(segment.max_doc() as usize).div_ceil(BLOCK))
+            .filter_map(bounded)
+            .max_by(|(_, a), (_, b)| a.total_cmp(b));
         Ok(best.map(|(block, _)| (block * BLOCK) as DocId))
     }
 
     /// Returns a scorer whose scores are cheap upper bounds, and the bounds of whole blocks.
-    pub(crate) fn estimator(&self, leaf: SegmentContext<'_>, boost: Score) -> Result<(Box<dyn Scorer>, MaxScores)> {
+    pub(crate) fn estimator(
+        &self,
+        leaf: SegmentContext<'_>,
+        boost: Score,
+    ) -> Result<(Box<dyn Scorer>, MaxScores)> {
         let mut scorer = self.open(leaf.segment, boost)?;
         let curve = Arc::clone(&self.curve);
-        let bound = move |(low, high): (u64, u64)| (curve.bound(low, high) * f64::from(boost)) as Score;
+        let bound =
+            move |(low, high): (u64, u64)| (curve.bound(low, high) * f64::from(boost)) as Score;
         let max_scores: MaxScores = if let Some(Source::Column(column)) = &scorer.cursor.source {
             let column = Arc::clone(column);
             scorer.estimates = true;
             Box::new(move |blocks| value_range(Some(&column), blocks).0.map_or(0.0, &bound))
         } else {
-            let highest = leaf.view.derived.get(HighestCode(self.feature.clone()), size_of_val, || self.highest_code(leaf.segment))?;
+            let highest =
+                leaf.view
+                    .derived
+                    .get(HighestCode(self.feature.clone()), size_of_val, || {
+                        self.highest_code(leaf.segment)
+                    })?;
             let max_score = bound((0, *highest));
             Box::new(move |_| max_score)
         };
         Ok((Box::new(scorer), max_scores))
     }
 
-    /// Returns what computes the true scores, unless those of [`FeatureQuery::estimator`] are true already.
-    pub(crate) fn verifier(&self, segment: &SegmentReader, boost: Score) -> Result<Option<Verifier>> {
+    /// Returns what computes the true scores, unless those of [`FeatureQuery::estimator`] are true
+    /// already.
+    pub(crate) fn verifier(
+        &self,
+        segment: &SegmentReader,
+        boost: Score,
+    ) -> Result<Option<Verifier>> {
         if !matches!(self.feature, Feature::Column(_)) {
             return Ok(None);
         }
         let mut scorer = self.open(segment, boost)?;
-        Ok(Some(Box::new(move |doc| (scorer.seek(doc) == doc).then(|| scorer.score()))))
+        Ok(Some(Box::new(move |doc| {
+            (scorer.seek(doc) == doc).then(|| scorer.score())
+        })))
     }
 
     fn highest_code(&self, segment: &SegmentReader) -> Result<u64> {
@@ -175,7 +234,12 @@ impl FeatureQuery {
 
     fn open(&self, segment: &SegmentReader, boost: Score) -> Result<FeatureScorer> {
         let cursor = self.feature.open(&self.shard, segment)?;
-        Ok(FeatureScorer { cursor, curve: Arc::clone(&self.curve), boost: boost.into(), estimates: false })
+        Ok(FeatureScorer {
+            cursor,
+            curve: Arc::clone(&self.curve),
+            boost: boost.into(),
+            estimates: false,
+        })
     }
 }
 
@@ -196,7 +260,11 @@ impl Explain for FeatureQuery {
             return Ok(Explanation::miss(self.curve.describe_missing(at.doc)));
         }
         let code = cursor.best(|code| self.curve.score(code));
-        Ok(self.curve.explain(code, at.boost, (self.curve.score(code) * f64::from(at.boost)) as Score))
+        Ok(self.curve.explain(
+            code,
+            at.boost,
+            (self.curve.score(code) * f64::from(at.boost)) as Score,
+        ))
     }
 }
 
@@ -204,10 +272,16 @@ struct FeatureWeight(FeatureQuery);
 
 impl Weight for FeatureWeight {
     fn scorer(&self, segment: &SegmentReader, boost: Score) -> tantivy::Result<Box<dyn Scorer>> {
-        Ok(Box::new(self.0.open(segment, boost).map_err(|error| TantivyError::InternalError(error.to_string()))?))
+        Ok(Box::new(self.0.open(segment, boost).map_err(|error| {
+            TantivyError::InternalError(error.to_string())
+        })?))
     }
 
-    fn explain(&self, segment: &SegmentReader, doc: DocId) -> tantivy::Result<tantivy::query::Explanation> {
+    fn explain(
+        &self,
+        segment: &SegmentReader,
+        doc: DocId,
+    ) -> tantivy::Result<tantivy::query::Explanation> {
         score_only(self, segment, doc)
     }
 }
@@ -245,7 +319,11 @@ impl DocSet for FeatureScorer {
 impl Scorer for FeatureScorer {
     fn score(&mut self) -> Score {
         let code = self.cursor.best(|code| self.curve.score(code));
-        let score = if self.estimates { self.curve.bound(code, code) } else { self.curve.score(code) };
+        let score = if self.estimates {
+            self.curve.bound(code, code)
+        } else {
+            self.curve.score(code)
+        };
         (score * self.boost) as Score
     }
 }

@@ -45,17 +45,37 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Box<dyn FunctionBuilder>> {
         match key {
             _ if value.is_null() => {}
             _ if value.is_object() || value.is_array() => {
-                return Err(parsing_at(value.location, format!("[field_value_factor] field '{key}' does not support lists or objects")));
+                return Err(parsing_at(
+                    value.location,
+                    format!("[field_value_factor] field '{key}' does not support lists or objects"),
+                ));
             }
             "field" => name = Some(text(value)?),
             "factor" => factor = number(value)? as f32,
-            "modifier" => modifier = constant_of(value, "FieldValueFactorFunction.Modifier", &MODIFIERS)?,
+            "modifier" => {
+                modifier = constant_of(value, "FieldValueFactorFunction.Modifier", &MODIFIERS)?
+            }
             "missing" => missing = Some(number(value)?),
-            _ => return Err(parsing_at(value.location, format!("field_value_factor query does not support [{key}]"))),
+            _ => {
+                return Err(parsing_at(
+                    value.location,
+                    format!("field_value_factor query does not support [{key}]"),
+                ));
+            }
         }
     }
-    let field = name.ok_or_else(|| parsing_at(body.close, "[field_value_factor] required field 'field' missing"))?;
-    Ok(Box::new(FieldValueFactor { field, factor, modifier, missing }))
+    let field = name.ok_or_else(|| {
+        parsing_at(
+            body.close,
+            "[field_value_factor] required field 'field' missing",
+        )
+    })?;
+    Ok(Box::new(FieldValueFactor {
+        field,
+        factor,
+        modifier,
+        missing,
+    }))
 }
 
 impl FieldValueFactor {
@@ -64,30 +84,51 @@ impl FieldValueFactor {
         let field = self.field.as_str();
         match shard.schema.mapping().field(field) {
             Some((_, leaf)) => Ok((&leaf.path, Numeric::of(leaf)?)),
-            None if matches!(field, "_id" | "_index" | "_routing" | "_ignored" | "_source" | "_field_names") => {
-                Err(Error::illegal_argument(format!("Fielddata is not supported on field [{field}] of type [{field}]")))
+            None if matches!(
+                field,
+                "_id" | "_index" | "_routing" | "_ignored" | "_source" | "_field_names"
+            ) =>
+            {
+                Err(Error::illegal_argument(format!(
+                    "Fielddata is not supported on field [{field}] of type [{field}]"
+                )))
             }
-            None if self.missing.is_some() || field == "_seq_no" => Ok((field, Numeric::Scaled(1.0))),
+            None if self.missing.is_some() || field == "_seq_no" => {
+                Ok((field, Numeric::Scaled(1.0)))
+            }
             None => Err(Error::named(
                 "exception",
                 500,
-                format!("Unable to find a field mapper for field [{field}]. No 'missing' value defined."),
+                format!(
+                    "Unable to find a field mapper for field [{field}]. No 'missing' value defined."
+                ),
             )),
         }
     }
 
     fn apply(&self, value: Option<f64>) -> Result<f64> {
-        let value =
-            value.or(self.missing).ok_or_else(|| Error::named("exception", 500, format!("Missing value for field [{}]", self.field)))?;
+        let value = value.or(self.missing).ok_or_else(|| {
+            Error::named(
+                "exception",
+                500,
+                format!("Missing value for field [{}]", self.field),
+            )
+        })?;
         let result = self.modifier.1(value * f64::from(self.factor));
-        if result < 0.0 { Err(self.negative(result, value)) } else { Ok(result) }
+        if result < 0.0 {
+            Err(self.negative(result, value))
+        } else {
+            Ok(result)
+        }
     }
 
     fn negative(&self, result: f64, value: f64) -> Error {
         let result = java_double(result);
         let value = java_double(value);
         let advice = match self.modifier.0 {
-            name @ ("ln" | "log") => format!("; consider using {name}1p or {name}2p instead of {name} to avoid negative scores"),
+            name @ ("ln" | "log") => format!(
+                "; consider using {name}1p or {name}2p instead of {name} to avoid negative scores"
+            ),
             _ => String::new(),
         };
         Error::illegal_argument(format!(
@@ -110,34 +151,69 @@ impl Function for FieldValueFactor {
         let function = self.clone();
         let mut values = column.map(FirstValues::new);
         Ok(Box::new(move |doc, _| {
-            let least = values.as_mut().and_then(|values| match values.column().cardinality() {
-                Cardinality::Multivalued => values.column().values(doc).min(),
-                _ => values.get(doc),
-            });
+            let least = values
+                .as_mut()
+                .and_then(|values| match values.column().cardinality() {
+                    Cardinality::Multivalued => values.column().values(doc).min(),
+                    _ => values.get(doc),
+                });
             function.apply(least.map(|code| numeric.decode(code)))
         }))
     }
 
-    fn max_values(&self, shard: &ShardSearcher, segment: &SegmentReader) -> Result<Option<MaxValues>> {
+    fn max_values(
+        &self,
+        shard: &ShardSearcher,
+        segment: &SegmentReader,
+    ) -> Result<Option<MaxValues>> {
         let (path, numeric) = self.column(shard)?;
         let column = shard.view(segment).numbers(segment, path)?;
-        let FieldValueFactor { factor, modifier, missing, .. } = *self;
+        let FieldValueFactor {
+            factor,
+            modifier,
+            missing,
+            ..
+        } = *self;
         Ok(Some(Box::new(move |blocks| {
             let (ends, all_present) = value_range(column.as_deref(), blocks);
             let missing = if all_present { None } else { Some(missing?) };
-            let ends = ends.into_iter().flat_map(|(low, high)| [numeric.decode(low), numeric.decode(high)]);
-            // A modifier that is valid at both ends of a range is valid within it, and has its maximum at one of them.
-            let mut results = ends.chain(missing).map(|value| modifier.1(value * f64::from(factor)));
-            results.try_fold(0.0, |max: f64, result| (0.0..f64::MAX).contains(&result).then_some(max.max(result)))
+            let ends = ends
+                .into_iter()
+                .flat_map(|(low, high)| [numeric.decode(low), numeric.decode(high)]);
+            // A modifier that is valid at both ends of a range is valid within it, and has its
+            // maximum at one of them.
+            let mut results = ends
+                .chain(missing)
+                .map(|value| modifier.1(value * f64::from(factor)));
+            results.try_fold(0.0, |max: f64, result| {
+                (0.0..f64::MAX).contains(&result).then_some(max.max(result))
+            })
         })))
     }
 
     fn describe(&self) -> String {
-        let missing = self.missing.map(|missing| format!("?:{}", java_double(missing))).unwrap_or_default();
-        format!("{}(doc['{}'].value{missing} * factor={})", self.modifier.0, self.field, java_float(self.factor))
+        let missing = self
+            .missing
+            .map(|missing| format!("?:{}", java_double(missing)))
+            .unwrap_or_default();
+        format!(
+            "{}(doc['{}'].value{missing} * factor={})",
+            self.modifier.0,
+            self.field,
+            java_float(self.factor)
+        )
     }
 
-    fn explain(&self, _: Explainer<'_>, value: Score, label: &str, _: &Explanation) -> Result<Explanation> {
-        Ok(Explanation::new(value, format!("field value function{label}: {}", self.describe())))
+    fn explain(
+        &self,
+        _: Explainer<'_>,
+        value: Score,
+        label: &str,
+        _: &Explanation,
+    ) -> Result<Explanation> {
+        Ok(Explanation::new(
+            value,
+            format!("field value function{label}: {}", self.describe()),
+        ))
     }
 }

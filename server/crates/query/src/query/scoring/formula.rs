@@ -14,14 +14,16 @@ use tantivy::fastfield::AliveBitSet;
 use tantivy::query::{EmptyScorer, EnableScoring, Query as IndexQuery, Scorer, Weight};
 use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED, Term};
 
-/// The result of a formula is at most `slope` times the score of the inner query, plus `offset`. Neither is negative.
+/// The result of a formula is at most `slope` times the score of the inner query, plus `offset`.
+/// Neither is negative.
 #[derive(Clone, Copy)]
 pub(crate) struct LinearBound {
     pub(crate) slope: f64,
     pub(crate) offset: f64,
 }
 
-/// Returns the bound of a formula in some blocks of a segment, or `None` if it has none there, or may fail.
+/// Returns the bound of a formula in some blocks of a segment, or `None` if it has none there, or
+/// may fail.
 pub(crate) type FormulaBounds = Box<dyn Fn(Range<usize>) -> Option<LinearBound>>;
 
 /// Computes the score of a document.
@@ -34,11 +36,16 @@ pub(crate) trait Formula: Debug + Send + Sync {
         false
     }
 
-    /// Prepares for the documents of a segment, in ascending order. `filters` are the matches of [`FormulaQuery::filters`].
+    /// Prepares for the documents of a segment, in ascending order. `filters` are the matches of
+    /// [`FormulaQuery::filters`].
     fn open(&self, segment: &SegmentReader, filters: Vec<Box<dyn Scorer>>) -> Result<Evaluate>;
 
     /// As [`Self::open`], for a caller that needs the score of every match.
-    fn open_batches(&self, segment: &SegmentReader, filters: Vec<Box<dyn Scorer>>) -> Result<EvaluateBatch> {
+    fn open_batches(
+        &self,
+        segment: &SegmentReader,
+        filters: Vec<Box<dyn Scorer>>,
+    ) -> Result<EvaluateBatch> {
         self.open(segment, filters).map(one_by_one)
     }
 
@@ -49,8 +56,14 @@ pub(crate) trait Formula: Debug + Send + Sync {
 
     fn describe(&self, query: &FormulaQuery, shard: &ShardSearcher) -> String;
 
-    /// Explains the boosted score of a document that the inner query matches. `inner` is the explanation of that match.
-    fn explain(&self, query: &FormulaQuery, at: Explainer<'_>, inner: Explanation) -> Result<Explanation>;
+    /// Explains the boosted score of a document that the inner query matches. `inner` is the
+    /// explanation of that match.
+    fn explain(
+        &self,
+        query: &FormulaQuery,
+        at: Explainer<'_>,
+        inner: Explanation,
+    ) -> Result<Explanation>;
 }
 
 #[derive(Clone, Debug)]
@@ -99,25 +112,45 @@ impl FormulaQuery {
         self.formula.needs_score()
     }
 
-    /// Returns the boost of the inner query and the factor of the result, given the boost of the enclosing queries.
+    /// Returns the boost of the inner query and the factor of the result, given the boost of the
+    /// enclosing queries.
     pub(crate) fn split_boost(&self, outer: Score) -> (Score, Score) {
         let boost = outer * self.boost;
-        if self.formula.boosts_inner() { (boost, 1.0) } else { (1.0, boost) }
+        if self.formula.boosts_inner() {
+            (boost, 1.0)
+        } else {
+            (1.0, boost)
+        }
     }
 
     pub(crate) fn filter_weights(&self) -> tantivy::Result<Vec<Box<dyn Weight>>> {
         let unscored = EnableScoring::disabled_from_searcher(&self.shard.searcher);
-        self.filters.iter().map(|filter| self.guarded(&**filter).weight(unscored)).collect()
+        self.filters
+            .iter()
+            .map(|filter| self.guarded(&**filter).weight(unscored))
+            .collect()
     }
 
     /// Opens the formula in a segment. `filters` are its [`FormulaQuery::filter_weights`].
-    pub(crate) fn evaluator(&self, segment: &SegmentReader, filters: &[Box<dyn Weight>]) -> Result<Evaluate> {
-        self.formula.open(segment, self.filter_scorers(segment, filters)?)
+    pub(crate) fn evaluator(
+        &self,
+        segment: &SegmentReader,
+        filters: &[Box<dyn Weight>],
+    ) -> Result<Evaluate> {
+        self.formula
+            .open(segment, self.filter_scorers(segment, filters)?)
     }
 
-    pub(super) fn filter_scorers(&self, segment: &SegmentReader, filters: &[Box<dyn Weight>]) -> Result<Vec<Box<dyn Scorer>>> {
+    pub(super) fn filter_scorers(
+        &self,
+        segment: &SegmentReader,
+        filters: &[Box<dyn Weight>],
+    ) -> Result<Vec<Box<dyn Scorer>>> {
         self.failure.check()?;
-        filters.iter().map(|filter| filter.scorer(segment, 1.0).map_err(crate::index_error)).collect()
+        filters
+            .iter()
+            .map(|filter| filter.scorer(segment, 1.0).map_err(crate::index_error))
+            .collect()
     }
 
     /// Returns the weight that computes scores.
@@ -125,7 +158,11 @@ impl FormulaQuery {
         let unscored = EnableScoring::disabled_from_searcher(&self.shard.searcher);
         let scored = EnableScoring::enabled_from_searcher(&self.shard.searcher);
         Ok(FormulaWeight {
-            inner: self.guarded_inner().weight(if self.formula.needs_score() { scored } else { unscored })?,
+            inner: self.guarded_inner().weight(if self.formula.needs_score() {
+                scored
+            } else {
+                unscored
+            })?,
             filters: self.filter_weights()?,
             query: self.clone(),
         })
@@ -137,7 +174,11 @@ impl FormulaQuery {
     }
 
     pub(crate) fn has_bounds(&self) -> bool {
-        self.shard.searcher.segment_readers().first().is_some_and(|segment| matches!(self.bounds(segment), Ok(Some(_))))
+        self.shard
+            .searcher
+            .segment_readers()
+            .first()
+            .is_some_and(|segment| matches!(self.bounds(segment), Ok(Some(_))))
     }
 
     /// Whether one of `filters` matches the document to explain.
@@ -154,7 +195,11 @@ impl FormulaQuery {
     }
 
     fn inner_boost(&self, boost: Score) -> Score {
-        if self.formula.boosts_inner() { boost } else { 1.0 }
+        if self.formula.boosts_inner() {
+            boost
+        } else {
+            1.0
+        }
     }
 }
 
@@ -175,29 +220,46 @@ impl IndexQuery for FormulaQuery {
 impl Explain for FormulaQuery {
     fn describe(&self, shard: &ShardSearcher) -> String {
         let text = self.formula.describe(self, shard);
-        if self.boost == 1.0 { text } else { format!("({text})^{}", java_float(self.boost)) }
+        if self.boost == 1.0 {
+            text
+        } else {
+            format!("({text})^{}", java_float(self.boost))
+        }
     }
 
     fn explain(&self, at: Explainer<'_>) -> Result<Explanation> {
         let boost = at.boost * self.boost;
-        let inner = Explainer { boost: self.inner_boost(boost), ..at }.explain(&*with_guards(&*self.inner, self.guards.iter()))?;
+        let inner = Explainer {
+            boost: self.inner_boost(boost),
+            ..at
+        }
+        .explain(&*with_guards(&*self.inner, self.guards.iter()))?;
         if !inner.matched {
             return Ok(inner);
         }
         for guard in &self.guards {
             if !at.matches(&**guard)? {
-                return Ok(Explanation::miss("not evaluated, because another required clause does not match"));
+                return Ok(Explanation::miss(
+                    "not evaluated, because another required clause does not match",
+                ));
             }
         }
-        let own = self.formula.explain(self, Explainer { boost, ..at }, inner)?;
-        Ok(match self.min_score.filter(|minimum| own.value() < *minimum) {
-            Some(minimum) => {
-                let minimum = java_float(minimum);
-                let score = java_float(own.value());
-                Explanation::miss(format!("Score value is too low, expected at least {minimum} but got {score}")).with([own])
-            }
-            None => own,
-        })
+        let own = self
+            .formula
+            .explain(self, Explainer { boost, ..at }, inner)?;
+        Ok(
+            match self.min_score.filter(|minimum| own.value() < *minimum) {
+                Some(minimum) => {
+                    let minimum = java_float(minimum);
+                    let score = java_float(own.value());
+                    Explanation::miss(format!(
+                        "Score value is too low, expected at least {minimum} but got {score}"
+                    ))
+                    .with([own])
+                }
+                None => own,
+            },
+        )
     }
 }
 
@@ -212,7 +274,9 @@ impl Weight for FormulaWeight {
         let query = &self.query;
         let (inner_boost, factor) = query.split_boost(boost);
         let evaluate = query.evaluator(segment, &self.filters);
-        let Ok(evaluate) = evaluate.map_err(|error| query.failure.record(error)) else { return Ok(Box::new(EmptyScorer)) };
+        let Ok(evaluate) = evaluate.map_err(|error| query.failure.record(error)) else {
+            return Ok(Box::new(EmptyScorer));
+        };
         let mut scorer = FormulaScorer {
             inner: self.inner.scorer(segment, inner_boost)?,
             evaluate,
@@ -228,7 +292,11 @@ impl Weight for FormulaWeight {
         Ok(Box::new(scorer))
     }
 
-    fn explain(&self, segment: &SegmentReader, doc: DocId) -> tantivy::Result<tantivy::query::Explanation> {
+    fn explain(
+        &self,
+        segment: &SegmentReader,
+        doc: DocId,
+    ) -> tantivy::Result<tantivy::query::Explanation> {
         crate::explain::score_only(self, segment, doc)
     }
 }
@@ -251,8 +319,17 @@ impl FormulaScorer {
     fn settle(&mut self, mut doc: DocId) -> DocId {
         loop {
             budget::spend(4);
-            (self.doc, self.score) = (if self.failure.is_recorded() { TERMINATED } else { doc }, None);
-            if self.doc == TERMINATED || self.min_score.is_none_or(|minimum| self.score() >= minimum) {
+            (self.doc, self.score) = (
+                if self.failure.is_recorded() {
+                    TERMINATED
+                } else {
+                    doc
+                },
+                None,
+            );
+            if self.doc == TERMINATED
+                || self.min_score.is_none_or(|minimum| self.score() >= minimum)
+            {
                 return self.doc;
             }
             doc = self.inner.advance();
@@ -291,10 +368,19 @@ impl Scorer for FormulaScorer {
     fn score(&mut self) -> Score {
         *self.score.get_or_insert_with(|| {
             // A deleted document must not fail the search.
-            if self.doc == TERMINATED || self.alive.as_ref().is_some_and(|alive| alive.is_deleted(self.doc)) {
+            if self.doc == TERMINATED
+                || self
+                    .alive
+                    .as_ref()
+                    .is_some_and(|alive| alive.is_deleted(self.doc))
+            {
                 return 0.0;
             }
-            let inner = if self.needs_score { self.inner.score() } else { 0.0 };
+            let inner = if self.needs_score {
+                self.inner.score()
+            } else {
+                0.0
+            };
             match (self.evaluate)(self.doc, inner) {
                 Ok(value) => value as Score * self.factor,
                 Err(error) => {

@@ -18,14 +18,24 @@ pub(super) trait FunctionBuilder: Any + Debug + Send + Sync {
     fn build(&self, context: &QueryContext<'_>) -> Result<Box<dyn Function>>;
 }
 
-/// Returns an upper bound on the values of a function in some blocks of a segment, or `None` if it may fail there.
+/// Returns an upper bound on the values of a function in some blocks of a segment, or `None` if it
+/// may fail there.
 pub(super) type MaxValues = Box<dyn Fn(Range<usize>) -> Option<f64>>;
 
-/// Returns the lowest and the highest raw doc value in some blocks, if there is any, and whether each of their documents has one.
-pub(super) fn value_range(column: Option<&NumberColumn>, blocks: Range<usize>) -> (Option<(u64, u64)>, bool) {
-    let Some(column) = column else { return (None, false) };
+/// Returns the lowest and the highest raw doc value in some blocks, if there is any, and whether
+/// each of their documents has one.
+pub(super) fn value_range(
+    column: Option<&NumberColumn>,
+    blocks: Range<usize>,
+) -> (Option<(u64, u64)>, bool) {
+    let Some(column) = column else {
+        return (None, false);
+    };
     let mut bounds = blocks.map(|block| column.document_bounds(block));
-    let ends = bounds.clone().filter_map(|(ends, _)| ends).reduce(|all, one| (all.0.min(one.0), all.1.max(one.1)));
+    let ends = bounds
+        .clone()
+        .filter_map(|(ends, _)| ends)
+        .reduce(|all, one| (all.0.min(one.0), all.1.max(one.1)));
     (ends, bounds.all(|(_, all_present)| all_present))
 }
 
@@ -39,14 +49,25 @@ pub(super) trait Function: Debug + Send + Sync {
     fn open(&self, shard: &ShardSearcher, segment: &SegmentReader) -> Result<Evaluate>;
 
     /// Returns `None` if its values cannot be bounded.
-    fn max_values(&self, _shard: &ShardSearcher, _segment: &SegmentReader) -> Result<Option<MaxValues>> {
+    fn max_values(
+        &self,
+        _shard: &ShardSearcher,
+        _segment: &SegmentReader,
+    ) -> Result<Option<MaxValues>> {
         Ok(None)
     }
 
     fn describe(&self) -> String;
 
-    /// Explains its `value` for a document. `label` shows its `_name`, and `query` explains the score of the query.
-    fn explain(&self, at: Explainer<'_>, value: Score, label: &str, query: &Explanation) -> Result<Explanation>;
+    /// Explains its `value` for a document. `label` shows its `_name`, and `query` explains the
+    /// score of the query.
+    fn explain(
+        &self,
+        at: Explainer<'_>,
+        value: Score,
+        label: &str,
+        query: &Explanation,
+    ) -> Result<Explanation>;
 }
 
 pub(super) fn parse(name: &str, body: &Node<'_>) -> Result<Box<dyn FunctionBuilder>> {

@@ -1,9 +1,10 @@
 //! Queries that compute scores from field values and scripts.
 //!
-//! - *What it is*: `function_score`, `script_score`, `boosting` and `script` apply a formula to the matches of a query.
-//!   `distance_feature` and `rank_feature` score the value of one field.
+//! - *What it is*: `function_score`, `script_score`, `boosting` and `script` apply a formula to the
+//!   matches of a query. `distance_feature` and `rank_feature` score the value of one field.
 //! - *Types to know*: [`FormulaQuery`], [`FeatureQuery`].
-//! - **Invariants**: a formula runs only on documents that the other required clauses of the enclosing queries match; see [`guard`].
+//! - **Invariants**: a formula runs only on documents that the other required clauses of the
+//!   enclosing queries match; see [`guard`].
 //! - *How it fails*: a scorer records its error in [`super::QueryContext::failure`], and ends.
 //! - *How it is tested*: the scenario `search/scoring.yaml`, and the generated comparison.
 
@@ -37,19 +38,35 @@ use tandem_common::json::Node;
 use tandem_common::{Error, Result};
 
 /// Parses the name of a constant of the Java enum `class`, in any case.
-fn constant_of<T: Copy>(value: &Node<'_>, class: &str, constants: &[(&'static str, T)]) -> Result<(&'static str, T)> {
+fn constant_of<T: Copy>(
+    value: &Node<'_>,
+    class: &str,
+    constants: &[(&'static str, T)],
+) -> Result<(&'static str, T)> {
     let name = super::text(value)?.to_uppercase();
-    let found = constants.iter().find(|(known, _)| known.eq_ignore_ascii_case(&name)).copied();
-    found.ok_or_else(|| Error::illegal_argument(format!("No enum constant org.opensearch.common.lucene.search.function.{class}.{name}")))
+    let found = constants
+        .iter()
+        .find(|(known, _)| known.eq_ignore_ascii_case(&name))
+        .copied();
+    found.ok_or_else(|| {
+        Error::illegal_argument(format!(
+            "No enum constant org.opensearch.common.lucene.search.function.{class}.{name}"
+        ))
+    })
 }
 
 /// Returns the error for an object that lacks some of the required `keys`.
 pub(crate) fn required(object: &Node<'_>, keys: &[&str]) -> Error {
-    let missing: Vec<&str> = keys.iter().copied().filter(|key| object.get(key).is_none()).collect();
+    let missing: Vec<&str> = keys
+        .iter()
+        .copied()
+        .filter(|key| object.get(key).is_none())
+        .collect();
     Error::illegal_argument(format!("Required [{}]", missing.join(", ")))
 }
 
 /// Returns how an explanation shows a `_name`.
 fn label(name: Option<&str>) -> String {
-    name.map(|name| format!("(_name: {name})")).unwrap_or_default()
+    name.map(|name| format!("(_name: {name})"))
+        .unwrap_or_default()
 }

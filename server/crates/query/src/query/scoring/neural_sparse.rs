@@ -1,9 +1,11 @@
-//! `neural_sparse` with `query_tokens`: the dot product of the given weights and those of a `rank_features` field.
+//! `neural_sparse` with `query_tokens`: the dot product of the given weights and those of a
+//! `rank_features` field.
 
 use super::rank_feature::linear_feature;
 use crate::explain::java_float;
 use crate::query::{
-    Built, Common, Query, QueryBuilder, QueryContext, boosted, nothing, number, parsing_at, single_field, text, unsupported,
+    Built, Common, Query, QueryBuilder, QueryContext, boosted, nothing, number, parsing_at,
+    single_field, text, unsupported,
 };
 use tandem_common::json::Node;
 use tandem_common::{Error, Result, budget};
@@ -23,7 +25,9 @@ struct NeuralSparseQuery {
 pub(in crate::query) fn parse(body: &Node<'_>, _depth: usize) -> Result<Query> {
     let mut common = Common::new();
     let Some((field, options)) = single_field(NAME, body, &mut common)? else {
-        return Err(Error::illegal_argument("Field name must be provided for neural_sparse query"));
+        return Err(Error::illegal_argument(
+            "Field name must be provided for neural_sparse query",
+        ));
     };
     if !options.is_object() {
         return Err(unsupported(NAME, field, options));
@@ -39,9 +43,19 @@ pub(in crate::query) fn parse(body: &Node<'_>, _depth: usize) -> Result<Query> {
             _ => return Err(unsupported(NAME, key, value)),
         }
     }
-    let tokens =
-        tokens.ok_or_else(|| parsing_at(options.close, "[neural_sparse] requires [query_tokens], because Tandem runs no models"))?;
-    common.query(NAME, NeuralSparseQuery { field: field.to_owned(), tokens })
+    let tokens = tokens.ok_or_else(|| {
+        parsing_at(
+            options.close,
+            "[neural_sparse] requires [query_tokens], because Tandem runs no models",
+        )
+    })?;
+    common.query(
+        NAME,
+        NeuralSparseQuery {
+            field: field.to_owned(),
+            tokens,
+        },
+    )
 }
 
 fn read_tokens(weights: &Node<'_>) -> Result<Vec<(String, f32)>> {
@@ -51,7 +65,10 @@ fn read_tokens(weights: &Node<'_>) -> Result<Vec<(String, f32)>> {
         let (token, weight) = entry?;
         let weight = number(weight)? as f32;
         if weight.is_nan() || weight <= 0.0 || weight > WEIGHT_MAX {
-            return Err(Error::illegal_argument(format!("weight must be in (0, 64.0], got: {}", java_float(weight))));
+            return Err(Error::illegal_argument(format!(
+                "weight must be in (0, 64.0], got: {}",
+                java_float(weight)
+            )));
         }
         tokens.push((token.to_owned(), weight));
     }
@@ -61,17 +78,29 @@ fn read_tokens(weights: &Node<'_>) -> Result<Vec<(String, f32)>> {
 impl QueryBuilder for NeuralSparseQuery {
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         let schema = &context.shard.schema;
-        let Some((number, leaf)) = schema.mapping().field(&self.field).filter(|(_, leaf)| leaf.field_type == FieldType::RankFeatures)
+        let Some((number, leaf)) = schema
+            .mapping()
+            .field(&self.field)
+            .filter(|(_, leaf)| leaf.field_type == FieldType::RankFeatures)
         else {
-            return Err(Error::illegal_argument("[neural_sparse] query only works on [rank_features] fields"));
+            return Err(Error::illegal_argument(
+                "[neural_sparse] query only works on [rank_features] fields",
+            ));
         };
-        let Some(field) = schema.leaf_field(number) else { return Ok(nothing()) };
+        let Some(field) = schema.leaf_field(number) else {
+            return Ok(nothing());
+        };
         if self.tokens.is_empty() {
             return Ok(nothing());
         }
         context.check_clauses(self.tokens.len())?;
         context.count_leaves(self.tokens.len())?;
-        let clauses = self.tokens.iter().map(|(token, weight)| boosted(linear_feature(context.shard, field, &leaf.path, token), *weight));
+        let clauses = self.tokens.iter().map(|(token, weight)| {
+            boosted(
+                linear_feature(context.shard, field, &leaf.path, token),
+                *weight,
+            )
+        });
         Ok(Box::new(BooleanQuery::union(clauses.collect())))
     }
 }

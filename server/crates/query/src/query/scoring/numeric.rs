@@ -43,5 +43,9 @@ impl Numeric {
 }
 
 pub(super) fn not_numeric(leaf: &LeafField) -> String {
-    format!("field [{}] is of type [{}], but only numeric types are supported.", leaf.path, leaf.field_type.name())
+    format!(
+        "field [{}] is of type [{}], but only numeric types are supported.",
+        leaf.path,
+        leaf.field_type.name()
+    )
 }

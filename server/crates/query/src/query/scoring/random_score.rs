@@ -24,18 +24,33 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Box<dyn FunctionBuilder>> {
             (_, value) if value.is_null() => {}
             ("seed", value) => random.seed = Some(parse_seed(value)?),
             ("field", value) => random.field = Some(text(value)?),
-            (key, value) => return Err(parsing_at(value.location, format!("random_score query does not support [{key}]"))),
+            (key, value) => {
+                return Err(parsing_at(
+                    value.location,
+                    format!("random_score query does not support [{key}]"),
+                ));
+            }
         }
     }
     Ok(Box::new(random))
 }
 
 fn parse_seed(node: &Node<'_>) -> Result<i32> {
-    let invalid =
-        |kinds: &str| parsing_at(node.location, format!("random_score seed must be an {kinds} or string, not '{}'", node.kind_name()));
+    let invalid = |kinds: &str| {
+        parsing_at(
+            node.location,
+            format!(
+                "random_score seed must be an {kinds} or string, not '{}'",
+                node.kind_name()
+            ),
+        )
+    };
     match node.to_value()? {
         Value::String(text) => Ok(java_hash(&text)),
-        Value::Number(number) => number.as_i64().map(seed_of).ok_or_else(|| invalid("int, long")),
+        Value::Number(number) => number
+            .as_i64()
+            .map(seed_of)
+            .ok_or_else(|| invalid("int, long")),
         _ => Err(invalid("int/long")),
     }
 }
@@ -46,10 +61,18 @@ fn seed_of(number: i64) -> i32 {
 
 impl FunctionBuilder for RandomScore {
     fn build(&self, context: &QueryContext<'_>) -> Result<Box<dyn Function>> {
-        let Some(seed) = self.seed else { return Ok(Box::new(Seeded { seed: seed_of(context.now_millis), field: None })) };
+        let Some(seed) = self.seed else {
+            return Ok(Box::new(Seeded {
+                seed: seed_of(context.now_millis),
+                field: None,
+            }));
+        };
         let field = self.field.as_deref().unwrap_or("_id");
         RandomScores::check_field(context.shard, field)?;
-        Ok(Box::new(Seeded { seed, field: Some(field.to_owned()) }))
+        Ok(Box::new(Seeded {
+            seed,
+            field: Some(field.to_owned()),
+        }))
     }
 }
 
@@ -67,11 +90,24 @@ impl Function for Seeded {
     }
 
     fn describe(&self) -> String {
-        format!("random score function (seed: {}, field: {})", self.seed, self.field.as_deref().unwrap_or("null"))
+        format!(
+            "random score function (seed: {}, field: {})",
+            self.seed,
+            self.field.as_deref().unwrap_or("null")
+        )
     }
 
-    fn explain(&self, _: Explainer<'_>, value: Score, label: &str, _: &Explanation) -> Result<Explanation> {
+    fn explain(
+        &self,
+        _: Explainer<'_>,
+        value: Score,
+        label: &str,
+        _: &Explanation,
+    ) -> Result<Explanation> {
         // For this function, `_name` is shown among the other parameters.
-        Ok(Explanation::new(value, format!("{}{label}", self.describe()).replace(")(_name", ", _name")))
+        Ok(Explanation::new(
+            value,
+            format!("{}{label}", self.describe()).replace(")(_name", ", _name"),
+        ))
     }
 }

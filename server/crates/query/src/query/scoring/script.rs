@@ -2,7 +2,9 @@
 
 use super::{Formula, FormulaQuery};
 use crate::explain::{Explainer, Explanation};
-use crate::query::{Built, Common, Query, QueryBuilder, QueryContext, constant, everything, parsing_at, unsupported};
+use crate::query::{
+    Built, Common, Query, QueryBuilder, QueryContext, constant, everything, parsing_at, unsupported,
+};
 use crate::scripts::{Evaluate, ShardScript};
 use std::sync::Arc;
 use tandem_common::Result;
@@ -29,15 +31,29 @@ pub(in crate::query) fn parse(body: &Node<'_>, _depth: usize) -> Result<Query> {
             (key, value) => return Err(unsupported("script", key, value)),
         }
     }
-    common.query("script", ScriptQuery(script.ok_or_else(|| parsing_at(body.close, "script must be provided with a [script] filter"))?))
+    common.query(
+        "script",
+        ScriptQuery(script.ok_or_else(|| {
+            parsing_at(body.close, "script must be provided with a [script] filter")
+        })?),
+    )
 }
 
 impl QueryBuilder for ScriptQuery {
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
         context.check_expensive("[script] queries cannot be executed when 'search.allow_expensive_queries' is set to false.")?;
         context.count_leaves(1)?;
-        let test = Test { compiled: ShardScript::compile(context, &self.0, &contexts::FILTER)?, script: self.0.clone() };
-        Ok(constant(FormulaQuery::of(context, everything(), Vec::new(), Arc::new(test), Some(1.0))))
+        let test = Test {
+            compiled: ShardScript::compile(context, &self.0, &contexts::FILTER)?,
+            script: self.0.clone(),
+        };
+        Ok(constant(FormulaQuery::of(
+            context,
+            everything(),
+            Vec::new(),
+            Arc::new(test),
+            Some(1.0),
+        )))
     }
 
     fn scripts(&self) -> Vec<&Script> {
@@ -66,7 +82,15 @@ impl Formula for Test {
         format!("ScriptQuery({})", self.script)
     }
 
-    fn explain(&self, query: &FormulaQuery, at: Explainer<'_>, _: Explanation) -> Result<Explanation> {
-        Ok(Explanation::new(Score::from(self.compiled.open(at.segment).test(at.doc)?), self.describe(query, at.shard)))
+    fn explain(
+        &self,
+        query: &FormulaQuery,
+        at: Explainer<'_>,
+        _: Explanation,
+    ) -> Result<Explanation> {
+        Ok(Explanation::new(
+            Score::from(self.compiled.open(at.segment).test(at.doc)?),
+            self.describe(query, at.shard),
+        ))
     }
 }

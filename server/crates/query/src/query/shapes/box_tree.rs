@@ -25,7 +25,8 @@ pub(super) struct BoxTree {
 impl BoxTree {
     pub(super) fn new(mut entries: Vec<Entry>) -> Self {
         entries.shrink_to_fit();
-        let mut nodes = vec![Bounds::EMPTY; 2 * entries.len().div_ceil(LEAF_BOXES).next_power_of_two()];
+        let mut nodes =
+            vec![Bounds::EMPTY; 2 * entries.len().div_ceil(LEAF_BOXES).next_power_of_two()];
         split(&mut entries, 0, &mut nodes);
         BoxTree { entries, nodes }
     }
@@ -43,21 +44,37 @@ impl BoxTree {
         self.any_below(0, &self.entries, bounds, test)
     }
 
-    fn any_below(&self, node: usize, entries: &[Entry], bounds: Bounds, test: &mut dyn FnMut(u32) -> bool) -> bool {
+    fn any_below(
+        &self,
+        node: usize,
+        entries: &[Entry],
+        bounds: Bounds,
+        test: &mut dyn FnMut(u32) -> bool,
+    ) -> bool {
         self.nodes[node].intersects(bounds)
             && match children(node, entries) {
-                Some(children) => children.into_iter().any(|(child, entries)| self.any_below(child, entries, bounds, test)),
-                None => entries.iter().any(|(own, number)| own.intersects(bounds) && test(*number)),
+                Some(children) => children
+                    .into_iter()
+                    .any(|(child, entries)| self.any_below(child, entries, bounds, test)),
+                None => entries
+                    .iter()
+                    .any(|(own, number)| own.intersects(bounds) && test(*number)),
             }
     }
 
     /// Passes all entries to `take`, in groups that have the same overlap.
-    pub(super) fn classify(&self, overlap: &dyn Fn(Bounds) -> Overlap, take: &mut dyn FnMut(Overlap, &[Entry])) {
+    pub(super) fn classify(
+        &self,
+        overlap: &dyn Fn(Bounds) -> Overlap,
+        take: &mut dyn FnMut(Overlap, &[Entry]),
+    ) {
         let mut pending = vec![(0, self.entries.as_slice())];
         while let Some((node, entries)) = pending.pop() {
             match (overlap(self.nodes[node]), children(node, entries)) {
                 (Overlap::Partial, Some(children)) => pending.extend(children),
-                (Overlap::Partial, None) => entries.chunks(1).for_each(|single| take(overlap(single[0].0), single)),
+                (Overlap::Partial, None) => entries
+                    .chunks(1)
+                    .for_each(|single| take(overlap(single[0].0), single)),
                 (decided, _) => take(decided, entries),
             }
         }
@@ -70,13 +87,21 @@ fn children(node: usize, entries: &[Entry]) -> Option<[(usize, &[Entry]); 2]> {
 }
 
 fn split(entries: &mut [Entry], node: usize, nodes: &mut [Bounds]) {
-    let all = entries.iter().fold(Bounds::EMPTY, |all, (bounds, _)| all.union(*bounds));
+    let all = entries
+        .iter()
+        .fold(Bounds::EMPTY, |all, (bounds, _)| all.union(*bounds));
     nodes[node] = all;
     if entries.len() <= LEAF_BOXES {
         return;
     }
     let is_wide = all.max.x - all.min.x > all.max.y - all.min.y;
-    let center = |(bounds, _): &Entry| if is_wide { bounds.min.x + bounds.max.x } else { bounds.min.y + bounds.max.y };
+    let center = |(bounds, _): &Entry| {
+        if is_wide {
+            bounds.min.x + bounds.max.x
+        } else {
+            bounds.min.y + bounds.max.y
+        }
+    };
     let half = entries.len() / 2;
     entries.select_nth_unstable_by(half, |one, other| center(one).total_cmp(&center(other)));
     split(&mut entries[..half], 2 * node + 1, nodes);

@@ -1,10 +1,14 @@
-//! `geo_shape` and `xy_shape`: match documents whose shapes or points have a spatial relation to a geometry.
+//! `geo_shape` and `xy_shape`: match documents whose shapes or points have a spatial relation to a
+//! geometry.
 //!
-//! - *What it is*: a tree of bounding boxes per segment decides most documents. The others are decoded and compared exactly.
-//! - *Types to know*: [`Region`], the geometry of a query; [`Relation`]; [`Related`], the tantivy query.
+//! - *What it is*: a tree of bounding boxes per segment decides most documents. The others are
+//!   decoded and compared exactly.
+//! - *Types to know*: [`Region`], the geometry of a query; [`Relation`]; [`Related`], the tantivy
+//!   query.
 //! - **Invariants**: edges are straight in longitude and latitude. A boundary belongs to its shape.
 //! - *How it fails*: an invalid geometry, or a relation that the field's type does not support.
-//! - *How it is tested*: `scenarios/search/shapes.yaml` and `scripts/compare/compare_features/shapes.py`.
+//! - *How it is tested*: `scenarios/search/shapes.yaml` and
+//!   `scripts/compare/compare_features/shapes.py`.
 
 mod box_tree;
 mod circle;
@@ -53,8 +57,17 @@ struct ShapeQuery {
 }
 
 /// The documents whose `geo_shape` intersects a geometry.
-pub(super) fn intersecting(context: &QueryContext<'_>, leaf: &LeafField, geometry: &Geometry) -> Result<Built> {
-    Ok(Related::of(context, leaf, Region::new(geometry, Surface::Earth)?, Relation::Intersects))
+pub(super) fn intersecting(
+    context: &QueryContext<'_>,
+    leaf: &LeafField,
+    geometry: &Geometry,
+) -> Result<Built> {
+    Ok(Related::of(
+        context,
+        leaf,
+        Region::new(geometry, Surface::Earth)?,
+        Relation::Intersects,
+    ))
 }
 
 /// Returns a test of whether a box has a point in common with `shape`.
@@ -75,10 +88,15 @@ fn check_points(geometry: &Geometry) -> Result<()> {
         _ => return Ok(()),
     };
     for position in positions {
-        for (name, value, limit) in [("latitude", position.point.y, 90.0_f64), ("longitude", position.point.x, 180.0)] {
+        for (name, value, limit) in [
+            ("latitude", position.point.y, 90.0_f64),
+            ("longitude", position.point.x, 180.0),
+        ] {
             if value.abs() > limit {
                 let value = java_double(value);
-                return Err(Error::illegal_argument(format!("invalid {name} {value}; must be between -{limit:.1} and {limit:.1}")));
+                return Err(Error::illegal_argument(format!(
+                    "invalid {name} {value}; must be between -{limit:.1} and {limit:.1}"
+                )));
             }
         }
     }
@@ -87,7 +105,11 @@ fn check_points(geometry: &Geometry) -> Result<()> {
 
 impl QueryBuilder for ShapeQuery {
     fn lookups(&self) -> Vec<Lookup> {
-        if let Source::Indexed(lookup, _) = &self.source { vec![lookup.clone()] } else { Vec::new() }
+        if let Source::Indexed(lookup, _) = &self.source {
+            vec![lookup.clone()]
+        } else {
+            Vec::new()
+        }
     }
 
     fn build(&self, context: &QueryContext<'_>) -> Result<Built> {
@@ -95,12 +117,25 @@ impl QueryBuilder for ShapeQuery {
         let leaf = match FieldTarget::find(context, &self.field) {
             FieldTarget::Leaf(_, leaf) => leaf,
             _ if self.ignore_unmapped => return Ok(nothing()),
-            _ => return Err(context.query_shard(format!("failed to find type for field [{}]", self.field), None)),
+            _ => {
+                return Err(context.query_shard(
+                    format!("failed to find type for field [{}]", self.field),
+                    None,
+                ));
+            }
         };
         self.check_support(context, leaf, &geometry)?;
         // OpenSearch scores a match with the boost, but with 0 if there is none.
         let score = if self.is_boosted { 1.0 } else { 0.0 };
-        Ok(Constant::of(Related::of(context, leaf, Region::new(&geometry, self.surface)?, self.relation), score))
+        Ok(Constant::of(
+            Related::of(
+                context,
+                leaf,
+                Region::new(&geometry, self.surface)?,
+                self.relation,
+            ),
+            score,
+        ))
     }
 }
 
@@ -111,23 +146,57 @@ impl ShapeQuery {
             Source::Indexed(lookup, path) => (lookup, path),
         };
         let id = &lookup.id;
-        let source = context.resolved.document(lookup)?.ok_or_else(|| lookup.not_found())?;
-        let missing = || Error::IllegalState { reason: format!("Shape with name [{id}] found but missing {path} field") };
-        Geometry::read(path.split('.').try_fold(source, |object, name| object.get(name)).ok_or_else(missing)?, GeometryOptions::LENIENT)
+        let source = context
+            .resolved
+            .document(lookup)?
+            .ok_or_else(|| lookup.not_found())?;
+        let missing = || Error::IllegalState {
+            reason: format!("Shape with name [{id}] found but missing {path} field"),
+        };
+        Geometry::read(
+            path.split('.')
+                .try_fold(source, |object, name| object.get(name))
+                .ok_or_else(missing)?,
+            GeometryOptions::LENIENT,
+        )
     }
 
-    fn check_support(&self, context: &QueryContext<'_>, leaf: &LeafField, geometry: &Geometry) -> Result<()> {
+    fn check_support(
+        &self,
+        context: &QueryContext<'_>,
+        leaf: &LeafField,
+        geometry: &Geometry,
+    ) -> Result<()> {
         let field = &self.field;
         let members = geometry.members();
         let refuse = |reason: String| Err(context.query_shard(reason, None));
         if Surface::of(leaf.field_type) != Some(self.surface) {
-            let name = if self.surface == Surface::Earth { "geo_shape" } else { "xy_shape" };
-            return refuse(format!("Field [{field}] is of unsupported type [{}] for [{name}] query", leaf.field_type.name()));
+            let name = if self.surface == Surface::Earth {
+                "geo_shape"
+            } else {
+                "xy_shape"
+            };
+            return refuse(format!(
+                "Field [{field}] is of unsupported type [{}] for [{name}] query",
+                leaf.field_type.name()
+            ));
         }
         // Circles have no index, so each costs as much as a query of its own.
-        context.check_clauses(members.iter().filter(|member| matches!(member, Geometry::Circle(..))).count())?;
-        let line = members.iter().find(|member| matches!(member, Geometry::LineString(_) | Geometry::MultiLineString(_)));
-        let point = members.iter().find(|member| matches!(member, Geometry::Point(_) | Geometry::MultiPoint(_)));
+        context.check_clauses(
+            members
+                .iter()
+                .filter(|member| matches!(member, Geometry::Circle(..)))
+                .count(),
+        )?;
+        let line = members.iter().find(|member| {
+            matches!(
+                member,
+                Geometry::LineString(_) | Geometry::MultiLineString(_)
+            )
+        });
+        let point = members
+            .iter()
+            .find(|member| matches!(member, Geometry::Point(_) | Geometry::MultiPoint(_)));
         if holds_points(leaf) {
             if self.relation != Relation::Intersects {
                 return refuse(format!(
@@ -136,14 +205,19 @@ impl ShapeQuery {
                 ));
             }
             if let Some(without_area) = point.or(line) {
-                return refuse(format!("Field [{field}] does not support {} queries", without_area.name().to_lowercase()));
+                return refuse(format!(
+                    "Field [{field}] does not support {} queries",
+                    without_area.name().to_lowercase()
+                ));
             }
         }
         if self.surface == Surface::Earth {
             members.iter().copied().try_for_each(check_points)?;
         }
         if line.is_some() && self.relation == Relation::Within && self.surface == Surface::Earth {
-            return Err(Error::illegal_argument("LatLonShapeQuery does not support WITHIN queries with line geometries"));
+            return Err(Error::illegal_argument(
+                "LatLonShapeQuery does not support WITHIN queries with line geometries",
+            ));
         }
         Ok(())
     }

@@ -9,7 +9,9 @@ use tandem_index::columns::NumberColumn;
 use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::LeafField;
 use tandem_mapping::geometry::{Bounds, PartKind, Shape};
-use tantivy::query::{BitSetDocSet, ConstScorer, EnableScoring, Explanation, Query as IndexQuery, Scorer, Weight};
+use tantivy::query::{
+    BitSetDocSet, ConstScorer, EnableScoring, Explanation, Query as IndexQuery, Scorer, Weight,
+};
 use tantivy::{BitSet, DocId, Score, SegmentReader, TantivyError};
 
 /// The cache key of the bounding boxes of a field's shapes in a segment.
@@ -32,7 +34,12 @@ impl std::fmt::Debug for Related {
 }
 
 impl Related {
-    pub(super) fn of(context: &QueryContext<'_>, leaf: &LeafField, region: Region, relation: Relation) -> Built {
+    pub(super) fn of(
+        context: &QueryContext<'_>,
+        leaf: &LeafField,
+        region: Region,
+        relation: Relation,
+    ) -> Built {
         Box::new(Related {
             shard: context.shard.clone(),
             path: Arc::clone(&leaf.path),
@@ -45,7 +52,9 @@ impl Related {
     fn read(&self, column: &NumberColumn, doc: DocId, shape: &mut Shape) {
         shape.clear();
         if self.holds_points {
-            column.values(doc).for_each(|bits| shape.push(PartKind::Point, [self.region.surface.decode(bits)]));
+            column
+                .values(doc)
+                .for_each(|bits| shape.push(PartKind::Point, [self.region.surface.decode(bits)]));
         } else {
             shape.decode(column.values(doc), self.region.surface);
         }
@@ -55,33 +64,47 @@ impl Related {
         let view = self.shard.view(segment);
         let mut shape = Shape::default();
         let mut found = BitSet::with_max_value(segment.max_doc());
-        let Some(column) = view.numbers(segment, &self.path)? else { return Ok(found) };
-        let tree = view.derived.get(BoxesOf(Arc::clone(&self.path)), BoxTree::bytes, || -> Result<BoxTree> {
-            let boxes = (0..segment.max_doc()).map(|doc| {
-                self.read(&column, doc, &mut shape);
-                (shape.bounds(), doc)
-            });
-            Ok(BoxTree::new(boxes.filter(|(bounds, _)| *bounds != Bounds::EMPTY).collect()))
-        })?;
-        tree.classify(&|bounds| self.region.judge(bounds, self.relation), &mut |overlap, entries| {
-            if overlap == Overlap::Outside {
-                return;
-            }
-            for (_, doc) in entries {
-                if overlap == Overlap::Partial {
-                    self.read(&column, *doc, &mut shape);
-                    if !self.region.matches(&shape, self.relation) {
-                        continue;
-                    }
+        let Some(column) = view.numbers(segment, &self.path)? else {
+            return Ok(found);
+        };
+        let tree = view.derived.get(
+            BoxesOf(Arc::clone(&self.path)),
+            BoxTree::bytes,
+            || -> Result<BoxTree> {
+                let boxes = (0..segment.max_doc()).map(|doc| {
+                    self.read(&column, doc, &mut shape);
+                    (shape.bounds(), doc)
+                });
+                Ok(BoxTree::new(
+                    boxes
+                        .filter(|(bounds, _)| *bounds != Bounds::EMPTY)
+                        .collect(),
+                ))
+            },
+        )?;
+        tree.classify(
+            &|bounds| self.region.judge(bounds, self.relation),
+            &mut |overlap, entries| {
+                if overlap == Overlap::Outside {
+                    return;
                 }
-                found.insert(*doc);
-            }
-        });
+                for (_, doc) in entries {
+                    if overlap == Overlap::Partial {
+                        self.read(&column, *doc, &mut shape);
+                        if !self.region.matches(&shape, self.relation) {
+                            continue;
+                        }
+                    }
+                    found.insert(*doc);
+                }
+            },
+        );
         Ok(found)
     }
 
     fn matches(&self, segment: &SegmentReader) -> tantivy::Result<BitSet> {
-        self.find(segment).map_err(|error| TantivyError::InternalError(error.to_string()))
+        self.find(segment)
+            .map_err(|error| TantivyError::InternalError(error.to_string()))
     }
 }
 
@@ -93,11 +116,19 @@ impl IndexQuery for Related {
 
 impl Weight for Related {
     fn scorer(&self, segment: &SegmentReader, boost: Score) -> tantivy::Result<Box<dyn Scorer>> {
-        Ok(Box::new(ConstScorer::new(BitSetDocSet::from(self.matches(segment)?), boost)))
+        Ok(Box::new(ConstScorer::new(
+            BitSetDocSet::from(self.matches(segment)?),
+            boost,
+        )))
     }
 
     fn explain(&self, segment: &SegmentReader, doc: DocId) -> tantivy::Result<Explanation> {
-        let explanation = self.matches(segment)?.contains(doc).then(|| Explanation::new_with_string(format!("{self:?}"), 1.0));
-        explanation.ok_or_else(|| TantivyError::InvalidArgument(format!("Document #({doc}) does not match")))
+        let explanation = self
+            .matches(segment)?
+            .contains(doc)
+            .then(|| Explanation::new_with_string(format!("{self:?}"), 1.0));
+        explanation.ok_or_else(|| {
+            TantivyError::InvalidArgument(format!("Document #({doc}) does not match"))
+        })
     }
 }

@@ -13,7 +13,11 @@ fn unsupported(key: &str, value: &Node<'_>) -> Error {
 }
 
 pub(in crate::query) fn parse(name: &'static str, body: &Node<'_>) -> Result<Query> {
-    let surface = if name == "geo_shape" { Surface::Earth } else { Surface::Plane };
+    let surface = if name == "geo_shape" {
+        Surface::Earth
+    } else {
+        Surface::Plane
+    };
     let mut common = Common::new();
     let mut target = None;
     let mut ignore_unmapped = false;
@@ -21,7 +25,10 @@ pub(in crate::query) fn parse(name: &'static str, body: &Node<'_>) -> Result<Que
         let (key, value) = entry?;
         match key {
             _ if value.is_object() && target.is_some() => {
-                return Err(parsing_at(value.location, format!("point specified twice. [{key}]")));
+                return Err(parsing_at(
+                    value.location,
+                    format!("point specified twice. [{key}]"),
+                ));
             }
             _ if value.is_object() => target = Some((key.to_owned(), read_target(value)?)),
             "ignore_unmapped" => ignore_unmapped = flag(value)?,
@@ -29,9 +36,20 @@ pub(in crate::query) fn parse(name: &'static str, body: &Node<'_>) -> Result<Que
             _ => return Err(unsupported(key, value)),
         }
     }
-    let (field, (source, relation)) = target.ok_or_else(|| Error::illegal_argument("fieldName is required"))?;
+    let (field, (source, relation)) =
+        target.ok_or_else(|| Error::illegal_argument("fieldName is required"))?;
     let is_boosted = common.boost != 1.0;
-    common.query(name, ShapeQuery { surface, field, source, relation, ignore_unmapped, is_boosted })
+    common.query(
+        name,
+        ShapeQuery {
+            surface,
+            field,
+            source,
+            relation,
+            ignore_unmapped,
+            is_boosted,
+        },
+    )
 }
 
 fn read_target(object: &Node<'_>) -> Result<(Source, Relation)> {
@@ -40,7 +58,11 @@ fn read_target(object: &Node<'_>) -> Result<(Source, Relation)> {
     for entry in object.fields() {
         let (key, value) = entry?;
         match key {
-            "shape" => source = Some(read_geometry(value)?).filter(|geometry| *geometry != Geometry::Point(None)).map(Source::Inline),
+            "shape" => {
+                source = Some(read_geometry(value)?)
+                    .filter(|geometry| *geometry != Geometry::Point(None))
+                    .map(Source::Inline)
+            }
             "indexed_shape" => source = read_indexed(value)?,
             "relation" => {
                 relation = match text(value)?.to_lowercase().as_str() {
@@ -48,16 +70,30 @@ fn read_target(object: &Node<'_>) -> Result<(Source, Relation)> {
                     "disjoint" => Relation::Disjoint,
                     "within" => Relation::Within,
                     "contains" => Relation::Contains,
-                    _ => return Err(parsing_at(value.location, format!("Unknown shape operation [{} ]", text(value)?))),
+                    _ => {
+                        return Err(parsing_at(
+                            value.location,
+                            format!("Unknown shape operation [{} ]", text(value)?),
+                        ));
+                    }
                 }
             }
             // Ignored: this option only selects a prefix tree approximation.
             "strategy" if matches!(value.as_str(), Some("term" | "recursive")) => {}
-            "strategy" => return Err(parsing_at(value.location, format!("Unknown strategy [{} ]", text(value)?))),
+            "strategy" => {
+                return Err(parsing_at(
+                    value.location,
+                    format!("Unknown strategy [{} ]", text(value)?),
+                ));
+            }
             _ => return Err(unsupported(key, value)),
         }
     }
-    Ok((source.ok_or_else(|| Error::illegal_argument("either shape or indexedShapeId is required"))?, relation))
+    Ok((
+        source
+            .ok_or_else(|| Error::illegal_argument("either shape or indexedShapeId is required"))?,
+        relation,
+    ))
 }
 
 fn read_geometry(value: &Node<'_>) -> Result<Geometry> {
@@ -66,8 +102,17 @@ fn read_geometry(value: &Node<'_>) -> Result<Geometry> {
     if let Some(object) = json.as_object_mut() {
         object.remove("orientation");
     }
-    Geometry::read(&json, GeometryOptions { coerce: false, ..GeometryOptions::LENIENT }).map_err(|error| match error {
-        Error::XContentParse { cause: Some(cause), .. } => *cause,
+    Geometry::read(
+        &json,
+        GeometryOptions {
+            coerce: false,
+            ..GeometryOptions::LENIENT
+        },
+    )
+    .map_err(|error| match error {
+        Error::XContentParse {
+            cause: Some(cause), ..
+        } => *cause,
         other => other,
     })
 }
@@ -91,6 +136,16 @@ fn read_indexed(object: &Node<'_>) -> Result<Option<Source>> {
         }
     }
     Ok(id.map(|id| {
-        Source::Indexed(Lookup { index: Some(index), id, routing, version: None, search: None, purpose: LookupPurpose::Shape }, path)
+        Source::Indexed(
+            Lookup {
+                index: Some(index),
+                id,
+                routing,
+                version: None,
+                search: None,
+                purpose: LookupPurpose::Shape,
+            },
+            path,
+        )
     }))
 }

@@ -12,7 +12,8 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use tandem_common::budget;
 use tandem_common::env::clock;
 
-/// The keys of a query's `breakdown`. tantivy's scorers have no counterpart of the last four, which stay 0.
+/// The keys of a query's `breakdown`. tantivy's scorers have no counterpart of the last four, which
+/// stay 0.
 const QUERY_STAGES: [&str; 9] = [
     "create_weight",
     "build_scorer",
@@ -25,8 +26,16 @@ const QUERY_STAGES: [&str; 9] = [
     "set_min_competitive_score",
 ];
 
-/// The keys of an aggregation's `breakdown`. The last two do not run as stages on a shard, and stay 0.
-const AGGREGATION_STAGES: [&str; 6] = ["initialize", "build_leaf_collector", "collect", "build_aggregation", "post_collection", "reduce"];
+/// The keys of an aggregation's `breakdown`. The last two do not run as stages on a shard, and
+/// stay 0.
+const AGGREGATION_STAGES: [&str; 6] = [
+    "initialize",
+    "build_leaf_collector",
+    "collect",
+    "build_aggregation",
+    "post_collection",
+    "reduce",
+];
 
 /// Adds up the time spent in one stage.
 #[derive(Debug, Default)]
@@ -40,7 +49,10 @@ impl Timer {
     pub(crate) fn time<T>(&self, count: usize, stage: impl FnOnce() -> T) -> T {
         let began = clock::now();
         let result = stage();
-        self.nanos.fetch_add(u64::try_from(clock::now().saturating_duration_since(began).as_nanos()).unwrap_or(0), Relaxed);
+        self.nanos.fetch_add(
+            u64::try_from(clock::now().saturating_duration_since(began).as_nanos()).unwrap_or(0),
+            Relaxed,
+        );
         self.count.fetch_add(count as u64, Relaxed);
         result
     }
@@ -61,7 +73,11 @@ pub(crate) struct ProfileNode {
 
 impl ProfileNode {
     pub(crate) fn add_child(&self, kind: &str, description: &str) -> Arc<ProfileNode> {
-        let child = Arc::new(ProfileNode { kind: kind.to_owned(), description: description.to_owned(), ..ProfileNode::default() });
+        let child = Arc::new(ProfileNode {
+            kind: kind.to_owned(),
+            description: description.to_owned(),
+            ..ProfileNode::default()
+        });
         self.children.lock().push(Arc::clone(&child));
         child
     }
@@ -74,7 +90,11 @@ impl ProfileNode {
     }
 
     fn children_json(&self, stages: &[&str]) -> Vec<Value> {
-        self.children.lock().iter().map(|child| child.to_json(stages)).collect()
+        self.children
+            .lock()
+            .iter()
+            .map(|child| child.to_json(stages))
+            .collect()
     }
 
     fn to_json(&self, stages: &[&str]) -> Value {
@@ -82,9 +102,18 @@ impl ProfileNode {
         let timers = self.timers.lock();
         let mut breakdown = Map::new();
         for stage in stages {
-            let timer = timers.iter().find(|(name, _)| name == stage).map(|(_, timer)| timer);
-            breakdown.insert((*stage).to_owned(), timer.map_or(0, |timer| timer.nanos()).into());
-            breakdown.insert(format!("{stage}_count"), timer.map_or(0, |timer| timer.count.load(Relaxed)).into());
+            let timer = timers
+                .iter()
+                .find(|(name, _)| name == stage)
+                .map(|(_, timer)| timer);
+            breakdown.insert(
+                (*stage).to_owned(),
+                timer.map_or(0, |timer| timer.nanos()).into(),
+            );
+            breakdown.insert(
+                format!("{stage}_count"),
+                timer.map_or(0, |timer| timer.count.load(Relaxed)).into(),
+            );
         }
         let nanos: u64 = timers.iter().map(|(_, timer)| timer.nanos()).sum();
         let mut json = json!({"type": self.kind, "description": self.description, "time_in_nanos": nanos, "breakdown": breakdown});
@@ -99,7 +128,8 @@ impl ProfileNode {
 /// The measurements of one query phase.
 #[derive(Default)]
 pub(super) struct Profile {
-    /// The parents of the outermost queries and aggregations; `None` unless the search asks for a profile.
+    /// The parents of the outermost queries and aggregations; `None` unless the search asks for a
+    /// profile.
     pub(super) queries: Option<Arc<ProfileNode>>,
     pub(super) aggregations: Option<Arc<ProfileNode>>,
     pub(super) building: Timer,
@@ -110,7 +140,11 @@ pub(super) struct Profile {
 
 impl Profile {
     pub(super) fn new(source: &SearchSource) -> Self {
-        Profile { queries: source.profile.then(Arc::default), aggregations: source.profile.then(Arc::default), ..Profile::default() }
+        Profile {
+            queries: source.profile.then(Arc::default),
+            aggregations: source.profile.then(Arc::default),
+            ..Profile::default()
+        }
     }
 
     pub(super) fn to_json(&self, source: &SearchSource) -> Option<Value> {
@@ -130,7 +164,11 @@ impl Profile {
         let collector = match stages.as_slice() {
             [only] => render(only),
             _ => {
-                let mut all = render(&("query_phase", "search_multi", stages.iter().map(|(_, _, nanos)| nanos).sum()));
+                let mut all = render(&(
+                    "query_phase",
+                    "search_multi",
+                    stages.iter().map(|(_, _, nanos)| nanos).sum(),
+                ));
                 all["children"] = stages.iter().map(render).collect();
                 all
             }

@@ -14,7 +14,10 @@ pub(super) struct Candidates {
 
 impl Default for Candidates {
     fn default() -> Self {
-        Candidates { docs: Vec::new(), members: Box::new([false; WINDOW]) }
+        Candidates {
+            docs: Vec::new(),
+            members: Box::new([false; WINDOW]),
+        }
     }
 }
 
@@ -72,7 +75,10 @@ impl Candidates {
     /// Returns those that are among `matches`, as a bitset of the window.
     pub(super) fn among(&self, matches: &mut Matches<'_>) -> Result<WindowBits> {
         let mut found = WindowBits::default();
-        for docs in self.docs.chunk_by(|one, next| *one as usize / BLOCK == *next as usize / BLOCK) {
+        for docs in self
+            .docs
+            .chunk_by(|one, next| *one as usize / BLOCK == *next as usize / BLOCK)
+        {
             let mut bits = [0_u64; BLOCK / 64];
             for doc in docs {
                 bits[*doc as usize % BLOCK / 64] |= 1 << (doc % 64);

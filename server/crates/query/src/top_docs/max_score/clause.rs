@@ -60,44 +60,73 @@ impl Clause<'_> {
         match self {
             Clause::Term(_, bm25) | Clause::ExactPhrase(_, bm25) => bm25.weight,
             Clause::Phrase { query, boost, .. } => query.max_score(*boost),
-            Clause::Constant(_, score) | Clause::Feature { boost: score, .. } | Clause::Library { max_score: score, .. } => *score,
+            Clause::Constant(_, score)
+            | Clause::Feature { boost: score, .. }
+            | Clause::Library {
+                max_score: score, ..
+            } => *score,
         }
     }
 
-    /// Returns `None` if the clause has no match in the segment. The whole query has at most about `matches` matches in it.
-    pub(super) fn open<'s>(&self, leaf: SegmentContext<'s>, matches: u32) -> Result<Option<Box<dyn ClauseScorer + 's>>> {
+    /// Returns `None` if the clause has no match in the segment. The whole query has at most about
+    /// `matches` matches in it.
+    pub(super) fn open<'s>(
+        &self,
+        leaf: SegmentContext<'s>,
+        matches: u32,
+    ) -> Result<Option<Box<dyn ClauseScorer + 's>>> {
         let scorer: Box<dyn ClauseScorer + 's> = match self {
             Clause::Term(term, bm25) => {
-                let Some(scorer) = TermScorer::open(leaf, term, bm25, matches)? else { return Ok(None) };
+                let Some(scorer) = TermScorer::open(leaf, term, bm25, matches)? else {
+                    return Ok(None);
+                };
                 scorer
             }
             Clause::ExactPhrase(terms, bm25) => {
                 let mut words = Vec::with_capacity(terms.len());
                 for term in terms {
-                    let Some(scorer) = TermScorer::open(leaf, term, bm25, matches)? else { return Ok(None) };
+                    let Some(scorer) = TermScorer::open(leaf, term, bm25, matches)? else {
+                        return Ok(None);
+                    };
                     words.push(scorer);
                 }
                 words.sort_by_key(|word| word.cost());
                 let rarest = words.remove(0);
-                Box::new(PhraseWords { rarest, others: words, candidates: Candidates::default(), previous: Hits::new() })
+                Box::new(PhraseWords {
+                    rarest,
+                    others: words,
+                    candidates: Candidates::default(),
+                    previous: Hits::new(),
+                })
             }
             Clause::Phrase { words: filter, .. } | Clause::Constant(filter, _) => {
-                Box::new(ConstantScorer { matches: filter.open(leaf, Order::Probing)?, score: self.weight() })
+                Box::new(ConstantScorer {
+                    matches: filter.open(leaf, Order::Probing)?,
+                    score: self.weight(),
+                })
             }
             Clause::Feature { query, boost } => {
                 let (scorer, max_scores) = query.estimator(leaf, *boost)?;
                 Box::new(LibraryScorer { scorer, max_scores })
             }
-            Clause::Library { weight, boost, max_score } => {
+            Clause::Library {
+                weight,
+                boost,
+                max_score,
+            } => {
                 let max_score = *max_score;
                 let scorer = weight.scorer(leaf.segment, *boost).map_err(index_error)?;
-                Box::new(LibraryScorer { scorer, max_scores: Box::new(move |_| max_score) })
+                Box::new(LibraryScorer {
+                    scorer,
+                    max_scores: Box::new(move |_| max_score),
+                })
             }
         };
         Ok(Some(scorer))
     }
 
-    /// Returns what computes the true matches and scores, if the scorer of this clause overestimates them.
+    /// Returns what computes the true matches and scores, if the scorer of this clause
+    /// overestimates them.
     pub(super) fn verifier(&self, leaf: SegmentContext<'_>) -> Result<Option<Verifier>> {
         match self {
             Clause::ExactPhrase(terms, bm25) => {
@@ -116,7 +145,8 @@ impl Clause<'_> {
     }
 }
 
-/// Overestimates an exact phrase without reading positions: it occurs at most as often as each of its words.
+/// Overestimates an exact phrase without reading positions: it occurs at most as often as each of
+/// its words.
 struct PhraseWords {
     /// Each word is scored with the weight of the phrase.
     rarest: Box<dyn ClauseScorer>,
@@ -137,7 +167,9 @@ impl PhraseWords {
             word.probe(&self.candidates, hits)?;
             let mut previous = self.previous.iter();
             for (doc, score) in &mut *hits {
-                *score = previous.find(|(other, _)| *other == *doc).map_or(*score, |(_, other)| other.min(*score));
+                *score = previous
+                    .find(|(other, _)| *other == *doc)
+                    .map_or(*score, |(_, other)| other.min(*score));
             }
         }
         Ok(())
@@ -150,7 +182,10 @@ impl ClauseScorer for PhraseWords {
     }
 
     fn max_score(&mut self, window: &Range<DocId>) -> Score {
-        self.others.iter_mut().map(|word| word.max_score(window)).fold(self.rarest.max_score(window), Score::min)
+        self.others
+            .iter_mut()
+            .map(|word| word.max_score(window))
+            .fold(self.rarest.max_score(window), Score::min)
     }
 
     fn scan(&mut self, window: &Range<DocId>, hits: &mut Hits) -> Result<()> {
@@ -176,7 +211,11 @@ impl ClauseScorer for ConstantScorer<'_> {
 
     fn max_score(&mut self, window: &Range<DocId>) -> Score {
         let blocks = blocks_in(window);
-        if self.matches.next(blocks.start) < blocks.end { self.score } else { NO_MATCH }
+        if self.matches.next(blocks.start) < blocks.end {
+            self.score
+        } else {
+            NO_MATCH
+        }
     }
 
     fn scan(&mut self, window: &Range<DocId>, hits: &mut Hits) -> Result<()> {
@@ -189,7 +228,13 @@ impl ClauseScorer for ConstantScorer<'_> {
 
     fn probe(&mut self, candidates: &Candidates, hits: &mut Hits) -> Result<()> {
         let found = candidates.among(&mut self.matches)?;
-        hits.extend(candidates.docs().iter().filter(|doc| found.contains(**doc)).map(|doc| (*doc, self.score)));
+        hits.extend(
+            candidates
+                .docs()
+                .iter()
+                .filter(|doc| found.contains(**doc))
+                .map(|doc| (*doc, self.score)),
+        );
         Ok(())
     }
 }
@@ -205,11 +250,19 @@ impl ClauseScorer for LibraryScorer {
     }
 
     fn max_score(&mut self, window: &Range<DocId>) -> Score {
-        if self.scorer.doc() < window.end { (self.max_scores)(blocks_in(window)) } else { NO_MATCH }
+        if self.scorer.doc() < window.end {
+            (self.max_scores)(blocks_in(window))
+        } else {
+            NO_MATCH
+        }
     }
 
     fn scan(&mut self, window: &Range<DocId>, hits: &mut Hits) -> Result<()> {
-        let mut doc = if self.scorer.doc() < window.start { self.scorer.seek(window.start) } else { self.scorer.doc() };
+        let mut doc = if self.scorer.doc() < window.start {
+            self.scorer.seek(window.start)
+        } else {
+            self.scorer.doc()
+        };
         while doc < window.end {
             budget::tick();
             hits.push((doc, self.scorer.score()));
@@ -223,7 +276,11 @@ impl ClauseScorer for LibraryScorer {
         for &doc in candidates.docs() {
             if reached < doc {
                 budget::tick();
-                reached = if reached + 1 == doc { self.scorer.advance() } else { self.scorer.seek(doc) };
+                reached = if reached + 1 == doc {
+                    self.scorer.advance()
+                } else {
+                    self.scorer.seek(doc)
+                };
             }
             if reached == doc {
                 hits.push((doc, self.scorer.score()));

@@ -1,7 +1,9 @@
-//! The best term frequencies and field lengths of a frequent term in each window of a segment, as in Lucene's impacts.
+//! The best term frequencies and field lengths of a frequent term in each window of a segment, as
+//! in Lucene's impacts.
 //!
-//! tantivy's own block maxima hold only for the average field length of their segment, and cannot be read without decoding the block.
-//! Impacts hold for any average. They are computed from the postings at the first use, and cached with the segment.
+//! tantivy's own block maxima hold only for the average field length of their segment, and cannot
+//! be read without decoding the block. Impacts hold for any average. They are computed from the
+//! postings at the first use, and cached with the segment.
 
 use super::WINDOW;
 use crate::filter::SegmentContext;
@@ -33,8 +35,16 @@ pub(super) struct Impacts(Vec<WindowImpacts>);
 
 impl Impacts {
     /// Reads all of `postings`, and caches the result.
-    pub(super) fn compute(leaf: SegmentContext<'_>, key: ImpactsKey, mut postings: BlockSegmentPostings, norms: &Norms) -> Arc<Self> {
-        let empty = WindowImpacts { frequencies: [0; CLASSES], norms: [u8::MAX; CLASSES] };
+    pub(super) fn compute(
+        leaf: SegmentContext<'_>,
+        key: ImpactsKey,
+        mut postings: BlockSegmentPostings,
+        norms: &Norms,
+    ) -> Arc<Self> {
+        let empty = WindowImpacts {
+            frequencies: [0; CLASSES],
+            norms: [u8::MAX; CLASSES],
+        };
         let mut windows = vec![empty; (leaf.segment.max_doc() as usize).div_ceil(WINDOW)];
         while !postings.docs().is_empty() {
             budget::spend(8);
@@ -51,15 +61,24 @@ impl Impacts {
             postings.advance();
         }
         let impacts = Arc::new(Impacts(windows));
-        leaf.view.derived.keep(key, &impacts, size_of_val(impacts.0.as_slice()));
+        leaf.view
+            .derived
+            .keep(key, &impacts, size_of_val(impacts.0.as_slice()));
         impacts
     }
 
-    /// Returns the highest `score` of a frequency and a norm in the window of `doc`, or `None` if the term is not in it.
+    /// Returns the highest `score` of a frequency and a norm in the window of `doc`, or `None` if
+    /// the term is not in it.
     #[inline]
     pub(super) fn max_score(&self, doc: DocId, score: impl Fn(u32, u8) -> Score) -> Option<Score> {
         let window = self.0.get(doc as usize / WINDOW)?;
-        let present = window.frequencies.into_iter().zip(window.norms).filter(|(frequency, _)| *frequency > 0);
-        present.map(|(frequency, norm)| score(frequency, norm)).reduce(Score::max)
+        let present = window
+            .frequencies
+            .into_iter()
+            .zip(window.norms)
+            .filter(|(frequency, _)| *frequency > 0);
+        present
+            .map(|(frequency, norm)| score(frequency, norm))
+            .reduce(Score::max)
     }
 }

@@ -16,7 +16,8 @@ use tantivy::{DocId, Score};
 /// A candidate from the filter costs as much as this many postings of an essential clause.
 const POSTINGS_PER_MATCH: u64 = 2;
 
-/// Before a clause is probed, the candidates are checked against their bounds, unless there are more than this many for each posting.
+/// Before a clause is probed, the candidates are checked against their bounds, unless there are
+/// more than this many for each posting.
 const CANDIDATES_PER_POSTING_MAX: u64 = 2;
 
 /// Receives the competitive matches of a segment, in ascending order.
@@ -40,7 +41,12 @@ pub(crate) struct Buffers {
 impl Buffers {
     pub(crate) fn new(plan: &ScorePlan<'_>) -> Self {
         let hits = vec![Hits::new(); plan.clauses.len()];
-        Buffers { candidates: Candidates::default(), sums: Box::new([0.0; WINDOW]), hits, scores: ScoreBuffers::default() }
+        Buffers {
+            candidates: Candidates::default(),
+            sums: Box::new([0.0; WINDOW]),
+            hits,
+            scores: ScoreBuffers::default(),
+        }
     }
 
     fn clear(&mut self) {
@@ -48,7 +54,10 @@ impl Buffers {
         if self.hits.iter().map(Vec::len).sum::<usize>() > WINDOW / 16 {
             self.sums.fill(0.0);
         } else {
-            self.hits.iter().flatten().for_each(|(doc, _)| self.sums[slot(*doc)] = 0.0);
+            self.hits
+                .iter()
+                .flatten()
+                .for_each(|(doc, _)| self.sums[slot(*doc)] = 0.0);
         }
         self.hits.iter_mut().for_each(Vec::clear);
     }
@@ -98,18 +107,29 @@ pub(crate) struct SegmentSearch<'p> {
 impl<'p> SegmentSearch<'p> {
     /// # Errors
     /// The index cannot be read.
-    pub(crate) fn open(plan: &'p ScorePlan<'p>, leaf: SegmentContext<'p>, matches: &Matches<'_>) -> Result<Self> {
+    pub(crate) fn open(
+        plan: &'p ScorePlan<'p>,
+        leaf: SegmentContext<'p>,
+        matches: &Matches<'_>,
+    ) -> Result<Self> {
         let matches = matches.estimate();
         let mut clauses = Vec::with_capacity(plan.clauses.len());
         if matches > 0 {
             for (number, (clause, node)) in plan.clauses.iter().enumerate() {
                 budget::spend(16);
                 if let Some(scorer) = clause.open(leaf, matches)? {
-                    clauses.push(OpenClause { number, node: *node, cost: scorer.cost().max(1).into(), scorer, verifier: None });
+                    clauses.push(OpenClause {
+                        number,
+                        node: *node,
+                        cost: scorer.cost().max(1).into(),
+                        scorer,
+                        verifier: None,
+                    });
                 }
             }
         }
-        let value = |clause: &OpenClause<'_>| plan.clauses[clause.number].0.weight() / clause.cost as Score;
+        let value =
+            |clause: &OpenClause<'_>| plan.clauses[clause.number].0.weight() / clause.cost as Score;
         clauses.sort_unstable_by(|one, other| value(other).total_cmp(&value(one)));
         Ok(SegmentSearch {
             plan,
@@ -123,7 +143,8 @@ impl<'p> SegmentSearch<'p> {
         })
     }
 
-    /// Passes the competitive `matches` among `docs` to the collector. `docs` consists of whole blocks.
+    /// Passes the competitive `matches` among `docs` to the collector. `docs` consists of whole
+    /// blocks.
     ///
     /// # Errors
     /// The index cannot be read, or a formula fails.
@@ -139,14 +160,20 @@ impl<'p> SegmentSearch<'p> {
         let is_bounded_by_block = self.plan.is_bounded_by_block();
         let mut start = docs.start;
         // The threshold rises fastest at first, so the windows begin small.
-        let mut length = if is_bounded_by_block || collector.threshold(0..0) == Score::NEG_INFINITY { BLOCK } else { WINDOW };
+        let mut length = if is_bounded_by_block || collector.threshold(0..0) == Score::NEG_INFINITY
+        {
+            BLOCK
+        } else {
+            WINDOW
+        };
         while start < end && !deadline.ends() {
             let block = matches.next(start as usize / BLOCK);
             if block == NO_BLOCK || block * BLOCK >= end as usize {
                 break;
             }
             let first = block * BLOCK;
-            let window = first as DocId..((first + length).min((first + 1).next_multiple_of(WINDOW)) as DocId).min(end);
+            let window = first as DocId
+                ..((first + length).min((first + 1).next_multiple_of(WINDOW)) as DocId).min(end);
             self.search_window(&window, matches, collector, buffers)?;
             start = window.end;
             if !is_bounded_by_block {
@@ -190,7 +217,9 @@ impl<'p> SegmentSearch<'p> {
             }
         } else {
             for block in blocks {
-                buffers.candidates.push_bits((block * BLOCK) as DocId, &matches.block(block)?);
+                buffers
+                    .candidates
+                    .push_bits((block * BLOCK) as DocId, &matches.block(block)?);
             }
             self.probe(0, window, buffers)?;
         }
@@ -198,7 +227,9 @@ impl<'p> SegmentSearch<'p> {
             return Ok(());
         }
         self.verify(buffers)?;
-        let scores = self.tree.scores(&buffers.candidates, &buffers.hits, &mut buffers.scores)?;
+        let scores = self
+            .tree
+            .scores(&buffers.candidates, &buffers.hits, &mut buffers.scores)?;
         for (doc, score) in buffers.candidates.docs().iter().zip(&scores) {
             if *score > threshold || score.is_nan() {
                 collector.collect(*doc, *score)?;
@@ -226,22 +257,33 @@ impl<'p> SegmentSearch<'p> {
         documents * window.len() as u64 / u64::from(self.leaf.segment.max_doc())
     }
 
-    /// Returns how many clauses are essential, or `None` if the filter should propose the candidates. `counted` is its number of matches in
-    /// the window, if that is known.
+    /// Returns how many clauses are essential, or `None` if the filter should propose the
+    /// candidates. `counted` is its number of matches in the window, if that is known.
     fn essential_clauses(&self, window: &Range<DocId>, counted: Option<u32>) -> Option<usize> {
         let essential = self.needed.iter().position(|needed| *needed > 0.0)?;
-        let present = self.clauses[..essential].iter().filter(|clause| self.max_scores[clause.number] != NO_MATCH);
+        let present = self.clauses[..essential]
+            .iter()
+            .filter(|clause| self.max_scores[clause.number] != NO_MATCH);
         let postings = self.share_in(window, present.map(|clause| clause.cost).sum());
         let matches = counted.map_or_else(|| self.share_in(window, self.matches.into()), u64::from);
         (postings <= matches * POSTINGS_PER_MATCH).then_some(essential)
     }
 
-    /// Reads the essential clauses, and makes candidates of the documents that get enough from them.
-    fn scan(&mut self, essential: usize, window: &Range<DocId>, buffers: &mut Buffers) -> Result<()> {
+    /// Reads the essential clauses, and makes candidates of the documents that get enough from
+    /// them.
+    fn scan(
+        &mut self,
+        essential: usize,
+        window: &Range<DocId>,
+        buffers: &mut Buffers,
+    ) -> Result<()> {
         let needed = self.needed[essential];
         let sums = &mut *buffers.sums;
         let mut found = WindowBits::default();
-        for clause in self.clauses[..essential].iter_mut().filter(|clause| self.max_scores[clause.number] != NO_MATCH) {
+        for clause in self.clauses[..essential]
+            .iter_mut()
+            .filter(|clause| self.max_scores[clause.number] != NO_MATCH)
+        {
             let hits = &mut buffers.hits[clause.number];
             clause.scorer.scan(window, hits)?;
             budget::spend(1 + hits.len() / 16);
@@ -253,7 +295,9 @@ impl<'p> SegmentSearch<'p> {
                 }
             }
         }
-        buffers.candidates.push_bits(window.start - slot(window.start) as DocId, found.words());
+        buffers
+            .candidates
+            .push_bits(window.start - slot(window.start) as DocId, found.words());
         Ok(())
     }
 
@@ -265,7 +309,9 @@ impl<'p> SegmentSearch<'p> {
                 continue;
             }
             postings += 1 + self.share_in(window, self.clauses[at].cost);
-            if at > first && buffers.candidates.docs().len() as u64 <= postings * CANDIDATES_PER_POSTING_MAX {
+            if at > first
+                && buffers.candidates.docs().len() as u64 <= postings * CANDIDATES_PER_POSTING_MAX
+            {
                 buffers.prune(self.needed[at]);
                 postings = 0;
             }
@@ -286,17 +332,31 @@ impl<'p> SegmentSearch<'p> {
     }
 
     /// Replaces the estimates of two-phase clauses by their true scores.
-    fn verify(&mut self, Buffers { candidates, sums, hits, .. }: &mut Buffers) -> Result<()> {
+    fn verify(
+        &mut self,
+        Buffers {
+            candidates,
+            sums,
+            hits,
+            ..
+        }: &mut Buffers,
+    ) -> Result<()> {
         for clause in &mut self.clauses {
             let hits = &mut hits[clause.number];
             if clause.verifier.is_none() && !hits.is_empty() {
                 clause.verifier = self.plan.clauses[clause.number].0.verifier(self.leaf)?;
             }
-            let Some(verify) = &mut clause.verifier else { continue };
+            let Some(verify) = &mut clause.verifier else {
+                continue;
+            };
             hits.retain_mut(|(doc, score)| {
                 // The sums are cleared by way of the hits, and this one may be gone by then.
                 sums[slot(*doc)] = 0.0;
-                *score = if candidates.contains(*doc) { verify(*doc).unwrap_or(NO_MATCH) } else { NO_MATCH };
+                *score = if candidates.contains(*doc) {
+                    verify(*doc).unwrap_or(NO_MATCH)
+                } else {
+                    NO_MATCH
+                };
                 *score != NO_MATCH
             });
         }

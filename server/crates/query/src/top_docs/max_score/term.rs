@@ -23,7 +23,8 @@ const POSTINGS: usize = 128;
 /// A binary search in a block costs as much as checking this many postings.
 const POSTINGS_PER_SEARCH: usize = 8;
 
-/// The impacts of a term are not computed for a query with more than this many of its postings per match.
+/// The impacts of a term are not computed for a query with more than this many of its postings per
+/// match.
 const POSTINGS_PER_MATCH_MAX: u32 = 16;
 
 /// BM25 with the same operations as in tantivy, so that an explanation shows the same score.
@@ -53,28 +54,50 @@ pub(super) struct TermScorer {
 }
 
 impl TermScorer {
-    /// Returns `None` if the segment lacks the term. The whole query has at most about `matches` matches in it.
-    pub(super) fn open(leaf: SegmentContext<'_>, term: &Term, bm25: &Bm25, matches: u32) -> Result<Option<Box<dyn ClauseScorer>>> {
-        let Some(info) = term_info(leaf, term)? else { return Ok(None) };
+    /// Returns `None` if the segment lacks the term. The whole query has at most about `matches`
+    /// matches in it.
+    pub(super) fn open(
+        leaf: SegmentContext<'_>,
+        term: &Term,
+        bm25: &Bm25,
+        matches: u32,
+    ) -> Result<Option<Box<dyn ClauseScorer>>> {
+        let Some(info) = term_info(leaf, term)? else {
+            return Ok(None);
+        };
         let field = term.field();
         let index = leaf.inverted_index(field)?;
-        let postings = index.read_block_postings_from_terminfo(&info, IndexRecordOption::WithFreqs)?;
+        let postings =
+            index.read_block_postings_from_terminfo(&info, IndexRecordOption::WithFreqs)?;
         let norms = norms(leaf.segment, field).map_err(index_error)?;
         let mut impacts = None;
         if info.doc_freq as usize >= POSTINGS.max(leaf.segment.max_doc() as usize / WINDOW) {
-            let key = ImpactsKey { field, postings_start: info.postings_range.start };
+            let key = ImpactsKey {
+                field,
+                postings_start: info.postings_range.start,
+            };
             impacts = leaf.view.derived.find::<ImpactsKey, Impacts>(&key);
             if impacts.is_none() && info.doc_freq / POSTINGS_PER_MATCH_MAX <= matches {
                 impacts = Some(Impacts::compute(leaf, key, postings.clone(), &norms));
             }
         }
-        Ok(Some(Box::new(TermScorer { next_doc: postings.doc(0), postings, norms, bm25: bm25.clone(), impacts })))
+        Ok(Some(Box::new(TermScorer {
+            next_doc: postings.doc(0),
+            postings,
+            norms,
+            bm25: bm25.clone(),
+            impacts,
+        })))
     }
 
     #[inline]
     fn hit(&self, at: usize) -> (DocId, Score) {
         let doc = self.postings.doc(at);
-        (doc, self.bm25.score(self.postings.freq(at), self.norms.fieldnorm_id(doc)))
+        (
+            doc,
+            self.bm25
+                .score(self.postings.freq(at), self.norms.fieldnorm_id(doc)),
+        )
     }
 
     /// Moves to the first posting from `doc` on, and returns its index in the loaded block.
@@ -93,7 +116,11 @@ impl ClauseScorer for TermScorer {
     fn max_score(&mut self, window: &Range<DocId>) -> Score {
         match &self.impacts {
             _ if self.next_doc >= window.end => NO_MATCH,
-            Some(impacts) => impacts.max_score(window.start, |frequency, norm| self.bm25.score(frequency, norm)).unwrap_or(NO_MATCH),
+            Some(impacts) => impacts
+                .max_score(window.start, |frequency, norm| {
+                    self.bm25.score(frequency, norm)
+                })
+                .unwrap_or(NO_MATCH),
             None => self.bm25.weight,
         }
     }
@@ -103,7 +130,11 @@ impl ClauseScorer for TermScorer {
         loop {
             let docs = self.postings.docs();
             let is_within = docs.last().is_some_and(|last| *last < window.end);
-            let end = if is_within { docs.len() } else { docs.partition_point(|doc| *doc < window.end) };
+            let end = if is_within {
+                docs.len()
+            } else {
+                docs.partition_point(|doc| *doc < window.end)
+            };
             hits.extend((start..end).map(|at| self.hit(at)));
             if end < POSTINGS {
                 self.next_doc = docs.get(end).copied().unwrap_or(TERMINATED);
@@ -123,14 +154,26 @@ impl ClauseScorer for TermScorer {
                 break;
             }
             let docs = self.postings.docs();
-            let Some(&last_posting) = docs.last() else { break };
-            let (within, later) = pending.split_at(pending.partition_point(|doc| *doc <= last_posting));
-            let end = if last_posting <= last { docs.len() } else { docs.partition_point(|doc| *doc <= last) };
-            // Each index is written, and overwritten if its document is no hit: a branch would be mispredicted.
+            let Some(&last_posting) = docs.last() else {
+                break;
+            };
+            let (within, later) =
+                pending.split_at(pending.partition_point(|doc| *doc <= last_posting));
+            let end = if last_posting <= last {
+                docs.len()
+            } else {
+                docs.partition_point(|doc| *doc <= last)
+            };
+            // Each index is written, and overwritten if its document is no hit: a branch would be
+            // mispredicted.
             let mut count = 0;
             if within.len() * POSTINGS_PER_SEARCH < end - start {
                 for doc in within {
-                    let at = if *doc == first { start } else { docs.partition_point(|other| other < doc) };
+                    let at = if *doc == first {
+                        start
+                    } else {
+                        docs.partition_point(|other| other < doc)
+                    };
                     found[count % POSTINGS] = at as u8;
                     count += usize::from(docs[at] == *doc);
                 }

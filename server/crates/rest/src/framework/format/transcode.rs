@@ -1,4 +1,5 @@
-//! The intermediate values for converting between JSON and the other formats, with integers of up to 128 bits.
+//! The intermediate values for converting between JSON and the other formats, with integers of up
+//! to 128 bits.
 
 use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Serialize, Serializer};
@@ -15,7 +16,9 @@ impl Serialize for Binary<'_> {
         match &self.0.value {
             NodeValue::Number(text) => serialize_number(text, serializer),
             NodeValue::Array(items) => serializer.collect_seq(items.iter().map(Binary)),
-            NodeValue::Object(fields) => serializer.collect_map(fields.iter().map(|(key, value)| (key, Binary(value)))),
+            NodeValue::Object(fields) => {
+                serializer.collect_map(fields.iter().map(|(key, value)| (key, Binary(value))))
+            }
             _ => self.0.serialize(serializer),
         }
     }
@@ -52,7 +55,8 @@ impl Serialize for Decoded {
             Decoded::Array(items) => serializer.collect_seq(items),
             Decoded::Object(fields) => {
                 // For a duplicate key, the last value wins.
-                let mut last: HashMap<_, _> = fields.iter().map(|(key, value)| (key, value)).collect();
+                let mut last: HashMap<_, _> =
+                    fields.iter().map(|(key, value)| (key, value)).collect();
                 serializer.collect_map(fields.iter().filter_map(|(key, _)| last.remove_entry(key)))
             }
         }
@@ -112,10 +116,14 @@ impl<'de> Visitor<'de> for Decoder {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Decoded, A::Error> {
-        std::iter::from_fn(|| items.next_element().transpose()).collect::<Result<_, _>>().map(Decoded::Array)
+        std::iter::from_fn(|| items.next_element().transpose())
+            .collect::<Result<_, _>>()
+            .map(Decoded::Array)
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut fields: A) -> Result<Decoded, A::Error> {
-        std::iter::from_fn(|| fields.next_entry().transpose()).collect::<Result<_, _>>().map(Decoded::Object)
+        std::iter::from_fn(|| fields.next_entry().transpose())
+            .collect::<Result<_, _>>()
+            .map(Decoded::Object)
     }
 }

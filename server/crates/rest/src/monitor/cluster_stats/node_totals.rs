@@ -36,9 +36,16 @@ struct PackagingJson {
 }
 
 impl NodeTotalsJson {
-    pub(super) fn of(responses: &[NodeStatsResult], state: &ClusterState, metrics: &[&'static str]) -> Self {
+    pub(super) fn of(
+        responses: &[NodeStatsResult],
+        state: &ClusterState,
+        metrics: &[&'static str],
+    ) -> Self {
         let has = |metric: &'static str| metrics.contains(&metric);
-        let nodes: Vec<&NodeStats> = responses.iter().filter_map(|(_, stats)| stats.as_ref().ok()).collect();
+        let nodes: Vec<&NodeStats> = responses
+            .iter()
+            .filter_map(|(_, stats)| stats.as_ref().ok())
+            .collect();
         let all_are = |kind: &str| Named::from([(kind.to_owned(), nodes.len())]);
         Self {
             count: RoleCountsJson::of(responses),
@@ -46,12 +53,30 @@ impl NodeTotalsJson {
             os: has("os").then(|| OsTotalsJson::of(&nodes)),
             process: has("process").then(|| ProcessTotalsJson::of(&nodes)),
             jvm: has("jvm").then(|| JvmTotalsJson::of(&nodes)),
-            fs: has("fs").then(|| DiskJson::of(sum(&nodes, |stats| stats.disk.total), sum(&nodes, |stats| stats.disk.available))),
+            fs: has("fs").then(|| {
+                DiskJson::of(
+                    sum(&nodes, |stats| stats.disk.total),
+                    sum(&nodes, |stats| stats.disk.available),
+                )
+            }),
             plugins: has("plugins").then(plugins_json),
-            network_types: has("network_types")
-                .then(|| NetworkTypesJson { transport_types: all_are("netty4"), http_types: all_are("netty4") }),
-            discovery_types: has("discovery_types").then(|| all_are(if responses.len() == 1 { "single-node" } else { "zen" })),
-            packaging_types: has("packaging_types").then(|| vec![PackagingJson { r#type: "tar", count: nodes.len() }]),
+            network_types: has("network_types").then(|| NetworkTypesJson {
+                transport_types: all_are("netty4"),
+                http_types: all_are("netty4"),
+            }),
+            discovery_types: has("discovery_types").then(|| {
+                all_are(if responses.len() == 1 {
+                    "single-node"
+                } else {
+                    "zen"
+                })
+            }),
+            packaging_types: has("packaging_types").then(|| {
+                vec![PackagingJson {
+                    r#type: "tar",
+                    count: nodes.len(),
+                }]
+            }),
             ingest: has("ingest").then(|| IngestTotalsJson::of(&nodes, state)),
         }
     }
@@ -76,7 +101,12 @@ struct RoleCountsJson {
 
 impl RoleCountsJson {
     fn of(responses: &[NodeStatsResult]) -> Self {
-        let with_role = |role: &str| responses.iter().filter(|(node, _)| node.roles.iter().any(|own| own == role)).count();
+        let with_role = |role: &str| {
+            responses
+                .iter()
+                .filter(|(node, _)| node.roles.iter().any(|own| own == role))
+                .count()
+        };
         Self {
             total: responses.len(),
             cluster_manager: with_role("cluster_manager"),
@@ -86,7 +116,10 @@ impl RoleCountsJson {
             search: with_role("search"),
             warm: with_role("warm"),
             master: with_role("cluster_manager"),
-            coordinating_only: responses.iter().filter(|(node, _)| node.roles.is_empty()).count(),
+            coordinating_only: responses
+                .iter()
+                .filter(|(node, _)| node.roles.is_empty())
+                .count(),
         }
     }
 }
@@ -116,11 +149,22 @@ impl OsTotalsJson {
     fn of(nodes: &[&NodeStats]) -> Self {
         let processors = sum(nodes, |stats| u64::from(stats.processors));
         Self {
-            available_processors: sum(nodes, |stats| u64::from(stats.available_processors.unwrap_or(stats.processors))),
+            available_processors: sum(nodes, |stats| {
+                u64::from(stats.available_processors.unwrap_or(stats.processors))
+            }),
             allocated_processors: processors,
-            names: vec![OsNameJson { name: "Linux", count: nodes.len() }],
-            pretty_names: vec![OsPrettyNameJson { pretty_name: "Linux", count: nodes.len() }],
-            mem: MemoryJson::of(sum(nodes, |stats| stats.machine.memory_total), sum(nodes, |stats| stats.machine.memory_available)),
+            names: vec![OsNameJson {
+                name: "Linux",
+                count: nodes.len(),
+            }],
+            pretty_names: vec![OsPrettyNameJson {
+                pretty_name: "Linux",
+                count: nodes.len(),
+            }],
+            mem: MemoryJson::of(
+                sum(nodes, |stats| stats.machine.memory_total),
+                sum(nodes, |stats| stats.machine.memory_available),
+            ),
         }
     }
 }
@@ -146,10 +190,19 @@ struct OpenFilesJson {
 impl ProcessTotalsJson {
     fn of(nodes: &[&NodeStats]) -> Self {
         let files = || nodes.iter().map(|stats| stats.machine.open_files);
-        let avg = files().sum::<u64>().checked_div(nodes.len() as u64).unwrap_or(0);
+        let avg = files()
+            .sum::<u64>()
+            .checked_div(nodes.len() as u64)
+            .unwrap_or(0);
         Self {
-            cpu: CpuTotalJson { percent: sum(nodes, |stats| u64::from(stats.machine.process_cpu_percent)) },
-            open_file_descriptors: OpenFilesJson { min: files().min(), max: files().max(), avg },
+            cpu: CpuTotalJson {
+                percent: sum(nodes, |stats| u64::from(stats.machine.process_cpu_percent)),
+            },
+            open_file_descriptors: OpenFilesJson {
+                min: files().min(),
+                max: files().max(),
+                avg,
+            },
         }
     }
 }
@@ -182,18 +235,26 @@ struct HeapTotalsJson {
 impl JvmTotalsJson {
     fn of(nodes: &[&NodeStats]) -> Self {
         let mut by_version = BTreeMap::<&str, usize>::new();
-        nodes.iter().for_each(|stats| *by_version.entry(&stats.build.version).or_default() += 1);
-        let versions = by_version.into_iter().map(|(version, count)| JvmVersionJson {
-            version: version.to_owned(),
-            vm_name: "Tandem",
-            vm_version: version.to_owned(),
-            vm_vendor: "Tandem",
-            bundled_jdk: false,
-            using_bundled_jdk: false,
-            count,
-        });
+        nodes
+            .iter()
+            .for_each(|stats| *by_version.entry(&stats.build.version).or_default() += 1);
+        let versions = by_version
+            .into_iter()
+            .map(|(version, count)| JvmVersionJson {
+                version: version.to_owned(),
+                vm_name: "Tandem",
+                vm_version: version.to_owned(),
+                vm_vendor: "Tandem",
+                bundled_jdk: false,
+                using_bundled_jdk: false,
+                count,
+            });
         Self {
-            max_uptime_in_millis: nodes.iter().map(|stats| stats.uptime_millis).max().unwrap_or(0),
+            max_uptime_in_millis: nodes
+                .iter()
+                .map(|stats| stats.uptime_millis)
+                .max()
+                .unwrap_or(0),
             versions: versions.collect(),
             mem: HeapTotalsJson {
                 heap_used_in_bytes: sum(nodes, |stats| stats.machine.resident),
@@ -222,15 +283,24 @@ struct ProcessorTotalsJson {
 
 impl IngestTotalsJson {
     fn of(nodes: &[&NodeStats], state: &ClusterState) -> Self {
-        let pipelines = nodes.iter().filter_map(|stats| stats.ingest.as_ref()).flat_map(|ingest| ingest.pipelines.values());
+        let pipelines = nodes
+            .iter()
+            .filter_map(|stats| stats.ingest.as_ref())
+            .flat_map(|ingest| ingest.pipelines.values());
         let mut processor_stats: BTreeMap<String, ProcessorTotalsJson> = BTreeMap::new();
-        for processor in pipelines.flat_map(|pipeline| &pipeline.processors).flat_map(BTreeMap::values) {
+        for processor in pipelines
+            .flat_map(|pipeline| &pipeline.processors)
+            .flat_map(BTreeMap::values)
+        {
             let totals = processor_stats.entry(processor.r#type.clone()).or_default();
             totals.count += processor.stats.count;
             totals.current += processor.stats.current;
             totals.failed += processor.stats.failed;
             totals.time_in_millis += processor.stats.time_in_millis;
         }
-        Self { number_of_pipelines: state.ingest_pipelines.len(), processor_stats }
+        Self {
+            number_of_pipelines: state.ingest_pipelines.len(),
+            processor_stats,
+        }
     }
 }

@@ -1,4 +1,5 @@
-//! The statistics of what a node does: its traffic, the memory of its requests, its scripts and its caches.
+//! The statistics of what a node does: its traffic, the memory of its requests, its scripts and its
+//! caches.
 
 use crate::framework::typed::{EmptyJson, response};
 use tandem_action::memory::OVERHEAD;
@@ -25,7 +26,14 @@ impl TransportStatsJson {
         let (tx_count, tx_size_in_bytes) = traffic.sent;
         let server_open = traffic.accepted_open;
         let total_outbound_connections = traffic.connected;
-        Self { server_open, total_outbound_connections, rx_count, rx_size_in_bytes, tx_count, tx_size_in_bytes }
+        Self {
+            server_open,
+            total_outbound_connections,
+            rx_count,
+            rx_size_in_bytes,
+            tx_count,
+            tx_size_in_bytes,
+        }
     }
 }
 
@@ -37,7 +45,10 @@ pub(super) struct HttpStatsJson {
 
 impl HttpStatsJson {
     pub(super) fn of(stats: &NodeStats) -> Self {
-        Self { current_open: stats.connections_open, total_opened: stats.connections_opened }
+        Self {
+            current_open: stats.connections_open,
+            total_opened: stats.connections_opened,
+        }
     }
 }
 
@@ -65,13 +76,25 @@ impl BreakersJson {
             let limit = i64::try_from(limit).unwrap_or(i64::MAX);
             let limit_size = format_bytes(limit.unsigned_abs());
             let estimated_size = format_bytes(used);
-            BreakerJson { limit_size_in_bytes: limit, limit_size, estimated_size_in_bytes: used, estimated_size, overhead, tripped }
+            BreakerJson {
+                limit_size_in_bytes: limit,
+                limit_size,
+                estimated_size_in_bytes: used,
+                estimated_size,
+                overhead,
+                tripped,
+            }
         };
         let bodies = &stats.in_flight;
         let aggregations = &stats.aggregations;
         let resident = stats.machine.resident;
         Self {
-            request: breaker(aggregations.used, aggregations.limit, 1.0, aggregations.refused),
+            request: breaker(
+                aggregations.used,
+                aggregations.limit,
+                1.0,
+                aggregations.refused,
+            ),
             fielddata: breaker(field_data, stats.memory_max, 1.03, 0),
             in_flight_requests: breaker(bodies.used, bodies.limit, OVERHEAD as f64, bodies.refused),
             parent: breaker(resident, stats.memory_max, 1.0, 0),
@@ -89,7 +112,11 @@ pub(super) struct ScriptStatsJson {
 impl ScriptStatsJson {
     pub(super) fn of(stats: &NodeStats) -> Self {
         let (compilations, cache_evictions) = stats.scripts;
-        Self { compilations, cache_evictions, compilation_limit_triggered: 0 }
+        Self {
+            compilations,
+            cache_evictions,
+            compilation_limit_triggered: 0,
+        }
     }
 }
 
@@ -101,7 +128,10 @@ pub(super) struct ScriptCacheJson {
 
 impl ScriptCacheJson {
     pub(super) fn of(stats: &NodeStats) -> Self {
-        Self { sum: ScriptStatsJson::of(stats), contexts: Vec::new() }
+        Self {
+            sum: ScriptStatsJson::of(stats),
+            contexts: Vec::new(),
+        }
     }
 }
 
@@ -142,9 +172,17 @@ struct StateUpdatesJson {
 
 impl DiscoveryJson {
     pub(super) fn of(stats: &NodeStats) -> Self {
-        let overall = StateUpdatesJson { update_count: stats.state_version, total_time_in_millis: 0, failed_count: 0 };
+        let overall = StateUpdatesJson {
+            update_count: stats.state_version,
+            total_time_in_millis: 0,
+            failed_count: 0,
+        };
         Self {
-            cluster_state_queue: StateQueueJson { total: stats.pending_changes, pending: stats.pending_changes, committed: 0 },
+            cluster_state_queue: StateQueueJson {
+                total: stats.pending_changes,
+                pending: stats.pending_changes,
+                committed: 0,
+            },
             published_cluster_states: PublishedStatesJson::default(),
             cluster_state_stats: StateStatsJson { overall },
         }
@@ -162,7 +200,11 @@ impl ResponseTimesJson {
     pub(super) fn of(seen: &ResponseStats) -> Self {
         // The rank is shown in milliseconds for readability.
         let rank = format!("{:.1}", seen.rank() / 1e6);
-        Self { outgoing_searches: seen.under_way, avg_response_time_ns: seen.response_nanos as u64, rank }
+        Self {
+            outgoing_searches: seen.under_way,
+            avg_response_time_ns: seen.response_nanos as u64,
+            rank,
+        }
     }
 }
 
@@ -212,7 +254,13 @@ impl IndexingPressureJson {
             replica_rejections: 0,
         };
         let limit_in_bytes = i64::try_from(writes.limit).unwrap_or(i64::MAX);
-        Self { memory: WriteMemoryJson { current: bytes(writes.used), total, limit_in_bytes } }
+        Self {
+            memory: WriteMemoryJson {
+                current: bytes(writes.used),
+                total,
+                limit_in_bytes,
+            },
+        }
     }
 }
 
@@ -232,8 +280,12 @@ struct CacheJson {
 impl CachesJson {
     pub(super) fn of(stats: &ShardStats) -> Self {
         let cache = stats.request_cache;
-        let request_cache =
-            CacheJson { size_in_bytes: cache.bytes, evictions: cache.evictions, hit_count: cache.hits, miss_count: cache.misses };
+        let request_cache = CacheJson {
+            size_in_bytes: cache.bytes,
+            evictions: cache.evictions,
+            hit_count: cache.hits,
+            miss_count: cache.misses,
+        };
         Self { request_cache }
     }
 }

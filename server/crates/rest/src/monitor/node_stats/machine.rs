@@ -7,7 +7,10 @@ use tandem_action::monitor::volume::DeviceStats;
 
 /// Returns `part` as a percentage of `whole`, from 0 to 100.
 fn percent(part: u64, whole: u64) -> u64 {
-    part.saturating_mul(100).checked_div(whole).unwrap_or(0).min(100)
+    part.saturating_mul(100)
+        .checked_div(whole)
+        .unwrap_or(0)
+        .min(100)
 }
 
 #[response]
@@ -35,11 +38,18 @@ struct LoadAverageJson {
 }
 
 impl OsStatsJson {
-    pub(super) fn of(NodeStats { timestamp, machine, .. }: &NodeStats) -> Self {
+    pub(super) fn of(
+        NodeStats {
+            timestamp, machine, ..
+        }: &NodeStats,
+    ) -> Self {
         let [one, five, fifteen] = machine.load_average;
         Self {
             timestamp: *timestamp,
-            cpu: OsCpuJson { percent: machine.cpu_percent, load_average: LoadAverageJson { one, five, fifteen } },
+            cpu: OsCpuJson {
+                percent: machine.cpu_percent,
+                load_average: LoadAverageJson { one, five, fifteen },
+            },
             mem: MemoryJson::of(machine.memory_total, machine.memory_available),
             swap: SpaceJson::of(machine.swap_total, machine.swap_free),
         }
@@ -55,7 +65,11 @@ struct SpaceJson {
 
 impl SpaceJson {
     fn of(total: u64, free: u64) -> Self {
-        Self { total_in_bytes: total, free_in_bytes: free, used_in_bytes: total.saturating_sub(free) }
+        Self {
+            total_in_bytes: total,
+            free_in_bytes: free,
+            used_in_bytes: total.saturating_sub(free),
+        }
     }
 }
 
@@ -71,7 +85,11 @@ pub(crate) struct MemoryJson {
 impl MemoryJson {
     pub(crate) fn of(total: u64, free: u64) -> Self {
         let free_percent = percent(free, total);
-        Self { space: SpaceJson::of(total, free), free_percent, used_percent: 100 - free_percent }
+        Self {
+            space: SpaceJson::of(total, free),
+            free_percent,
+            used_percent: 100 - free_percent,
+        }
     }
 }
 
@@ -103,14 +121,26 @@ struct OwnProcessJson {
 }
 
 impl ProcessStatsJson {
-    pub(super) fn of(NodeStats { timestamp, machine, .. }: &NodeStats) -> Self {
+    pub(super) fn of(
+        NodeStats {
+            timestamp, machine, ..
+        }: &NodeStats,
+    ) -> Self {
         Self {
             timestamp: *timestamp,
             open_file_descriptors: machine.open_files,
             max_file_descriptors: machine.open_files_max,
-            cpu: ProcessCpuJson { percent: machine.process_cpu_percent, total_in_millis: machine.process_cpu_millis },
-            mem: ProcessMemoryJson { total_virtual_in_bytes: machine.virtual_size },
-            tandem: OwnProcessJson { memory_maps: machine.memory_maps.count, max_memory_maps: machine.memory_maps.max },
+            cpu: ProcessCpuJson {
+                percent: machine.process_cpu_percent,
+                total_in_millis: machine.process_cpu_millis,
+            },
+            mem: ProcessMemoryJson {
+                total_virtual_in_bytes: machine.virtual_size,
+            },
+            tandem: OwnProcessJson {
+                memory_maps: machine.memory_maps.count,
+                max_memory_maps: machine.memory_maps.max,
+            },
         }
     }
 }
@@ -158,7 +188,10 @@ impl JvmStatsJson {
                 heap_max_in_bytes: stats.memory_max,
                 ..HeapJson::default()
             },
-            threads: ThreadsJson { count: machine.threads, peak_count: machine.threads },
+            threads: ThreadsJson {
+                count: machine.threads,
+                peak_count: machine.threads,
+            },
             gc: GarbageCollectionJson::default(),
             buffer_pools: EmptyJson {},
             classes: LoadedClassesJson::default(),
@@ -208,7 +241,16 @@ struct DeviceJson {
 }
 
 impl FsJson {
-    pub(super) fn of(NodeStats { timestamp, disk, volume, data_bytes, margins_enforced_from, .. }: &NodeStats) -> Self {
+    pub(super) fn of(
+        NodeStats {
+            timestamp,
+            disk,
+            volume,
+            data_bytes,
+            margins_enforced_from,
+            ..
+        }: &NodeStats,
+    ) -> Self {
         let data = DataPathJson {
             sizes: DiskJson::of(disk.total, disk.available),
             path: disk.path.clone(),
@@ -217,12 +259,26 @@ impl FsJson {
         };
         let device = volume.as_ref().and_then(|volume| volume.device.as_ref());
         let io_stats = IoStatsJson {
-            devices: device.map(|device| vec![DeviceJson { transfers: TransfersJson::of(device), device_name: device.name.clone() }]),
+            devices: device.map(|device| {
+                vec![DeviceJson {
+                    transfers: TransfersJson::of(device),
+                    device_name: device.name.clone(),
+                }]
+            }),
             total: device.map(TransfersJson::of),
         };
         let watermarks_enforced_from = margins_enforced_from.map(|level| level.as_str());
-        let tandem = data_bytes.map(|data_in_bytes| OwnFsJson { data_in_bytes, watermarks_enforced_from });
-        Self { timestamp: *timestamp, total: DiskJson::of(disk.total, disk.available), data: vec![data], io_stats, tandem }
+        let tandem = data_bytes.map(|data_in_bytes| OwnFsJson {
+            data_in_bytes,
+            watermarks_enforced_from,
+        });
+        Self {
+            timestamp: *timestamp,
+            total: DiskJson::of(disk.total, disk.available),
+            data: vec![data],
+            io_stats,
+            tandem,
+        }
     }
 }
 
@@ -237,7 +293,12 @@ pub(crate) struct DiskJson {
 
 impl DiskJson {
     pub(crate) fn of(total: u64, available: u64) -> Self {
-        Self { total_in_bytes: total, free_in_bytes: available, available_in_bytes: available, cache_reserved_in_bytes: 0 }
+        Self {
+            total_in_bytes: total,
+            free_in_bytes: available,
+            available_in_bytes: available,
+            cache_reserved_in_bytes: 0,
+        }
     }
 }
 
@@ -255,7 +316,15 @@ struct TransfersJson {
 }
 
 impl TransfersJson {
-    fn of(DeviceStats { read, write, busy_millis, queue_millis, .. }: &DeviceStats) -> Self {
+    fn of(
+        DeviceStats {
+            read,
+            write,
+            busy_millis,
+            queue_millis,
+            ..
+        }: &DeviceStats,
+    ) -> Self {
         Self {
             operations: read.operations.saturating_add(write.operations),
             read_operations: read.operations,
@@ -294,7 +363,10 @@ mod tests {
 
     #[test]
     fn a_percentage_of_zero_is_zero() {
-        assert_eq!((percent(1, 0), percent(5, 10), percent(20, 10)), (0, 50, 100));
+        assert_eq!(
+            (percent(1, 0), percent(5, 10), percent(20, 10)),
+            (0, 50, 100)
+        );
         assert_eq!(MemoryJson::of(0, 0).free_percent, 0);
     }
 }

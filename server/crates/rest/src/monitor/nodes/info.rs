@@ -50,14 +50,47 @@ const AGGREGATIONS: &[(&[&str], &[&str])] = &[
         ],
         &["boolean", "date", "numeric"],
     ),
-    (&["cardinality", "missing", "value_count"], &["boolean", "bytes", "date", "geopoint", "ip", "numeric", "range"]),
-    (&["date_histogram", "histogram"], &["boolean", "date", "numeric", "range"]),
-    (&["diversified_sampler"], &["boolean", "bytes", "date", "numeric"]),
-    (&["geo_bounds", "geo_centroid", "geo_distance", "geohash_grid", "geotile_grid"], &["geopoint"]),
+    (
+        &["cardinality", "missing", "value_count"],
+        &[
+            "boolean", "bytes", "date", "geopoint", "ip", "numeric", "range",
+        ],
+    ),
+    (
+        &["date_histogram", "histogram"],
+        &["boolean", "date", "numeric", "range"],
+    ),
+    (
+        &["diversified_sampler"],
+        &["boolean", "bytes", "date", "numeric"],
+    ),
+    (
+        &[
+            "geo_bounds",
+            "geo_centroid",
+            "geo_distance",
+            "geohash_grid",
+            "geotile_grid",
+        ],
+        &["geopoint"],
+    ),
     (&["ip_range"], &["ip"]),
-    (&["median_absolute_deviation", "variable_width_histogram", "weighted_avg"], &["numeric"]),
-    (&["multi_terms"], &["boolean", "bytes", "date", "ip", "numeric", "other"]),
-    (&["rare_terms", "significant_terms", "terms"], &["boolean", "bytes", "date", "ip", "numeric"]),
+    (
+        &[
+            "median_absolute_deviation",
+            "variable_width_histogram",
+            "weighted_avg",
+        ],
+        &["numeric"],
+    ),
+    (
+        &["multi_terms"],
+        &["boolean", "bytes", "date", "ip", "numeric", "other"],
+    ),
+    (
+        &["rare_terms", "significant_terms", "terms"],
+        &["boolean", "bytes", "date", "ip", "numeric"],
+    ),
 ];
 
 /// A node, with the sections that the request selects.
@@ -122,7 +155,10 @@ impl NodeInfoJson {
         flat: bool,
         wanted: &dyn Fn(&str) -> bool,
     ) -> Self {
-        let bound = |address: &str| BoundJson { bound_address: vec![address.to_owned()], publish_address: address.to_owned() };
+        let bound = |address: &str| BoundJson {
+            bound_address: vec![address.to_owned()],
+            publish_address: address.to_owned(),
+        };
         Self {
             name: node.name.clone(),
             transport_address: node.transport_address.clone(),
@@ -143,14 +179,20 @@ impl NodeInfoJson {
             }),
             jvm: wanted("jvm").then(|| JvmInfoJson::of(stats)),
             thread_pool: wanted("thread_pool").then(|| thread_pools::info_json(stats)),
-            transport: wanted("transport").then(|| TransportInfoJson { addresses: bound(&node.transport_address), profiles: EmptyJson {} }),
-            http: wanted("http")
-                .then(|| HttpInfoJson { addresses: bound(&node.http_address), max_content_length_in_bytes: content_bytes_max }),
+            transport: wanted("transport").then(|| TransportInfoJson {
+                addresses: bound(&node.transport_address),
+                profiles: EmptyJson {},
+            }),
+            http: wanted("http").then(|| HttpInfoJson {
+                addresses: bound(&node.http_address),
+                max_content_length_in_bytes: content_bytes_max,
+            }),
             plugins: wanted("plugins").then(plugins_json),
             modules: wanted("plugins").then(Vec::new),
             ingest: wanted("ingest").then(tandem_ingest::processor_info),
             aggregations: wanted("aggregations").then(aggregations_json),
-            search_pipelines: wanted("search_pipelines").then(tandem_ingest::search::processor_info),
+            search_pipelines: wanted("search_pipelines")
+                .then(tandem_ingest::search::processor_info),
         }
     }
 }
@@ -218,7 +260,10 @@ impl JvmInfoJson {
             vm_version: stats.build.version.clone(),
             vm_vendor: "Tandem",
             start_time_in_millis: stats.timestamp - i64::try_from(stats.uptime_millis).unwrap_or(0),
-            mem: HeapLimitsJson { heap_max_in_bytes: stats.memory_max, ..HeapLimitsJson::default() },
+            mem: HeapLimitsJson {
+                heap_max_in_bytes: stats.memory_max,
+                ..HeapLimitsJson::default()
+            },
             using_compressed_ordinary_object_pointers: "false",
             ..Self::default()
         }
@@ -231,8 +276,18 @@ struct AggregationInfoJson {
 }
 
 fn aggregations_json() -> Named<AggregationInfoJson> {
-    let each = AGGREGATIONS.iter().flat_map(|&(names, types)| names.iter().map(move |&name| (name, types)));
-    each.map(|(name, types)| (name.to_owned(), AggregationInfoJson { types: types.to_vec() })).collect()
+    let each = AGGREGATIONS
+        .iter()
+        .flat_map(|&(names, types)| names.iter().map(move |&name| (name, types)));
+    each.map(|(name, types)| {
+        (
+            name.to_owned(),
+            AggregationInfoJson {
+                types: types.to_vec(),
+            },
+        )
+    })
+    .collect()
 }
 
 /// Returns a node's configured settings, plus a few that clients expect.
@@ -244,16 +299,23 @@ fn settings_of(node: &NodeDescription, stats: &NodeStats) -> Settings {
         }
     }
     // A node keeps all its files in its data folder.
-    let home = settings.list("path.data").and_then(|paths| paths.into_iter().next()).unwrap_or_else(|| DATA_PATH.default.to_owned());
+    let home = settings
+        .list("path.data")
+        .and_then(|paths| paths.into_iter().next())
+        .unwrap_or_else(|| DATA_PATH.default.to_owned());
     for key in ["path.home", "path.logs"] {
         if settings.get(key).is_none() {
             settings.set(key, home.as_str());
         }
     }
-    settings.set("client.type", "node").set("node.name", node.name.as_str());
+    settings
+        .set("client.type", "node")
+        .set("node.name", node.name.as_str());
     if settings.get(CLUSTER_NAME.key).is_none() {
         settings.set(CLUSTER_NAME.key, CLUSTER_NAME.default);
     }
-    settings.set("http.type.default", "netty4").set("transport.type.default", "netty4");
+    settings
+        .set("http.type.default", "netty4")
+        .set("transport.type.default", "netty4");
     settings
 }

@@ -48,27 +48,45 @@ pub(super) struct NodeUsageJson {
 
 pub(super) async fn usage(app: App, call: Call) -> Result<Json<NodesJson<NodeUsageJson>>> {
     let responses = node_stats::execute(&app.services, &call.context, call.value("first")).await?;
-    let wanted = |metric: &str| call.value("metric").split(',').any(|named| ["", "_all", metric].contains(&named));
-    Json::ok(&responses_json(&app, &responses, |_, stats| NodeUsageJson {
-        timestamp: stats.timestamp,
-        since: stats.timestamp - i64::try_from(stats.uptime_millis).unwrap_or(0),
-        rest_actions: wanted("rest_actions").then(|| counts(stats)),
-        aggregations: wanted("aggregations").then_some(EmptyJson {}),
+    let wanted = |metric: &str| {
+        call.value("metric")
+            .split(',')
+            .any(|named| ["", "_all", metric].contains(&named))
+    };
+    Json::ok(&responses_json(&app, &responses, |_, stats| {
+        NodeUsageJson {
+            timestamp: stats.timestamp,
+            since: stats.timestamp - i64::try_from(stats.uptime_millis).unwrap_or(0),
+            rest_actions: wanted("rest_actions").then(|| counts(stats)),
+            aggregations: wanted("aggregations").then_some(EmptyJson {}),
+        }
     }))
 }
 
 fn counts(stats: &NodeStats) -> BTreeMap<String, u64> {
     let mut counts: BTreeMap<String, u64> = BTreeMap::new();
     // Actions that end in `[c]` are persistent tasks.
-    for (action, usage) in stats.usage.iter().filter(|(action, _)| !action.ends_with("[c]")) {
+    for (action, usage) in stats
+        .usage
+        .iter()
+        .filter(|(action, _)| !action.ends_with("[c]"))
+    {
         *counts.entry(handler(action)).or_default() += usage.begun;
     }
     counts
 }
 
 fn handler(action: &str) -> String {
-    let known = HANDLERS.iter().find(|(known, _)| *known == action).map(|(_, name)| *name);
+    let known = HANDLERS
+        .iter()
+        .find(|(known, _)| *known == action)
+        .map(|(_, name)| *name);
     let path = action.split_once(':').map_or(action, |(_, path)| path);
-    let bare = ["data/read/", "data/write/", "admin/", "monitor/"].iter().find_map(|kind| path.strip_prefix(kind));
-    format!("{}_action", known.or(bare).unwrap_or(path).replace('/', "_"))
+    let bare = ["data/read/", "data/write/", "admin/", "monitor/"]
+        .iter()
+        .find_map(|kind| path.strip_prefix(kind));
+    format!(
+        "{}_action",
+        known.or(bare).unwrap_or(path).replace('/', "_")
+    )
 }

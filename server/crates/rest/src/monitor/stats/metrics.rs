@@ -1,8 +1,11 @@
-//! The metrics of shard copies, as the statistics of indices, of nodes and of the cluster show them.
+//! The metrics of shard copies, as the statistics of indices, of nodes and of the cluster show
+//! them.
 
 use super::StatsSelection;
 use crate::framework::typed::{Named, non_empty, response};
-use crate::monitor::absent::{SegmentRemoteStoreJson, SegmentReplicationJson, TranslogRemoteStoreJson};
+use crate::monitor::absent::{
+    SegmentRemoteStoreJson, SegmentReplicationJson, TranslogRemoteStoreJson,
+};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_action::monitor::request_stats::RequestStats;
@@ -34,16 +37,28 @@ pub(crate) struct MetricsJson {
 
 impl MetricsJson {
     /// The sum over copies.
-    pub(crate) fn sum<'a>(copies: impl Iterator<Item = &'a ShardCopy>, asked: &StatsSelection) -> Self {
+    pub(crate) fn sum<'a>(
+        copies: impl Iterator<Item = &'a ShardCopy>,
+        asked: &StatsSelection,
+    ) -> Self {
         Self::of(&sum_of(copies).unwrap_or_default(), asked)
     }
 
     pub(crate) fn of(stats: &ShardStats, asked: &StatsSelection) -> Self {
         let has = |metric: &'static str| asked.metrics.contains(&metric);
-        let tandem = (stats.set_aside_docs > 0).then_some(OwnDocsJson { set_aside: stats.set_aside_docs });
+        let tandem = (stats.set_aside_docs > 0).then_some(OwnDocsJson {
+            set_aside: stats.set_aside_docs,
+        });
         Self {
-            docs: has("docs").then_some(DocsJson { count: stats.docs, deleted: stats.deleted_docs, tandem }),
-            store: has("store").then_some(StoreJson { size_in_bytes: stats.index_bytes(), reserved_in_bytes: 0 }),
+            docs: has("docs").then_some(DocsJson {
+                count: stats.docs,
+                deleted: stats.deleted_docs,
+                tandem,
+            }),
+            store: has("store").then_some(StoreJson {
+                size_in_bytes: stats.index_bytes(),
+                reserved_in_bytes: 0,
+            }),
             indexing: has("indexing").then(|| IndexingJson::of(stats)),
             get: has("get").then(|| GetStatsJson::of(stats)),
             search: has("search").then(|| SearchStatsJson::of(stats, &asked.groups)),
@@ -52,8 +67,10 @@ impl MetricsJson {
             flush: has("flush").then(|| FlushJson::of(stats)),
             warmer: has("warmer").then(WarmerJson::default),
             query_cache: has("query_cache").then(|| QueryCacheJson::of(stats)),
-            fielddata: has("fielddata").then(|| FielddataJson::of(&stats.field_data, &asked.fielddata_fields)),
-            completion: has("completion").then(|| CompletionJson::of(&stats.completion, &asked.completion_fields)),
+            fielddata: has("fielddata")
+                .then(|| FielddataJson::of(&stats.field_data, &asked.fielddata_fields)),
+            completion: has("completion")
+                .then(|| CompletionJson::of(&stats.completion, &asked.completion_fields)),
             segments: has("segments").then(|| SegmentTotalsJson::of(stats)),
             translog: has("translog").then(|| TranslogJson::of(stats)),
             request_cache: has("request_cache").then(|| RequestCacheJson::of(stats)),
@@ -64,11 +81,20 @@ impl MetricsJson {
     /// Adds what a node counts of the requests that it coordinates.
     pub(crate) fn with_requests(mut self, requests: &RequestStats) -> Self {
         if let Some(indexing) = &mut self.indexing {
-            indexing.doc_status = requests.doc_status.iter().map(|(class, count)| (format!("{class}xx"), *count)).collect();
+            indexing.doc_status = requests
+                .doc_status
+                .iter()
+                .map(|(class, count)| (format!("{class}xx"), *count))
+                .collect();
         }
         if let Some(search) = &mut self.search {
-            let time_in_millis = u64::try_from(requests.search_time.as_millis()).unwrap_or(u64::MAX);
-            let took = TookJson { time_in_millis, current: requests.searches_running, total: requests.searches };
+            let time_in_millis =
+                u64::try_from(requests.search_time.as_millis()).unwrap_or(u64::MAX);
+            let took = TookJson {
+                time_in_millis,
+                current: requests.searches_running,
+                total: requests.searches,
+            };
             search.request = Some(SearchRequestsJson { took });
         }
         self
@@ -145,7 +171,11 @@ impl GetStatsJson {
         Self {
             total: stats.get.count,
             // OpenSearch prints a zero duration in seconds.
-            time: if millis == 0 { "0s".to_owned() } else { format_time(Duration::from_millis(millis)) },
+            time: if millis == 0 {
+                "0s".to_owned()
+            } else {
+                format_time(Duration::from_millis(millis))
+            },
             time_in_millis: millis,
             exists_total: stats.get.count.saturating_sub(stats.get_missing),
             exists_time_in_millis: millis.saturating_sub(missing_millis),
@@ -179,8 +209,16 @@ struct TookJson {
 
 impl SearchStatsJson {
     fn of(stats: &ShardStats, patterns: &[String]) -> Self {
-        let ShardStats { activity, scrolls, points_in_time, .. } = stats;
-        let groups = stats.search_groups.iter().filter(|(group, _)| patterns.iter().any(|pattern| matches(pattern, group)));
+        let ShardStats {
+            activity,
+            scrolls,
+            points_in_time,
+            ..
+        } = stats;
+        let groups = stats
+            .search_groups
+            .iter()
+            .filter(|(group, _)| patterns.iter().any(|pattern| matches(pattern, group)));
         let totals = SearchTotalsJson {
             query_current: activity.queries,
             fetch_current: activity.fetches,
@@ -192,12 +230,17 @@ impl SearchStatsJson {
             point_in_time_current: points_in_time.current,
             suggest_total: activity.suggest.count,
             suggest_time_in_millis: activity.suggest.millis,
-            ..SearchTotalsJson::of(SearchTotals { query: stats.query, fetch: stats.fetch })
+            ..SearchTotalsJson::of(SearchTotals {
+                query: stats.query,
+                fetch: stats.fetch,
+            })
         };
         Self {
             open_contexts: scrolls.current + points_in_time.current,
             totals,
-            groups: non_empty(groups.map(|(group, totals)| (group.clone(), SearchTotalsJson::of(*totals)))),
+            groups: non_empty(
+                groups.map(|(group, totals)| (group.clone(), SearchTotalsJson::of(*totals))),
+            ),
             request: None,
         }
     }
@@ -260,7 +303,13 @@ impl MergesJson {
     fn of(stats: &ShardStats) -> Self {
         let total = stats.merge.count;
         let total_time_in_millis = stats.merge.millis;
-        Self { current: stats.merges_running, total, total_time_in_millis, total_docs: stats.merged_docs, ..Self::default() }
+        Self {
+            current: stats.merges_running,
+            total,
+            total_time_in_millis,
+            total_docs: stats.merged_docs,
+            ..Self::default()
+        }
     }
 }
 
@@ -277,7 +326,13 @@ impl RefreshJson {
     fn of(stats: &ShardStats) -> Self {
         let total = stats.refresh.count;
         let millis = stats.refresh.millis;
-        Self { total, total_time_in_millis: millis, external_total: total, external_total_time_in_millis: millis, listeners: 0 }
+        Self {
+            total,
+            total_time_in_millis: millis,
+            external_total: total,
+            external_total_time_in_millis: millis,
+            listeners: 0,
+        }
     }
 }
 
@@ -290,7 +345,11 @@ struct FlushJson {
 
 impl FlushJson {
     fn of(stats: &ShardStats) -> Self {
-        Self { total: stats.flush.count, periodic: stats.periodic_flushes, total_time_in_millis: stats.flush.millis }
+        Self {
+            total: stats.flush.count,
+            periodic: stats.periodic_flushes,
+            total_time_in_millis: stats.flush.millis,
+        }
     }
 }
 
@@ -316,7 +375,10 @@ pub(crate) struct QueryCacheJson {
 
 impl QueryCacheJson {
     fn of(stats: &ShardStats) -> Self {
-        Self { memory_size_in_bytes: stats.segment_memory.filters, ..Self::default() }
+        Self {
+            memory_size_in_bytes: stats.segment_memory.filters,
+            ..Self::default()
+        }
     }
 }
 
@@ -334,8 +396,14 @@ struct FielddataFieldJson {
 
 impl FielddataJson {
     fn of(bytes: &BTreeMap<String, u64>, patterns: &[String]) -> Self {
-        let fields = by_field(bytes, patterns, |memory_size_in_bytes| FielddataFieldJson { memory_size_in_bytes });
-        Self { memory_size_in_bytes: bytes.values().sum(), fields, evictions: 0 }
+        let fields = by_field(bytes, patterns, |memory_size_in_bytes| FielddataFieldJson {
+            memory_size_in_bytes,
+        });
+        Self {
+            memory_size_in_bytes: bytes.values().sum(),
+            fields,
+            evictions: 0,
+        }
     }
 }
 
@@ -354,15 +422,27 @@ impl CompletionJson {
     fn of(bytes: &BTreeMap<String, u64>, patterns: &[String]) -> Self {
         Self {
             size_in_bytes: bytes.values().sum(),
-            fields: by_field(bytes, patterns, |size_in_bytes| CompletionFieldJson { size_in_bytes }),
+            fields: by_field(bytes, patterns, |size_in_bytes| CompletionFieldJson {
+                size_in_bytes,
+            }),
         }
     }
 }
 
 /// Returns the sizes of the requested fields; `None` if none is requested.
-fn by_field<T>(bytes: &BTreeMap<String, u64>, patterns: &[String], shown: fn(u64) -> T) -> Option<Named<T>> {
-    let named = bytes.iter().filter(|(field, _)| patterns.iter().any(|pattern| matches(pattern, field)));
-    (!patterns.is_empty()).then(|| named.map(|(field, bytes)| (field.clone(), shown(*bytes))).collect())
+fn by_field<T>(
+    bytes: &BTreeMap<String, u64>,
+    patterns: &[String],
+    shown: fn(u64) -> T,
+) -> Option<Named<T>> {
+    let named = bytes
+        .iter()
+        .filter(|(field, _)| patterns.iter().any(|pattern| matches(pattern, field)));
+    (!patterns.is_empty()).then(|| {
+        named
+            .map(|(field, bytes)| (field.clone(), shown(*bytes)))
+            .collect()
+    })
 }
 
 #[response]
@@ -435,7 +515,12 @@ struct RequestCacheJson {
 impl RequestCacheJson {
     fn of(stats: &ShardStats) -> Self {
         let cache = stats.request_cache;
-        Self { memory_size_in_bytes: cache.bytes, evictions: cache.evictions, hit_count: cache.hits, miss_count: cache.misses }
+        Self {
+            memory_size_in_bytes: cache.bytes,
+            evictions: cache.evictions,
+            hit_count: cache.hits,
+            miss_count: cache.misses,
+        }
     }
 }
 

@@ -1,4 +1,5 @@
-//! The API of drills: `/_plugins/_replication/_group/{name}/_rehearsal` and `/_plugins/_replication/_rehearsals`.
+//! The API of drills: `/_plugins/_replication/_group/{name}/_rehearsal` and
+//! `/_plugins/_replication/_rehearsals`.
 
 use crate::framework::routes::Route;
 use crate::framework::typed::{AcknowledgedJson, Json};
@@ -8,14 +9,16 @@ use http::Method;
 use serde_json::{Map, Value};
 use tandem_api::problem::ProblemKind;
 use tandem_api::replication::{
-    BranchActivityJson, BranchJson, DrillFailedPreflightJson, DrillJson, DrillPreflightsJson, DrillProblemJson, DrillScheduleJson,
-    DrillState, DrillsJson, TriedJson, WouldHaveLostJson,
+    BranchActivityJson, BranchJson, DrillFailedPreflightJson, DrillJson, DrillPreflightsJson,
+    DrillProblemJson, DrillScheduleJson, DrillState, DrillsJson, TriedJson, WouldHaveLostJson,
 };
 use tandem_common::units::{format_time, iso_time, parse_time};
 use tandem_common::{Action, Error, Result};
 use tandem_failover::drill::{self, DrillRequest};
 use tandem_security::access;
-use tandem_state::drills::{Activity, Assessment, Contents, Drill, Ending, Phase, PreflightResult, Schedule};
+use tandem_state::drills::{
+    Activity, Assessment, Contents, Drill, Ending, Phase, PreflightResult, Schedule,
+};
 
 const DRILL_PATH: &str = "/_plugins/_replication/_group/{name}/_rehearsal";
 const SCHEDULE: &str = "/_plugins/_replication/_group/{name}/_rehearsal/_schedule";
@@ -31,9 +34,21 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::typed(&[Method::DELETE], DRILL_PATH, DRILL_ACTION, CHANGE, end),
         // The schedule.
         Route::typed(&[Method::PUT], SCHEDULE, DRILL_ACTION, CHANGE, put_schedule),
-        Route::typed(&[Method::DELETE], SCHEDULE, DRILL_ACTION, CHANGE, delete_schedule),
+        Route::typed(
+            &[Method::DELETE],
+            SCHEDULE,
+            DRILL_ACTION,
+            CHANGE,
+            delete_schedule,
+        ),
         // The reports.
-        Route::typed(&[Method::GET], "/_plugins/_replication/_rehearsals", STATUS, &[], list),
+        Route::typed(
+            &[Method::GET],
+            "/_plugins/_replication/_rehearsals",
+            STATUS,
+            &[],
+            list,
+        ),
         Route::typed(&[Method::GET], REPORT, STATUS, &[], get),
         Route::typed(&[Method::DELETE], REPORT, PROMOTE, CHANGE, forget),
     ]
@@ -41,15 +56,28 @@ pub(crate) fn routes() -> Vec<Route> {
 
 /// Returns the terms in the body, and its `schedule`.
 fn read_request(call: &Call) -> Result<(DrillRequest, Option<Value>)> {
-    let wrong = || Error::illegal_argument("the body may only have the text [prefix], the times [ttl] and [timeout], and [schedule]");
+    let wrong = || {
+        Error::illegal_argument(
+            "the body may only have the text [prefix], the times [ttl] and [timeout], and [schedule]",
+        )
+    };
 
     let mut request = DrillRequest::default();
     let mut schedule = None;
-    for (key, value) in call.json()?.unwrap_or_else(|| Map::new().into()).as_object().ok_or_else(wrong)? {
+    for (key, value) in call
+        .json()?
+        .unwrap_or_else(|| Map::new().into())
+        .as_object()
+        .ok_or_else(wrong)?
+    {
         match (key.as_str(), value) {
             ("prefix", Value::String(prefix)) => request.prefix.clone_from(prefix),
-            ("ttl", Value::String(time)) => request.ttl = parse_time(time, key)?.unwrap_or_default(),
-            ("timeout", Value::String(time)) => request.timeout = parse_time(time, key)?.unwrap_or_default(),
+            ("ttl", Value::String(time)) => {
+                request.ttl = parse_time(time, key)?.unwrap_or_default()
+            }
+            ("timeout", Value::String(time)) => {
+                request.timeout = parse_time(time, key)?.unwrap_or_default()
+            }
             ("schedule", Value::Object(_)) => schedule = Some(value.clone()),
             _ => return Err(wrong()),
         }
@@ -59,7 +87,11 @@ fn read_request(call: &Call) -> Result<(DrillRequest, Option<Value>)> {
 }
 
 async fn open(app: App, call: Call) -> Result<Json<DrillJson>> {
-    let (request, None) = read_request(&call)? else { return Err(Error::illegal_argument("a [schedule] is put at _rehearsal/_schedule")) };
+    let (request, None) = read_request(&call)? else {
+        return Err(Error::illegal_argument(
+            "a [schedule] is put at _rehearsal/_schedule",
+        ));
+    };
     let opened = drill::open(&app.services, &call.context, call.value("name"), request).await?;
     Json::ok(&drill_json(&app, &call, &opened))
 }
@@ -70,8 +102,17 @@ async fn end(app: App, call: Call) -> Result<Json<DrillJson>> {
 }
 
 async fn put_schedule(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
-    let (request, Some(schedule)) = read_request(&call)? else { return Err(Error::illegal_argument("the body lacks [schedule]")) };
-    drill::put_schedule(&app.services, &call.context, call.value("name"), schedule, request).await?;
+    let (request, Some(schedule)) = read_request(&call)? else {
+        return Err(Error::illegal_argument("the body lacks [schedule]"));
+    };
+    drill::put_schedule(
+        &app.services,
+        &call.context,
+        call.value("name"),
+        schedule,
+        request,
+    )
+    .await?;
     Json::acknowledged()
 }
 
@@ -82,7 +123,14 @@ async fn delete_schedule(app: App, call: Call) -> Result<Json<AcknowledgedJson>>
 
 async fn list(app: App, call: Call) -> Result<Json<DrillsJson>> {
     let (drills, schedules) = drill::list(&app.services, &call.context);
-    let schedule = |(group, Schedule { definition, next_millis, terms }): (String, Schedule)| DrillScheduleJson {
+    let schedule = |(
+        group,
+        Schedule {
+            definition,
+            next_millis,
+            terms,
+        },
+    ): (String, Schedule)| DrillScheduleJson {
         group,
         schedule: definition,
         next_at: iso_time(next_millis),
@@ -91,7 +139,10 @@ async fn list(app: App, call: Call) -> Result<Json<DrillsJson>> {
     };
 
     Json::ok(&DrillsJson {
-        drills: drills.iter().map(|drill| drill_json(&app, &call, drill)).collect(),
+        drills: drills
+            .iter()
+            .map(|drill| drill_json(&app, &call, drill))
+            .collect(),
         schedules: schedules.into_iter().map(schedule).collect(),
     })
 }
@@ -119,7 +170,11 @@ fn drill_json(app: &App, call: &Call, drill: &Drill) -> DrillJson {
     };
 
     let sees_all = access::is_unlimited(&app.services.access, &call.context);
-    let by_index = drill.observed.by_index.iter().map(|(index, activity)| (index.clone(), branch_activity_json(*activity)));
+    let by_index = drill
+        .observed
+        .by_index
+        .iter()
+        .map(|(index, activity)| (index.clone(), branch_activity_json(*activity)));
 
     DrillJson {
         id: drill.id.clone(),
@@ -132,32 +187,76 @@ fn drill_json(app: &App, call: &Call, drill: &Drill) -> DrillJson {
         user: drill.terms.user.clone(),
         scheduled: drill.is_scheduled,
         started_at: iso_time(drill.started_millis),
-        opened_in_millis: drill.opened_millis.map(|opened| (opened - drill.started_millis).max(0)),
-        expires_at: if drill.is_running() { drill.expires_millis().map(iso_time) } else { None },
+        opened_in_millis: drill
+            .opened_millis
+            .map(|opened| (opened - drill.started_millis).max(0)),
+        expires_at: if drill.is_running() {
+            drill.expires_millis().map(iso_time)
+        } else {
+            None
+        },
         ended_at: drill.ended_millis.map(iso_time),
-        open_for_millis: drill.opened_millis.zip(drill.ended_millis).map(|(opened, ended)| (ended - opened).max(0)),
+        open_for_millis: drill
+            .opened_millis
+            .zip(drill.ended_millis)
+            .map(|(opened, ended)| (ended - opened).max(0)),
         branch: drill.contents.as_ref().map(branch_json),
-        would_have_lost: drill.observed.assessment.as_ref().map(|assessment| would_have_lost_json(assessment, sees_all)),
-        tried: TriedJson { total: branch_activity_json(drill.observed.total), indices: by_index.collect() },
+        would_have_lost: drill
+            .observed
+            .assessment
+            .as_ref()
+            .map(|assessment| would_have_lost_json(assessment, sees_all)),
+        tried: TriedJson {
+            total: branch_activity_json(drill.observed.total),
+            indices: by_index.collect(),
+        },
     }
 }
 
 fn branch_json(contents: &Contents) -> BranchJson {
-    let Contents { point_millis, indices, shards, left_out, left_out_count } = contents.clone();
+    let Contents {
+        point_millis,
+        indices,
+        shards,
+        left_out,
+        left_out_count,
+    } = contents.clone();
     let moment_at = iso_time(point_millis);
 
-    BranchJson { moment_at, indices, shards, left_out, left_out_count }
+    BranchJson {
+        moment_at,
+        indices,
+        shards,
+        left_out,
+        left_out_count,
+    }
 }
 
-/// The problems were found with the node's own permissions, so they may name anything in either cluster.
+/// The problems were found with the node's own permissions, so they may name anything in either
+/// cluster.
 fn would_have_lost_json(assessment: &Assessment, sees_all: bool) -> WouldHaveLostJson {
-    let shown = |reason: &str| if sees_all { reason } else { "only a user with all permissions sees the reason" }.to_owned();
-    let problem = |(kind, reason): &(String, String)| DrillProblemJson { kind: kind.clone(), reason: shown(reason) };
-    let failed = |(preflight, subject, reason): &(String, String, String)| DrillFailedPreflightJson {
-        preflight: preflight.clone(),
-        subject: if sees_all { subject.clone() } else { String::new() },
+    let shown = |reason: &str| {
+        if sees_all {
+            reason
+        } else {
+            "only a user with all permissions sees the reason"
+        }
+        .to_owned()
+    };
+    let problem = |(kind, reason): &(String, String)| DrillProblemJson {
+        kind: kind.clone(),
         reason: shown(reason),
     };
+    let failed =
+        |(preflight, subject, reason): &(String, String, String)| DrillFailedPreflightJson {
+            preflight: preflight.clone(),
+            subject: if sees_all {
+                subject.clone()
+            } else {
+                String::new()
+            },
+            reason: shown(reason),
+        };
 
     let preflights = |result: &PreflightResult| DrillPreflightsJson {
         tried_at: iso_time(result.at_millis),
@@ -186,6 +285,18 @@ fn would_have_lost_json(assessment: &Assessment, sees_all: bool) -> WouldHaveLos
     }
 }
 
-fn branch_activity_json(Activity { writes, refused_writes, gets, shard_searches }: Activity) -> BranchActivityJson {
-    BranchActivityJson { writes, refused_writes, gets, shard_searches }
+fn branch_activity_json(
+    Activity {
+        writes,
+        refused_writes,
+        gets,
+        shard_searches,
+    }: Activity,
+) -> BranchActivityJson {
+    BranchActivityJson {
+        writes,
+        refused_writes,
+        gets,
+        shard_searches,
+    }
 }

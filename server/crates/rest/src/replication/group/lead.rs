@@ -1,4 +1,5 @@
-//! The API of automatic failover: `_leader` for load balancers, `_failover` of a group, and the votes of a witness.
+//! The API of automatic failover: `_leader` for load balancers, `_failover` of a group, and the
+//! votes of a witness.
 
 use crate::framework::routes::Route;
 use crate::framework::typed::{AcknowledgedJson, Json, Nullable, non_empty, response};
@@ -9,8 +10,8 @@ use serde::Serialize;
 use serde_json::Value;
 use std::time::Duration;
 use tandem_api::replication::{
-    ClonesJson, ContactedVoterJson, EligibilityJson, FailoverJson, LeadJson, LeadershipState, RecordJson, VoteJson, VoterJson, VoterRole,
-    VotesJson,
+    ClonesJson, ContactedVoterJson, EligibilityJson, FailoverJson, LeadJson, LeadershipState,
+    RecordJson, VoteJson, VoterJson, VoterRole, VotesJson,
 };
 use tandem_common::units::parse_time;
 use tandem_common::{Action, Error, Result, Subject};
@@ -29,27 +30,65 @@ const UPDATE: Action = Action("cluster:admin/plugins/replication/autofollow/upda
 pub(crate) fn routes() -> Vec<Route> {
     vec![
         // For load balancers.
-        Route::typed(&[Method::GET, Method::HEAD], "/_plugins/_replication/_group/{name}/_leader", MONITOR, &[&["index"]], leader),
+        Route::typed(
+            &[Method::GET, Method::HEAD],
+            "/_plugins/_replication/_group/{name}/_leader",
+            MONITOR,
+            &[&["index"]],
+            leader,
+        ),
         // The settings of automatic failover.
         Route::typed(&[Method::GET], FAILOVER_PATH, MONITOR, &[], get),
         Route::typed(&[Method::PUT], FAILOVER_PATH, UPDATE, &[], put),
-        Route::typed(&[Method::DELETE], FAILOVER_PATH, UPDATE, &[&["accept_two_leaders"]], delete),
+        Route::typed(
+            &[Method::DELETE],
+            FAILOVER_PATH,
+            UPDATE,
+            &[&["accept_two_leaders"]],
+            delete,
+        ),
         // This cluster as a voter.
-        Route::typed(&[Method::GET], "/_plugins/_replication/_votes", MONITOR, &[], votes),
-        Route::typed(&[Method::POST], "/_plugins/_replication/_votes/_keep", UPDATE, &[], keep),
+        Route::typed(
+            &[Method::GET],
+            "/_plugins/_replication/_votes",
+            MONITOR,
+            &[],
+            votes,
+        ),
+        Route::typed(
+            &[Method::POST],
+            "/_plugins/_replication/_votes/_keep",
+            UPDATE,
+            &[],
+            keep,
+        ),
     ]
 }
 
 async fn leader(app: App, call: Call) -> Result<Json<LeaderJson>> {
     let name = call.value("name");
     if call.context.subject == Subject::Everyone && app.services.authenticator.is_enabled() {
-        // A stranger learns no names, and cannot tell an unknown group from one that is led elsewhere.
-        let leads = election::leader(&app.services, &call.context, name, None).refusal.is_none();
-        let body = LeaderJson { group: name.to_owned(), leads, leader: None, epoch: None, reason: None };
+        // A stranger learns no names, and cannot tell an unknown group from one that is led
+        // elsewhere.
+        let leads = election::leader(&app.services, &call.context, name, None)
+            .refusal
+            .is_none();
+        let body = LeaderJson {
+            group: name.to_owned(),
+            leads,
+            leader: None,
+            epoch: None,
+            reason: None,
+        };
         return Json::with_status(if leads { 200 } else { 503 }, &body);
     }
 
-    let leader = election::leader(&app.services, &call.context, name, call.params.text("index"));
+    let leader = election::leader(
+        &app.services,
+        &call.context,
+        name,
+        call.params.text("index"),
+    );
     let status = match (&leader.refusal, &leader.name) {
         (None, _) => 200,
         (Some(_), Some(_)) => 503,
@@ -59,7 +98,13 @@ async fn leader(app: App, call: Call) -> Result<Json<LeaderJson>> {
     let leads = leader.refusal.is_none();
     Json::with_status(
         status,
-        &LeaderJson { group: name.to_owned(), leads, leader: leader.name, epoch: leader.epoch, reason: leader.refusal },
+        &LeaderJson {
+            group: name.to_owned(),
+            leads,
+            leader: leader.name,
+            epoch: leader.epoch,
+            reason: leader.refusal,
+        },
     )
 }
 
@@ -69,7 +114,9 @@ async fn get(app: App, call: Call) -> Result<Json<FailoverStatusJson>> {
     let status = election::status(&app.services, &call.context, name).await;
     Json::ok(&match status {
         Some(status) => FailoverStatusJson::On(Box::new(lead_json(&status))),
-        None => FailoverStatusJson::Off { mode: Mode::Off.as_str() },
+        None => FailoverStatusJson::Off {
+            mode: Mode::Off.as_str(),
+        },
     })
 }
 
@@ -81,27 +128,45 @@ async fn put(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
 
 async fn delete(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     let accept_two_leaders = call.params.bool("accept_two_leaders", false)?;
-    election::switch_off(&app.services, &call.context, call.value("name"), accept_two_leaders).await?;
+    election::switch_off(
+        &app.services,
+        &call.context,
+        call.value("name"),
+        accept_two_leaders,
+    )
+    .await?;
     Json::acknowledged()
 }
 
 async fn votes(app: App, _call: Call) -> Result<Json<VotesJson>> {
     let state = app.services.cluster.state();
     let own = state.presence("");
-    let votes = state.leads.votes.values().filter(|vote| vote.record.terms.mode != Mode::Off);
+    let votes = state
+        .leads
+        .votes
+        .values()
+        .filter(|vote| vote.record.terms.mode != Mode::Off);
 
     let vote_json = |vote: &Vote| {
         let record = &*vote.record;
         VoteJson {
             record: record_json(record, election::accepted_in_sync(vote).into_iter()),
             group: record.group.clone(),
-            voters: record.voters().map(|voter| voter_json(record, voter)).collect(),
+            voters: record
+                .voters()
+                .map(|voter| voter_json(record, voter))
+                .collect(),
             clones: clones_json(record, &Clones::known_to(vote)),
-            abstains: own.as_ref().is_some_and(|own| vote.acquaintance.is_unsure(own)).then_some(true),
+            abstains: own
+                .as_ref()
+                .is_some_and(|own| vote.acquaintance.is_unsure(own))
+                .then_some(true),
         }
     };
 
-    Json::ok(&VotesJson { votes: votes.map(vote_json).collect() })
+    Json::ok(&VotesJson {
+        votes: votes.map(vote_json).collect(),
+    })
 }
 
 async fn keep(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
@@ -115,13 +180,23 @@ pub(super) fn parse_failover(value: &Value) -> Result<Option<Failover>> {
         return Ok(None);
     }
 
-    let mut failover =
-        Failover { mode: FailoverMode::Automatic, witnesses: Vec::new(), lease: LEASE, max_loss: Duration::ZERO, rejoin: true };
+    let mut failover = Failover {
+        mode: FailoverMode::Automatic,
+        witnesses: Vec::new(),
+        lease: LEASE,
+        max_loss: Duration::ZERO,
+        rejoin: true,
+    };
     for (key, value) in value.as_object().ok_or_else(not_an_object)? {
-        let wrong = |expected: &str| Error::illegal_argument(format!("[failover.{key}] must be {expected}"));
+        let wrong = |expected: &str| {
+            Error::illegal_argument(format!("[failover.{key}] must be {expected}"))
+        };
         let time = || {
-            let text = value.as_str().ok_or_else(|| wrong("a time, such as [6s]"))?;
-            parse_time(text, &format!("failover.{key}"))?.ok_or_else(|| wrong("a time that is not negative"))
+            let text = value
+                .as_str()
+                .ok_or_else(|| wrong("a time, such as [6s]"))?;
+            parse_time(text, &format!("failover.{key}"))?
+                .ok_or_else(|| wrong("a time that is not negative"))
         };
 
         match (key.as_str(), value.as_str()) {
@@ -129,14 +204,25 @@ pub(super) fn parse_failover(value: &Value) -> Result<Option<Failover>> {
             ("mode", Some("observe")) => failover.mode = FailoverMode::Observe,
             ("mode", _) => return Err(wrong("[automatic] or [observe]")),
             ("witnesses", _) => {
-                let aliases: Option<Vec<String>> =
-                    value.as_array().and_then(|aliases| aliases.iter().map(|alias| alias.as_str().map(str::to_owned)).collect());
-                failover.witnesses = aliases.ok_or_else(|| wrong("an array of connection aliases"))?;
+                let aliases: Option<Vec<String>> = value.as_array().and_then(|aliases| {
+                    aliases
+                        .iter()
+                        .map(|alias| alias.as_str().map(str::to_owned))
+                        .collect()
+                });
+                failover.witnesses =
+                    aliases.ok_or_else(|| wrong("an array of connection aliases"))?;
             }
             ("lease", _) => failover.lease = time()?,
             ("max_loss", _) => failover.max_loss = time()?,
-            ("rejoin", _) => failover.rejoin = value.as_bool().ok_or_else(|| wrong("[true] or [false]"))?,
-            _ => return Err(Error::illegal_argument(format!("[failover] unknown field [{key}]"))),
+            ("rejoin", _) => {
+                failover.rejoin = value.as_bool().ok_or_else(|| wrong("[true] or [false]"))?
+            }
+            _ => {
+                return Err(Error::illegal_argument(format!(
+                    "[failover] unknown field [{key}]"
+                )));
+            }
         }
     }
 
@@ -159,11 +245,16 @@ pub(super) fn failover_json(failover: &Failover) -> FailoverJson {
 
 /// Formats a time without a fraction, which could not be sent back.
 fn time_text(time: Duration) -> String {
-    if time.subsec_millis() == 0 { format!("{}s", time.as_secs()) } else { format!("{}ms", time.as_millis()) }
+    if time.subsec_millis() == 0 {
+        format!("{}s", time.as_secs())
+    } else {
+        format!("{}ms", time.as_millis())
+    }
 }
 
-/// Whether this cluster takes the writes of a group. If it does not, the status is 503, or 404 if no leader is known. Without
-/// credentials, a secured cluster answers only 200 or 503, and names no leader, epoch or reason.
+/// Whether this cluster takes the writes of a group. If it does not, the status is 503, or 404 if
+/// no leader is known. Without credentials, a secured cluster answers only 200 or 503, and names no
+/// leader, epoch or reason.
 #[response]
 struct LeaderJson {
     group: String,
@@ -189,7 +280,10 @@ pub(super) fn lead_json(status: &LeadStatus) -> LeadJson {
         record: record_json(record, status.in_sync.iter()),
         state: LeadershipState::from_word(status.state).unwrap_or(LeadershipState::Unknown),
         lease_seconds_left: status.lease_left.as_millis() as f64 / 1000.0,
-        voters: record.voters().map(|voter| contacted_voter_json(record, report, voter)).collect(),
+        voters: record
+            .voters()
+            .map(|voter| contacted_voter_json(record, report, voter))
+            .collect(),
         clones: clones_json(record, &report.clones),
         takeover: eligibility_json(status),
         not_following: non_empty(status.not_following.clone()),
@@ -200,7 +294,9 @@ pub(super) fn lead_json(status: &LeadStatus) -> LeadJson {
 }
 
 fn record_json(record: &Record, in_sync: impl Iterator<Item = impl AsRef<str>>) -> RecordJson {
-    let mut in_sync: Vec<String> = in_sync.map(|uuid| record.name_of(uuid.as_ref()).to_owned()).collect();
+    let mut in_sync: Vec<String> = in_sync
+        .map(|uuid| record.name_of(uuid.as_ref()).to_owned())
+        .collect();
     in_sync.sort();
 
     RecordJson {
@@ -220,7 +316,11 @@ fn voter_json(record: &Record, voter: &Peer) -> VoterJson {
         false if record.is_contender(&voter.uuid) => VoterRole::Follower,
         false => VoterRole::Witness,
     };
-    VoterJson { name: voter.name.clone(), uuid: voter.uuid.clone(), role }
+    VoterJson {
+        name: voter.name.clone(),
+        uuid: voter.uuid.clone(),
+        role,
+    }
 }
 
 fn contacted_voter_json(record: &Record, report: &Report, voter: &Peer) -> ContactedVoterJson {
@@ -236,7 +336,10 @@ fn contacted_voter_json(record: &Record, report: &Report, voter: &Peer) -> Conta
     }
 }
 
-fn clones_json<'a>(record: &Record, clones: impl IntoIterator<Item = &'a Clones>) -> Option<Vec<ClonesJson>> {
+fn clones_json<'a>(
+    record: &Record,
+    clones: impl IntoIterator<Item = &'a Clones>,
+) -> Option<Vec<ClonesJson>> {
     non_empty(clones.into_iter().map(|clones| ClonesJson {
         cluster: record.name_of(&clones.cluster).to_owned(),
         heard: clones.heard.clone(),
@@ -247,7 +350,11 @@ fn clones_json<'a>(record: &Record, clones: impl IntoIterator<Item = &'a Clones>
 
 fn eligibility_json(status: &LeadStatus) -> Option<EligibilityJson> {
     let (eligible, reason) = status.eligibility.clone()?;
-    Some(EligibilityJson { eligible, reason, would_take_over: status.report.would_take_over })
+    Some(EligibilityJson {
+        eligible,
+        reason,
+        would_take_over: status.report.would_take_over,
+    })
 }
 
 #[cfg(test)]
@@ -257,18 +364,32 @@ mod tests {
 
     #[test]
     fn a_failover_has_defaults_and_reads_back_as_it_is_rendered() {
-        let failover = parse_failover(&json!({"witnesses": ["w"], "max_loss": "90500ms"})).unwrap().unwrap();
+        let failover = parse_failover(&json!({"witnesses": ["w"], "max_loss": "90500ms"}))
+            .unwrap()
+            .unwrap();
         let rendered = json!(failover_json(&failover));
-        assert_eq!(rendered, json!({"mode": "automatic", "witnesses": ["w"], "lease": "6s", "max_loss": "90500ms", "rejoin": true}));
+        assert_eq!(
+            rendered,
+            json!({"mode": "automatic", "witnesses": ["w"], "lease": "6s", "max_loss": "90500ms", "rejoin": true})
+        );
         assert_eq!(parse_failover(&rendered).unwrap(), Some(failover));
         assert_eq!(parse_failover(&Value::Null).unwrap(), None);
     }
 
     #[test]
     fn a_field_of_the_wrong_kind_is_refused() {
-        let fields =
-            [json!({"mode": "manual"}), json!({"witnesses": "w"}), json!({"lease": 6}), json!({"max_loss": "-1"}), json!({"x": 1})];
-        for wrong in fields.into_iter().chain([json!(true), json!({"rejoin": "no"}), json!({"witnesses": [1]})]) {
+        let fields = [
+            json!({"mode": "manual"}),
+            json!({"witnesses": "w"}),
+            json!({"lease": 6}),
+            json!({"max_loss": "-1"}),
+            json!({"x": 1}),
+        ];
+        for wrong in fields.into_iter().chain([
+            json!(true),
+            json!({"rejoin": "no"}),
+            json!({"witnesses": [1]}),
+        ]) {
             assert_eq!(parse_failover(&wrong).unwrap_err().status(), 400, "{wrong}");
         }
     }

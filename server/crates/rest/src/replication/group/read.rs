@@ -28,7 +28,8 @@ pub(super) fn group(call: &Call) -> Result<GroupRequest> {
         match field.name.as_str() {
             "apply_delay" => {
                 let delay = parse_time(&field.text()?, "apply_delay")?;
-                options.apply_delay = delay.ok_or_else(|| Error::invalid_request("apply_delay must not be negative"))?;
+                options.apply_delay = delay
+                    .ok_or_else(|| Error::invalid_request("apply_delay must not be negative"))?;
             }
             "synchronous" => options.synchronous = field.bool()?,
             "alone_after" => options.alone_after.limit = limit(&field)?,
@@ -39,7 +40,12 @@ pub(super) fn group(call: &Call) -> Result<GroupRequest> {
             "standby" => options.standby = field.bool()?,
             "failover" => options.failover = parse_failover(&field.value)?,
             "name" => return Err(field.unknown()),
-            "filters" if field.value.as_object().is_some_and(|filters| filters.keys().any(|key| key != "exclude_index")) => {
+            "filters"
+                if field
+                    .value
+                    .as_object()
+                    .is_some_and(|filters| filters.keys().any(|key| key != "exclude_index")) =>
+            {
                 return Err(Error::invalid_request("filters takes only [exclude_index]"));
             }
             _ => read_field(&field, &mut request.rule)?,
@@ -57,13 +63,19 @@ pub(super) fn alone_after(call: &Call) -> Result<Option<Duration>> {
 
 /// Reads a time, or `-1` or null for none.
 fn limit(field: &Field<'_>) -> Result<Option<Duration>> {
-    if field.value.is_null() || field.value == -1 { Ok(None) } else { parse_time(&field.text()?, &field.name) }
+    if field.value.is_null() || field.value == -1 {
+        Ok(None)
+    } else {
+        parse_time(&field.text()?, &field.name)
+    }
 }
 
 /// Reads the reason of a pause.
 pub(super) fn reason(call: &Call) -> Result<Option<String>> {
     const PARSER: &str = "PauseReplicationRequestParser";
-    only_field(call, PARSER, "reason")?.map(|field| field.text()).transpose()
+    only_field(call, PARSER, "reason")?
+        .map(|field| field.text())
+        .transpose()
 }
 
 /// Reads whether a resume is forced.
@@ -85,7 +97,9 @@ pub(super) fn promotion(call: &Call) -> Result<GroupPromotion> {
     for field in optional_fields(call, PARSER)? {
         match field.name.as_str() {
             "at" => targets.push(Target::At(time(&field)?)),
-            "moment" => targets.push(Target::ConsistentPoint(field.value.as_u64().ok_or_else(|| field.wrong_kind())?)),
+            "moment" => targets.push(Target::ConsistentPoint(
+                field.value.as_u64().ok_or_else(|| field.wrong_kind())?,
+            )),
             "before_deletion_of" => targets.push(Target::BeforeDeletionOf(field.text()?)),
             "seq_no" => targets.push(Target::SeqNo(seq_nos(&field)?)),
             "accept_two_leaders" => request.accept_two_leaders = field.bool()?,
@@ -95,7 +109,9 @@ pub(super) fn promotion(call: &Call) -> Result<GroupPromotion> {
                 request.indices = texts("indices", Some(&field.value))?;
                 // An empty list must not promote everything.
                 if request.indices.is_empty() {
-                    return Err(Error::invalid_request("indices must not be empty; leave it out to promote the whole group"));
+                    return Err(Error::invalid_request(
+                        "indices must not be empty; leave it out to promote the whole group",
+                    ));
                 }
             }
             _ => return Err(field.unknown()),
@@ -103,7 +119,9 @@ pub(super) fn promotion(call: &Call) -> Result<GroupPromotion> {
     }
 
     if targets.len() > 1 {
-        return Err(Error::invalid_request("only one of [at], [moment], [before_deletion_of] and [seq_no] can be given"));
+        return Err(Error::invalid_request(
+            "only one of [at], [moment], [before_deletion_of] and [seq_no] can be given",
+        ));
     }
     request.target = targets.pop();
     Ok(request)
@@ -112,9 +130,9 @@ pub(super) fn promotion(call: &Call) -> Result<GroupPromotion> {
 /// Reads a date, or epoch milliseconds.
 fn time(field: &Field<'_>) -> Result<i64> {
     match &field.value {
-        Value::String(text) => {
-            DateFormat::default().parse(text, Rounding::Down, None).map_err(|cause| field.failed(field.node.location, cause))
-        }
+        Value::String(text) => DateFormat::default()
+            .parse(text, Rounding::Down, None)
+            .map_err(|cause| field.failed(field.node.location, cause)),
         other => other.as_i64().ok_or_else(|| field.wrong_kind()),
     }
 }
@@ -122,14 +140,29 @@ fn time(field: &Field<'_>) -> Result<i64> {
 /// Reads sequence numbers by shard number.
 fn seq_nos(field: &Field<'_>) -> Result<BTreeMap<u32, i64>> {
     let shards = field.value.as_object().ok_or_else(|| field.wrong_kind())?;
-    let read = shards.iter().map(|(shard, seq_no)| Some((shard.parse::<u32>().ok()?, seq_no.as_i64().filter(|seq_no| *seq_no >= -1)?)));
+    let read = shards.iter().map(|(shard, seq_no)| {
+        Some((
+            shard.parse::<u32>().ok()?,
+            seq_no.as_i64().filter(|seq_no| *seq_no >= -1)?,
+        ))
+    });
 
-    let wrong = || Error::invalid_request("seq_no must map shard numbers to sequence numbers, as in {\"0\": 812}");
-    read.collect::<Option<BTreeMap<_, _>>>().filter(|seq_nos| !seq_nos.is_empty()).ok_or_else(wrong)
+    let wrong = || {
+        Error::invalid_request(
+            "seq_no must map shard numbers to sequence numbers, as in {\"0\": 812}",
+        )
+    };
+    read.collect::<Option<BTreeMap<_, _>>>()
+        .filter(|seq_nos| !seq_nos.is_empty())
+        .ok_or_else(wrong)
 }
 
 fn optional_fields<'c>(call: &'c Call, parser: &'static str) -> Result<Vec<Field<'c>>> {
-    if call.body.is_empty() { Ok(Vec::new()) } else { fields::of_object(&call.body, parser) }
+    if call.body.is_empty() {
+        Ok(Vec::new())
+    } else {
+        fields::of_object(&call.body, parser)
+    }
 }
 
 /// Returns the field `name` of an optional body. Any other field is an error.
@@ -147,24 +180,53 @@ mod tests {
     use std::collections::HashMap;
 
     fn call(body: &str) -> Call {
-        Call { values: HashMap::from([("name", "shop".to_owned())]), ..Call::of("", body) }
+        Call {
+            values: HashMap::from([("name", "shop".to_owned())]),
+            ..Call::of("", body)
+        }
     }
 
     #[tokio::test]
     async fn a_group_is_a_rule_with_options() {
-        let request = group(&call(r#"{"leader_alias":"east","pattern":"shop-*","apply_delay":"1h","synchronous":true}"#)).unwrap();
-        assert_eq!((request.rule.name.as_deref(), request.rule.pattern.as_deref()), (Some("shop"), Some("shop-*")));
-        assert_eq!((request.options.apply_delay, request.options.synchronous), (Duration::from_secs(3_600), true));
-        for bad in [r#"{"name":"x"}"#, r#"{"apply_delay":"-1"}"#, r#"{"apply_delay":5}"#, r#"{"filters":{"x":1}}"#, r#"{"delay":"1h"}"#, ""]
-        {
+        let request = group(&call(
+            r#"{"leader_alias":"east","pattern":"shop-*","apply_delay":"1h","synchronous":true}"#,
+        ))
+        .unwrap();
+        assert_eq!(
+            (
+                request.rule.name.as_deref(),
+                request.rule.pattern.as_deref()
+            ),
+            (Some("shop"), Some("shop-*"))
+        );
+        assert_eq!(
+            (request.options.apply_delay, request.options.synchronous),
+            (Duration::from_secs(3_600), true)
+        );
+        for bad in [
+            r#"{"name":"x"}"#,
+            r#"{"apply_delay":"-1"}"#,
+            r#"{"apply_delay":5}"#,
+            r#"{"filters":{"x":1}}"#,
+            r#"{"delay":"1h"}"#,
+            "",
+        ] {
             assert!(group(&call(bad)).is_err(), "{bad}");
         }
     }
 
     #[tokio::test]
     async fn a_promotion_has_at_most_one_target() {
-        assert!(promotion(&call("")).is_ok_and(|request| request.target.is_none() && request.indices.is_empty()));
-        assert!(matches!(promotion(&call(r#"{"at":"1970-01-01T00:00:02Z"}"#)).unwrap().target, Some(Target::At(2_000))));
+        assert!(
+            promotion(&call(""))
+                .is_ok_and(|request| request.target.is_none() && request.indices.is_empty())
+        );
+        assert!(matches!(
+            promotion(&call(r#"{"at":"1970-01-01T00:00:02Z"}"#))
+                .unwrap()
+                .target,
+            Some(Target::At(2_000))
+        ));
         let one = promotion(&call(r#"{"indices":["a"],"seq_no":{"0":812}}"#)).unwrap();
         assert!(matches!(one.target, Some(Target::SeqNo(seq_nos)) if seq_nos[&0] == 812));
         for bad in [

@@ -18,40 +18,107 @@ const STATES: [(&str, FollowerState); 4] = [
 impl MetricsText {
     /// Writes the state, the lag and the counters of each follower index.
     pub(super) fn followers(&mut self, stats: &FollowerStatsResponse) {
-        let values = STATES.map(|(name, state)| (labels(&[("state", name)]), stats.count(state).to_string()));
-        self.series("follower_indices", "gauge", "Follower indices by state.", values);
+        let values = STATES
+            .map(|(name, state)| (labels(&[("state", name)]), stats.count(state).to_string()));
+        self.series(
+            "follower_indices",
+            "gauge",
+            "Follower indices by state.",
+            values,
+        );
 
         let states = stats.states.iter().flat_map(|(index, current)| {
             let leader_alias = stats.aliases.get(index).map_or("", String::as_str);
             STATES.map(|(name, state)| {
-                let labels = labels(&[("index", index), ("leader_alias", leader_alias), ("state", name)]);
+                let labels = labels(&[
+                    ("index", index),
+                    ("leader_alias", leader_alias),
+                    ("state", name),
+                ]);
                 (labels, u8::from(*current == state).to_string())
             })
         });
-        self.series("follower_index_state", "gauge", "1 for the state that a follower index is in.", states);
+        self.series(
+            "follower_index_state",
+            "gauge",
+            "1 for the state that a follower index is in.",
+            states,
+        );
 
         let samples_of = |value: fn(&FollowerStats) -> String| {
-            let samples = stats.indices.iter().chain(&stats.still).map(move |(index, counters)| (labels_of(stats, index), value(counters)));
+            let samples = stats
+                .indices
+                .iter()
+                .chain(&stats.still)
+                .map(move |(index, counters)| (labels_of(stats, index), value(counters)));
             samples.collect::<Vec<_>>()
         };
         let copies = |value: fn(&CopyingStats) -> u64| {
-            let samples = stats.copies.iter().map(move |(index, counters)| (labels_of(stats, index), value(counters).to_string()));
+            let samples = stats.copies.iter().map(move |(index, counters)| {
+                (labels_of(stats, index), value(counters).to_string())
+            });
             samples.collect::<Vec<_>>()
         };
-        self.series("bootstrap_bytes", "gauge", "Bytes of the first copy.", copies(|copy| copy.bytes_total));
-        self.series("bootstrap_recovered_bytes", "gauge", "Bytes of it that are here.", copies(|copy| copy.bytes_recovered));
+        self.series(
+            "bootstrap_bytes",
+            "gauge",
+            "Bytes of the first copy.",
+            copies(|copy| copy.bytes_total),
+        );
+        self.series(
+            "bootstrap_recovered_bytes",
+            "gauge",
+            "Bytes of it that are here.",
+            copies(|copy| copy.bytes_recovered),
+        );
 
-        let connects = stats.connects.iter().map(|(alias, count)| (labels(&[("leader_alias", alias)]), count.to_string()));
-        self.series("connects_total", "counter", "Connections made to another cluster, by all nodes.", connects);
-        let traffic = || stats.traffic.iter().map(|(alias, traffic)| (labels(&[("leader_alias", alias)]), traffic));
-        let received = traffic().map(|(labels, traffic)| (labels, traffic.received_bytes.to_string()));
-        self.series("received_bytes_total", "counter", "Bytes received on those connections, as on the wire.", received);
+        let connects = stats
+            .connects
+            .iter()
+            .map(|(alias, count)| (labels(&[("leader_alias", alias)]), count.to_string()));
+        self.series(
+            "connects_total",
+            "counter",
+            "Connections made to another cluster, by all nodes.",
+            connects,
+        );
+        let traffic = || {
+            stats
+                .traffic
+                .iter()
+                .map(|(alias, traffic)| (labels(&[("leader_alias", alias)]), traffic))
+        };
+        let received =
+            traffic().map(|(labels, traffic)| (labels, traffic.received_bytes.to_string()));
+        self.series(
+            "received_bytes_total",
+            "counter",
+            "Bytes received on those connections, as on the wire.",
+            received,
+        );
         let sent = traffic().map(|(labels, traffic)| (labels, traffic.sent_bytes.to_string()));
-        self.series("sent_bytes_total", "counter", "Bytes sent on those connections, as on the wire.", sent);
+        self.series(
+            "sent_bytes_total",
+            "counter",
+            "Bytes sent on those connections, as on the wire.",
+            sent,
+        );
 
-        let lag = samples_of(|counters| (counters.leader_checkpoint - counters.follower_checkpoint).to_string());
-        self.series("lag_operations", "gauge", "Operations that the leader has and the follower has not.", lag);
-        self.series("lag_bytes", "gauge", "About how many bytes they take.", samples_of(|counters| counters.bytes_behind.to_string()));
+        let lag = samples_of(|counters| {
+            (counters.leader_checkpoint - counters.follower_checkpoint).to_string()
+        });
+        self.series(
+            "lag_operations",
+            "gauge",
+            "Operations that the leader has and the follower has not.",
+            lag,
+        );
+        self.series(
+            "lag_bytes",
+            "gauge",
+            "About how many bytes they take.",
+            samples_of(|counters| counters.bytes_behind.to_string()),
+        );
         self.series(
             "lag_seconds",
             "gauge",
@@ -71,7 +138,10 @@ impl MetricsText {
             samples_of(|counters| counters.follower_checkpoint.to_string()),
         );
 
-        let tasks = stats.indices.iter().map(|(index, counters)| (labels_of(stats, index), counters.shards.to_string()));
+        let tasks = stats
+            .indices
+            .iter()
+            .map(|(index, counters)| (labels_of(stats, index), counters.shards.to_string()));
         self.series("shard_tasks", "gauge", "Shards that follow.", tasks);
 
         self.series(
@@ -86,7 +156,12 @@ impl MetricsText {
             "Operations written.",
             samples_of(|counters| counters.operations_written.to_string()),
         );
-        self.series("failed_reads_total", "counter", "Pulls that failed.", samples_of(|counters| counters.failed_reads.to_string()));
+        self.series(
+            "failed_reads_total",
+            "counter",
+            "Pulls that failed.",
+            samples_of(|counters| counters.failed_reads.to_string()),
+        );
         self.series(
             "failed_writes_total",
             "counter",
@@ -95,26 +170,56 @@ impl MetricsText {
         );
     }
 
-    /// Writes `leader_reachable`: whether the leader cluster responds both to this node and to the nodes of the follower's shards. Only
-    /// those ask a leader to which this node keeps no connection.
-    pub(super) fn reachable(&mut self, stats: &FollowerStatsResponse, remotes: &[RemoteInfo], keeps_connection: impl Fn(&str) -> bool) {
+    /// Writes `leader_reachable`: whether the leader cluster responds both to this node and to the
+    /// nodes of the follower's shards. Only those ask a leader to which this node keeps no
+    /// connection.
+    pub(super) fn reachable(
+        &mut self,
+        stats: &FollowerStatsResponse,
+        remotes: &[RemoteInfo],
+        keeps_connection: impl Fn(&str) -> bool,
+    ) {
         let values = stats.aliases.iter().map(|(index, alias)| {
-            let answers = !keeps_connection(alias) || remotes.iter().any(|remote| remote.alias == *alias && remote.contact.is_connected);
-            let is_heard = stats.indices.get(index).is_none_or(|counters| counters.unheard == 0);
-            (labels_of(stats, index), u8::from(answers && is_heard).to_string())
+            let answers = !keeps_connection(alias)
+                || remotes
+                    .iter()
+                    .any(|remote| remote.alias == *alias && remote.contact.is_connected);
+            let is_heard = stats
+                .indices
+                .get(index)
+                .is_none_or(|counters| counters.unheard == 0);
+            (
+                labels_of(stats, index),
+                u8::from(answers && is_heard).to_string(),
+            )
         });
 
-        self.series("leader_reachable", "gauge", "Whether the cluster answers that an index follows.", values);
+        self.series(
+            "leader_reachable",
+            "gauge",
+            "Whether the cluster answers that an index follows.",
+            values,
+        );
     }
 
     /// Writes the counters of each auto-follow rule, and the indices that it could not start.
     pub(super) fn rules(&mut self, rules: &[(FollowRule, RuleStats)]) {
         let samples_of = |value: fn(&RuleStats) -> u64| {
-            let labels = |rule: &FollowRule| labels(&[("leader_alias", &rule.leader_alias), ("rule", &rule.name)]);
-            rules.iter().map(|(rule, stats)| (labels(rule), value(stats).to_string())).collect::<Vec<_>>()
+            let labels = |rule: &FollowRule| {
+                labels(&[("leader_alias", &rule.leader_alias), ("rule", &rule.name)])
+            };
+            rules
+                .iter()
+                .map(|(rule, stats)| (labels(rule), value(stats).to_string()))
+                .collect::<Vec<_>>()
         };
 
-        self.series("autofollow_started_total", "counter", "Indices that a rule began to follow.", samples_of(|counters| counters.started));
+        self.series(
+            "autofollow_started_total",
+            "counter",
+            "Indices that a rule began to follow.",
+            samples_of(|counters| counters.started),
+        );
         self.series(
             "autofollow_failed_indices",
             "gauge",
@@ -123,11 +228,17 @@ impl MetricsText {
         );
 
         let failed = rules.iter().flat_map(|(rule, stats)| {
-            let failures =
-                stats.attempts.iter().filter_map(|(leader_index, attempt)| Some((leader_index, attempt, attempt.failure.as_ref()?)));
+            let failures = stats.attempts.iter().filter_map(|(leader_index, attempt)| {
+                Some((leader_index, attempt, attempt.failure.as_ref()?))
+            });
             failures.map(move |(leader_index, attempt, failure)| {
-                // A failure without a retry means that the follower's name is taken and must be freed first.
-                let reason = if attempt.retry_millis == 0 { "name_taken" } else { failure.type_name() };
+                // A failure without a retry means that the follower's name is taken and must be
+                // freed first.
+                let reason = if attempt.retry_millis == 0 {
+                    "name_taken"
+                } else {
+                    failure.type_name()
+                };
                 let labels = labels(&[
                     ("leader_alias", &rule.leader_alias),
                     ("rule", &rule.name),
@@ -138,7 +249,12 @@ impl MetricsText {
                 (labels, "1".to_owned())
             })
         });
-        self.series("autofollow_failed_index", "gauge", "1 for each index that a rule could not start.", failed);
+        self.series(
+            "autofollow_failed_index",
+            "gauge",
+            "1 for each index that a rule could not start.",
+            failed,
+        );
 
         self.series(
             "autofollow_failed_leader_calls_total",
@@ -150,7 +266,13 @@ impl MetricsText {
 }
 
 fn labels_of(stats: &FollowerStatsResponse, index: &str) -> String {
-    labels(&[("index", index), ("leader_alias", stats.aliases.get(index).map_or("", String::as_str))])
+    labels(&[
+        ("index", index),
+        (
+            "leader_alias",
+            stats.aliases.get(index).map_or("", String::as_str),
+        ),
+    ])
 }
 
 #[cfg(test)]
@@ -163,18 +285,40 @@ mod tests {
 
     /// Two indices of one leader: `a` follows, `b` is paused.
     fn stats() -> FollowerStatsResponse {
-        let counters = FollowerStats { leader_checkpoint: 9, follower_checkpoint: 7, seconds_behind: 1.5, ..FollowerStats::default() };
+        let counters = FollowerStats {
+            leader_checkpoint: 9,
+            follower_checkpoint: 7,
+            seconds_behind: 1.5,
+            ..FollowerStats::default()
+        };
         FollowerStatsResponse {
-            states: BTreeMap::from([("a".to_owned(), FollowerState::Syncing), ("b".to_owned(), FollowerState::Paused)]),
+            states: BTreeMap::from([
+                ("a".to_owned(), FollowerState::Syncing),
+                ("b".to_owned(), FollowerState::Paused),
+            ]),
             indices: BTreeMap::from([("a".to_owned(), counters)]),
-            still: BTreeMap::from([("b".to_owned(), FollowerStats { seconds_behind: 60.0, ..counters })]),
-            aliases: ["a", "b"].map(|index| (index.to_owned(), "e".to_owned())).into(),
+            still: BTreeMap::from([(
+                "b".to_owned(),
+                FollowerStats {
+                    seconds_behind: 60.0,
+                    ..counters
+                },
+            )]),
+            aliases: ["a", "b"]
+                .map(|index| (index.to_owned(), "e".to_owned()))
+                .into(),
             ..FollowerStatsResponse::default()
         }
     }
 
     fn assert_line(text: &MetricsText, line: &str) {
-        assert!(text.0.lines().any(|found| found == format!("tandem_replication_{line}")), "{line}\n{}", text.0);
+        assert!(
+            text.0
+                .lines()
+                .any(|found| found == format!("tandem_replication_{line}")),
+            "{line}\n{}",
+            text.0
+        );
     }
 
     #[test]
@@ -191,12 +335,18 @@ mod tests {
         ] {
             assert_line(&text, line);
         }
-        assert!(text.0.contains("# TYPE tandem_replication_lag_operations gauge\n"));
+        assert!(
+            text.0
+                .contains("# TYPE tandem_replication_lag_operations gauge\n")
+        );
     }
 
     #[test]
     fn a_leader_is_reachable_when_this_node_and_the_follower_s_shards_hear_it() {
-        let contact = |is_connected| Contact { is_connected, ..Contact::default() };
+        let contact = |is_connected| Contact {
+            is_connected,
+            ..Contact::default()
+        };
         let remote = |is_connected| RemoteInfo {
             alias: "e".into(),
             settings: RemoteSettings::default(),
@@ -206,7 +356,8 @@ mod tests {
         let reachable = |stats: &FollowerStatsResponse, remotes: &[RemoteInfo]| {
             let mut text = MetricsText::default();
             text.reachable(stats, remotes, |_| true);
-            text.0.contains("leader_reachable{index=\"a\",leader_alias=\"e\"} 1")
+            text.0
+                .contains("leader_reachable{index=\"a\",leader_alias=\"e\"} 1")
         };
         let mut stats = stats();
         assert!(reachable(&stats, &[remote(true)]));
@@ -217,21 +368,53 @@ mod tests {
 
     #[test]
     fn an_index_that_a_rule_could_not_start_is_named_with_the_reason() {
-        let attempt = |failure: Option<Error>, retry_millis| Attempt { follower_index: "f".into(), at_millis: 1, failure, retry_millis };
+        let attempt = |failure: Option<Error>, retry_millis| Attempt {
+            follower_index: "f".into(),
+            at_millis: 1,
+            failure,
+            retry_millis,
+        };
         let attempts = [
             ("good", attempt(None, 0)),
             ("taken", attempt(Some(Error::illegal_argument("x")), 0)),
-            ("late", attempt(Some(Error::Timeout { reason: "x".into() }), 9)),
+            (
+                "late",
+                attempt(Some(Error::Timeout { reason: "x".into() }), 9),
+            ),
         ];
-        let attempts = attempts.map(|(leader, attempt)| (leader.to_owned(), attempt)).into();
-        let rule = FollowRule { name: "r".into(), leader_alias: "e".into(), pattern: "*".into(), ..FollowRule::default() };
+        let attempts = attempts
+            .map(|(leader, attempt)| (leader.to_owned(), attempt))
+            .into();
+        let rule = FollowRule {
+            name: "r".into(),
+            leader_alias: "e".into(),
+            pattern: "*".into(),
+            ..FollowRule::default()
+        };
         let mut text = MetricsText::default();
-        text.rules(&[(rule, RuleStats { attempts, ..RuleStats::default() })]);
+        text.rules(&[(
+            rule,
+            RuleStats {
+                attempts,
+                ..RuleStats::default()
+            },
+        )]);
         let line = |leader: &str, reason: &str| {
-            format!("autofollow_failed_index{{leader_alias=\"e\",rule=\"r\",leader_index=\"{leader}\",index=\"f\",reason=\"{reason}\"}} 1")
+            format!(
+                "autofollow_failed_index{{leader_alias=\"e\",rule=\"r\",leader_index=\"{leader}\",index=\"f\",reason=\"{reason}\"}} 1"
+            )
         };
         assert_line(&text, &line("taken", "name_taken"));
-        assert_line(&text, &line("late", Error::Timeout { reason: String::new() }.type_name()));
+        assert_line(
+            &text,
+            &line(
+                "late",
+                Error::Timeout {
+                    reason: String::new(),
+                }
+                .type_name(),
+            ),
+        );
         assert!(!text.0.contains("good"));
     }
 }

@@ -7,7 +7,9 @@ use crate::{App, Call};
 use http::Method;
 use serde_json::value::RawValue;
 use tandem_common::{Action, Error, Result};
-use tandem_following::changes::{self, Change, MANAGE, READ, ReadRequest, SIZE_MAX, Start, WAIT_MAX};
+use tandem_following::changes::{
+    self, Change, MANAGE, READ, ReadRequest, SIZE_MAX, Start, WAIT_MAX,
+};
 
 const PARSER: &str = "changes";
 const SIZE: usize = 1_000;
@@ -23,8 +25,20 @@ pub(crate) fn routes() -> Vec<Route> {
             &[&["consumer", "since", "size", "timeout", "wait"]],
             read,
         ),
-        Route::typed(&[Method::PUT], CONSUMER, Action(MANAGE), &[&["timeout"]], put),
-        Route::typed(&[Method::DELETE], CONSUMER, Action(MANAGE), &[&["timeout"]], delete),
+        Route::typed(
+            &[Method::PUT],
+            CONSUMER,
+            Action(MANAGE),
+            &[&["timeout"]],
+            put,
+        ),
+        Route::typed(
+            &[Method::DELETE],
+            CONSUMER,
+            Action(MANAGE),
+            &[&["timeout"]],
+            delete,
+        ),
     ]
 }
 
@@ -50,7 +64,9 @@ struct ChangeJson {
 impl ChangeJson {
     fn of((shard, change): (u32, Change)) -> Result<Self> {
         let source = change.source.map(RawValue::from_string).transpose();
-        let source = source.map_err(|error| Error::Corrupt { reason: format!("the source of [{}] is not JSON: {error}", change.id) })?;
+        let source = source.map_err(|error| Error::Corrupt {
+            reason: format!("the source of [{}] is not JSON: {error}", change.id),
+        })?;
 
         Ok(Self {
             op: if source.is_some() { "index" } else { "delete" },
@@ -86,37 +102,75 @@ fn only_field(call: &Call, name: &str) -> Result<Option<String>> {
 
 /// Parses the value of `from`.
 pub(super) fn start_of(name: &str) -> Result<Start> {
-    Start::named(name).ok_or_else(|| Error::illegal_argument(format!("[from] must be [now] or [snapshot], not [{name}]")))
+    Start::named(name).ok_or_else(|| {
+        Error::illegal_argument(format!("[from] must be [now] or [snapshot], not [{name}]"))
+    })
 }
 
 async fn read(app: App, call: Call) -> Result<Json<ChangesJson>> {
-    let size = call.params.long("size")?.map_or(Ok(SIZE), usize::try_from).ok().filter(|size| (1..=SIZE_MAX).contains(size));
+    let size = call
+        .params
+        .long("size")?
+        .map_or(Ok(SIZE), usize::try_from)
+        .ok()
+        .filter(|size| (1..=SIZE_MAX).contains(size));
     let wait = call.params.time("wait")?.unwrap_or_default();
     if wait > WAIT_MAX {
-        return Err(Error::illegal_argument(format!("[wait] must be at most [{}s]", WAIT_MAX.as_secs())));
+        return Err(Error::illegal_argument(format!(
+            "[wait] must be at most [{}s]",
+            WAIT_MAX.as_secs()
+        )));
     }
 
     let request = ReadRequest {
         index: call.value("index").to_owned(),
         consumer: call.params.get("consumer").map(str::to_owned),
         since: only_field(&call, "since")?.or_else(|| call.params.get("since").map(str::to_owned)),
-        size: size.ok_or_else(|| Error::illegal_argument(format!("[size] must be between [1] and [{SIZE_MAX}]")))?,
+        size: size.ok_or_else(|| {
+            Error::illegal_argument(format!("[size] must be between [1] and [{SIZE_MAX}]"))
+        })?,
         wait,
     };
 
     let found = changes::read(&app.services, &call.context, request).await?;
-    let changes = found.changes.into_iter().map(ChangeJson::of).collect::<Result<_>>()?;
-    Json::ok(&ChangesJson { changes, next: found.next, pending: found.pending })
+    let changes = found
+        .changes
+        .into_iter()
+        .map(ChangeJson::of)
+        .collect::<Result<_>>()?;
+    Json::ok(&ChangesJson {
+        changes,
+        next: found.next,
+        pending: found.pending,
+    })
 }
 
 async fn put(app: App, call: Call) -> Result<Json<ConsumerJson>> {
-    let start = only_field(&call, "from")?.as_deref().map_or(Ok(Start::Now), start_of)?;
-    let next = changes::put_consumer(&app.services, &call.context, call.value("index"), call.value("consumer"), start).await?;
+    let start = only_field(&call, "from")?
+        .as_deref()
+        .map_or(Ok(Start::Now), start_of)?;
+    let next = changes::put_consumer(
+        &app.services,
+        &call.context,
+        call.value("index"),
+        call.value("consumer"),
+        start,
+    )
+    .await?;
 
-    Json::ok(&ConsumerJson { acknowledged: true, next })
+    Json::ok(&ConsumerJson {
+        acknowledged: true,
+        next,
+    })
 }
 
 async fn delete(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
-    changes::delete_consumer(&app.services, &call.context, call.value("index"), call.value("consumer")).await?;
+    changes::delete_consumer(
+        &app.services,
+        &call.context,
+        call.value("index"),
+        call.value("consumer"),
+    )
+    .await?;
     Json::acknowledged()
 }

@@ -15,7 +15,8 @@ use serde_json::{Map, Value};
 use std::time::Duration;
 use tandem_bridge::migrate::compare::{self, Compared, Search};
 use tandem_bridge::migrate::{
-    self, CutoverRequest, DRAIN_TIMEOUT, IndexStatus, Item, LeftBehind, Plan, RollbackRequest, Selection, Status,
+    self, CutoverRequest, DRAIN_TIMEOUT, IndexStatus, Item, LeftBehind, Plan, RollbackRequest,
+    Selection, Status,
 };
 use tandem_bridge::translate::{Note, Verdict};
 use tandem_common::env::clock;
@@ -38,28 +39,86 @@ pub(super) fn routes() -> Vec<Route> {
     const POST: &[Method] = &[Method::POST];
 
     vec![
-        Route::typed(&[Method::GET], "/_plugins/_replication/_migration", STATUS, &[], list),
-        Route::typed(&[Method::GET], ONE, STATUS, &[&["timeout", "wait_for_completion"]], get),
+        Route::typed(
+            &[Method::GET],
+            "/_plugins/_replication/_migration",
+            STATUS,
+            &[],
+            list,
+        ),
+        Route::typed(
+            &[Method::GET],
+            ONE,
+            STATUS,
+            &[&["timeout", "wait_for_completion"]],
+            get,
+        ),
         Route::typed(&[Method::DELETE], ONE, UPDATE, CHANGE, forget),
         // The steps, in the order in which an operator takes them.
-        Route::typed(POST, "/_plugins/_replication/_migration/{alias}/_plan", UPDATE, &[], plan),
-        Route::typed(POST, "/_plugins/_replication/_migration/{alias}/_start", UPDATE, CHANGE, start),
-        Route::typed(POST, "/_plugins/_replication/_migration/{alias}/_compare", UPDATE, &[], compare_searches),
-        Route::typed(POST, "/_plugins/_replication/_migration/{alias}/_cutover", UPDATE, WAITING, cutover),
-        Route::typed(POST, "/_plugins/_replication/_migration/{alias}/_rollback", UPDATE, WAITING, rollback),
-        Route::typed(POST, "/_plugins/_replication/_migration/{alias}/_finish", UPDATE, WAITING, finish),
+        Route::typed(
+            POST,
+            "/_plugins/_replication/_migration/{alias}/_plan",
+            UPDATE,
+            &[],
+            plan,
+        ),
+        Route::typed(
+            POST,
+            "/_plugins/_replication/_migration/{alias}/_start",
+            UPDATE,
+            CHANGE,
+            start,
+        ),
+        Route::typed(
+            POST,
+            "/_plugins/_replication/_migration/{alias}/_compare",
+            UPDATE,
+            &[],
+            compare_searches,
+        ),
+        Route::typed(
+            POST,
+            "/_plugins/_replication/_migration/{alias}/_cutover",
+            UPDATE,
+            WAITING,
+            cutover,
+        ),
+        Route::typed(
+            POST,
+            "/_plugins/_replication/_migration/{alias}/_rollback",
+            UPDATE,
+            WAITING,
+            rollback,
+        ),
+        Route::typed(
+            POST,
+            "/_plugins/_replication/_migration/{alias}/_finish",
+            UPDATE,
+            WAITING,
+            finish,
+        ),
     ]
 }
 
 fn fields_of(call: &Call) -> Result<Vec<Field<'_>>> {
-    if call.body.is_empty() { Ok(Vec::new()) } else { fields::of_object(&call.body, PARSER) }
+    if call.body.is_empty() {
+        Ok(Vec::new())
+    } else {
+        fields::of_object(&call.body, PARSER)
+    }
 }
 
 fn selection(call: &Call) -> Result<Selection> {
-    let mut selection =
-        Selection { indices: vec!["*".into()], definitions: vec!["*".into()], skips_refused: false, accepts_filtered_source: false };
+    let mut selection = Selection {
+        indices: vec!["*".into()],
+        definitions: vec!["*".into()],
+        skips_refused: false,
+        accepts_filtered_source: false,
+    };
 
-    let patterns = |field: &Field<'_>| serde_json::from_value::<Vec<String>>(field.value.clone()).map_err(|_| field.wrong_kind());
+    let patterns = |field: &Field<'_>| {
+        serde_json::from_value::<Vec<String>>(field.value.clone()).map_err(|_| field.wrong_kind())
+    };
     for field in fields_of(call)? {
         match field.name.as_str() {
             "indices" => selection.indices = patterns(&field)?,
@@ -74,12 +133,16 @@ fn selection(call: &Call) -> Result<Selection> {
 }
 
 fn drain_timeout(field: &Field<'_>) -> Result<Duration> {
-    parse_time(&field.text()?, "drain_timeout")?.ok_or_else(|| Error::illegal_argument("[drain_timeout] must have a limit"))
+    parse_time(&field.text()?, "drain_timeout")?
+        .ok_or_else(|| Error::illegal_argument("[drain_timeout] must have a limit"))
 }
 
 /// The context for the work of a request. Its `timeout` is only about the wait afterwards.
 fn working(call: &Call) -> Context {
-    Context { deadline: clock::now() + COPY_LIMIT, ..call.context.clone() }
+    Context {
+        deadline: clock::now() + COPY_LIMIT,
+        ..call.context.clone()
+    }
 }
 
 async fn list(app: App, call: Call) -> Result<Json<MigrationsJson>> {
@@ -89,18 +152,27 @@ async fn list(app: App, call: Call) -> Result<Json<MigrationsJson>> {
             migrations.push(MigrationJson::of(alias, status));
         }
     }
-    Json::ok(&MigrationsJson { connections: tandem_bridge::aliases(&app.services.settings), migrations })
+    Json::ok(&MigrationsJson {
+        connections: tandem_bridge::aliases(&app.services.settings),
+        migrations,
+    })
 }
 
 /// Answers the status, after the wait that the request asks for.
 async fn status_response(app: &App, call: &Call, waits: bool) -> Result<Json<MigrationJson>> {
     let alias = call.value("alias");
     if waits {
-        let waiting = Context { deadline: clock::now() + call.context.timeout, ..call.context.clone() };
+        let waiting = Context {
+            deadline: clock::now() + call.context.timeout,
+            ..call.context.clone()
+        };
         migrate::wait_until_settled(&app.services, &waiting, alias).await;
     }
 
-    Json::ok(&MigrationJson::of(alias, migrate::status(&app.services, &call.context, alias).await?))
+    Json::ok(&MigrationJson::of(
+        alias,
+        migrate::status(&app.services, &call.context, alias).await?,
+    ))
 }
 
 fn waits(call: &Call) -> Result<bool> {
@@ -118,19 +190,40 @@ async fn forget(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
 
 async fn plan(app: App, call: Call) -> Result<Json<MigrationPlanJson>> {
     let selection = selection(&call)?;
-    Json::ok(&MigrationPlanJson::of(migrate::plan(&app.services, &call.context, call.value("alias"), &selection, policies::check).await?))
+    Json::ok(&MigrationPlanJson::of(
+        migrate::plan(
+            &app.services,
+            &call.context,
+            call.value("alias"),
+            &selection,
+            policies::check,
+        )
+        .await?,
+    ))
 }
 
 async fn start(app: App, call: Call) -> Result<Json<MigrationPlanJson>> {
     let selection = selection(&call)?;
     Json::ok(&MigrationPlanJson::of(
-        migrate::start(&app.services, &working(&call), call.value("alias"), &selection, policies::check).await?,
+        migrate::start(
+            &app.services,
+            &working(&call),
+            call.value("alias"),
+            &selection,
+            policies::check,
+        )
+        .await?,
     ))
 }
 
 async fn cutover(app: App, call: Call) -> Result<Json<MigrationJson>> {
     let waits = waits(&call)?;
-    let mut request = CutoverRequest { drain_timeout: DRAIN_TIMEOUT, pushes: true, keeps_versions: false, overrides_rollback: false };
+    let mut request = CutoverRequest {
+        drain_timeout: DRAIN_TIMEOUT,
+        pushes: true,
+        keeps_versions: false,
+        overrides_rollback: false,
+    };
 
     for field in fields_of(&call)? {
         match field.name.as_str() {
@@ -142,13 +235,23 @@ async fn cutover(app: App, call: Call) -> Result<Json<MigrationJson>> {
         }
     }
 
-    migrate::cutover(&app.services, &working(&call), call.value("alias"), request, policies::check).await?;
+    migrate::cutover(
+        &app.services,
+        &working(&call),
+        call.value("alias"),
+        request,
+        policies::check,
+    )
+    .await?;
     status_response(&app, &call, waits).await
 }
 
 async fn rollback(app: App, call: Call) -> Result<Json<MigrationJson>> {
     let waits = waits(&call)?;
-    let mut request = RollbackRequest { drain_timeout: DRAIN_TIMEOUT, skips_refused: false };
+    let mut request = RollbackRequest {
+        drain_timeout: DRAIN_TIMEOUT,
+        skips_refused: false,
+    };
 
     for field in fields_of(&call)? {
         match field.name.as_str() {
@@ -172,13 +275,22 @@ async fn finish(app: App, call: Call) -> Result<Json<MigrationJson>> {
         is_forced = field.bool()?;
     }
 
-    migrate::finish(&app.services, &working(&call), call.value("alias"), is_forced).await?;
+    migrate::finish(
+        &app.services,
+        &working(&call),
+        call.value("alias"),
+        is_forced,
+    )
+    .await?;
     status_response(&app, &call, waits).await
 }
 
 fn searches(call: &Call) -> Result<Vec<Search>> {
     let read_search = |search: &Value| {
-        let has_only_known_keys = search.as_object()?.keys().all(|key| key == "index" || key == "body");
+        let has_only_known_keys = search
+            .as_object()?
+            .keys()
+            .all(|key| key == "index" || key == "body");
         let index = search["index"].as_str()?;
         if !has_only_known_keys || index.is_empty() {
             return None;
@@ -189,7 +301,10 @@ fn searches(call: &Call) -> Result<Vec<Search>> {
             Some(body) if body.is_object() => body.clone(),
             Some(_) => return None,
         };
-        Some(Search { index: index.to_owned(), body })
+        Some(Search {
+            index: index.to_owned(),
+            body,
+        })
     };
 
     let mut searches = None;
@@ -197,10 +312,17 @@ fn searches(call: &Call) -> Result<Vec<Search>> {
         if field.name != "searches" {
             return Err(field.unknown());
         }
-        searches = field.value.as_array().and_then(|searches| searches.iter().map(read_search).collect());
+        searches = field
+            .value
+            .as_array()
+            .and_then(|searches| searches.iter().map(read_search).collect());
     }
 
-    searches.ok_or_else(|| Error::invalid_request("searches must be a list of objects with [index] and [body], and nothing else"))
+    searches.ok_or_else(|| {
+        Error::invalid_request(
+            "searches must be a list of objects with [index] and [body], and nothing else",
+        )
+    })
 }
 
 async fn compare_searches(app: App, call: Call) -> Result<Json<ComparisonJson>> {
@@ -209,20 +331,42 @@ async fn compare_searches(app: App, call: Call) -> Result<Json<ComparisonJson>> 
     let context = call.context.clone();
     let app = &app;
 
-    // This cluster's side of each comparison goes through the handler of `_search`, as a client's would.
+    // This cluster's side of each comparison goes through the handler of `_search`, as a client's
+    // would.
     let here = |Search { index, body }| {
         let values = [("index", index)].into();
         let context = call.context.clone();
         let permit = call.permit.split();
         async move {
-            let call = Call { values, params: Params::default(), body: to_bytes(&body)?, context, accept: None, scope: None, permit };
+            let call = Call {
+                values,
+                params: Params::default(),
+                body: to_bytes(&body)?,
+                context,
+                accept: None,
+                scope: None,
+                permit,
+            };
             search::search_json(app, call).await
         }
     };
-    let compared = Box::pin(compare::compare(&app.services, &context, &alias, &searches, here)).await?;
+    let compared = Box::pin(compare::compare(
+        &app.services,
+        &context,
+        &alias,
+        &searches,
+        here,
+    ))
+    .await?;
 
-    let different = compared.iter().filter(|search| search.difference.is_some()).count();
-    let close = compared.iter().filter(|search| search.unequal_estimate.is_some()).count();
+    let different = compared
+        .iter()
+        .filter(|search| search.difference.is_some())
+        .count();
+    let close = compared
+        .iter()
+        .filter(|search| search.unequal_estimate.is_some())
+        .count();
     Json::ok(&ComparisonJson {
         same: compared.len() - different - close,
         close,
@@ -245,18 +389,40 @@ struct MigrationPlanJson {
 }
 
 impl MigrationPlanJson {
-    fn of(Plan { server, items, left_behind, warnings }: Plan) -> Self {
+    fn of(
+        Plan {
+            server,
+            items,
+            left_behind,
+            warnings,
+        }: Plan,
+    ) -> Self {
         let count = |verdict: Verdict| items.iter().filter(|item| item.verdict == verdict).count();
-        let [same, translated, without_effect, refused] =
-            [Verdict::Same, Verdict::Translated, Verdict::WithoutEffect, Verdict::Refused].map(count);
+        let [same, translated, without_effect, refused] = [
+            Verdict::Same,
+            Verdict::Translated,
+            Verdict::WithoutEffect,
+            Verdict::Refused,
+        ]
+        .map(count);
 
         let items = items.into_iter().map(PlanItemJson::of).collect();
         let left_behind = left_behind.into_iter().map(LeftBehindJson::of).collect();
-        Self { server, same, translated, without_effect, refused, items, left_behind, warnings }
+        Self {
+            server,
+            same,
+            translated,
+            without_effect,
+            refused,
+            items,
+            left_behind,
+            warnings,
+        }
     }
 }
 
-/// The things of one kind that stay in the old cluster. There is no `count` if that does not list them.
+/// The things of one kind that stay in the old cluster. There is no `count` if that does not list
+/// them.
 #[response]
 struct LeftBehindJson {
     kind: &'static str,
@@ -266,8 +432,20 @@ struct LeftBehindJson {
 }
 
 impl LeftBehindJson {
-    fn of(LeftBehind { kind, count, names, advice }: LeftBehind) -> Self {
-        Self { kind, count, names, advice }
+    fn of(
+        LeftBehind {
+            kind,
+            count,
+            names,
+            advice,
+        }: LeftBehind,
+    ) -> Self {
+        Self {
+            kind,
+            count,
+            names,
+            advice,
+        }
     }
 }
 
@@ -292,10 +470,40 @@ struct NoteJson {
 }
 
 impl PlanItemJson {
-    fn of(Item { kind, name, verdict, documents, size_in_bytes, notes, .. }: Item) -> Self {
-        let notes = notes.into_iter().map(|Note { verdict, subject, reason }| NoteJson { verdict, subject, reason }).collect();
+    fn of(
+        Item {
+            kind,
+            name,
+            verdict,
+            documents,
+            size_in_bytes,
+            notes,
+            ..
+        }: Item,
+    ) -> Self {
+        let notes = notes
+            .into_iter()
+            .map(
+                |Note {
+                     verdict,
+                     subject,
+                     reason,
+                 }| NoteJson {
+                    verdict,
+                    subject,
+                    reason,
+                },
+            )
+            .collect();
 
-        Self { kind, name, verdict, documents, size_in_bytes, notes }
+        Self {
+            kind,
+            name,
+            verdict,
+            documents,
+            size_in_bytes,
+            notes,
+        }
     }
 }
 
@@ -328,9 +536,18 @@ struct MigrationJson {
 }
 
 impl MigrationJson {
-    fn of(alias: &str, Status { migration, indices, time_left }: Status) -> Self {
+    fn of(
+        alias: &str,
+        Status {
+            migration,
+            indices,
+            time_left,
+        }: Status,
+    ) -> Self {
         let refused = migration.ledger.refused.iter();
-        let warnings: Vec<String> = refused.map(|(subject, reason)| format!("the old cluster has refused {subject}: {reason}")).collect();
+        let warnings: Vec<String> = refused
+            .map(|(subject, reason)| format!("the old cluster has refused {subject}: {reason}"))
+            .collect();
 
         Self {
             alias: alias.to_owned(),
@@ -378,7 +595,16 @@ impl MigratedIndexJson {
             pending_operations,
         } = status;
 
-        Self { index, state, reason, copied_documents, total_documents, write_lag_millis, delete_lag_millis, pending_operations }
+        Self {
+            index,
+            state,
+            reason,
+            copied_documents,
+            total_documents,
+            write_lag_millis,
+            delete_lag_millis,
+            pending_operations,
+        }
     }
 }
 
@@ -402,7 +628,23 @@ struct ComparedJson {
 }
 
 impl ComparedJson {
-    fn of(Compared { difference, unequal_estimate, overlap, refused_by_both, old_took_millis, new_took_millis }: Compared) -> Self {
-        Self { difference, unequal_estimate, overlap, refused_by_both, old_took_millis, new_took_millis }
+    fn of(
+        Compared {
+            difference,
+            unequal_estimate,
+            overlap,
+            refused_by_both,
+            old_took_millis,
+            new_took_millis,
+        }: Compared,
+    ) -> Self {
+        Self {
+            difference,
+            unequal_estimate,
+            overlap,
+            refused_by_both,
+            old_took_millis,
+            new_took_millis,
+        }
     }
 }

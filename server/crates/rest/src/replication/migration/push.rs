@@ -22,8 +22,20 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::typed(&[Method::PUT], PATH, PUSH, CHANGE, put),
         Route::typed(&[Method::GET], PATH, STATUS, &[&["timeout"]], status),
         Route::typed(&[Method::DELETE], PATH, PUSH, CHANGE, stop),
-        Route::typed(&[Method::POST], "/_plugins/_replication/{index}/_push/_pause", PUSH, CHANGE, pause),
-        Route::typed(&[Method::POST], "/_plugins/_replication/{index}/_push/_resume", PUSH, CHANGE, resume),
+        Route::typed(
+            &[Method::POST],
+            "/_plugins/_replication/{index}/_push/_pause",
+            PUSH,
+            CHANGE,
+            pause,
+        ),
+        Route::typed(
+            &[Method::POST],
+            "/_plugins/_replication/{index}/_push/_resume",
+            PUSH,
+            CHANGE,
+            resume,
+        ),
     ]
 }
 
@@ -32,13 +44,21 @@ pub(crate) fn keeps_versions(field: &Field<'_>) -> Result<bool> {
     match field.text()?.as_str() {
         "keep" => Ok(true),
         "sequence" => Ok(false),
-        other => Err(Error::illegal_argument(format!("[versions] must be [sequence] or [keep], not [{other}]"))),
+        other => Err(Error::illegal_argument(format!(
+            "[versions] must be [sequence] or [keep], not [{other}]"
+        ))),
     }
 }
 
 fn read_request(call: &Call) -> Result<PushRequest> {
     let target = call.value("index").to_owned();
-    let mut request = PushRequest { alias: String::new(), target, start: Start::Snapshot, keeps_versions: false, fences: false };
+    let mut request = PushRequest {
+        alias: String::new(),
+        target,
+        start: Start::Snapshot,
+        keeps_versions: false,
+        fences: false,
+    };
 
     for field in required_fields_for(call, "push", "request body is required")? {
         match field.name.as_str() {
@@ -50,7 +70,11 @@ fn read_request(call: &Call) -> Result<PushRequest> {
         }
     }
 
-    if request.alias.is_empty() { Err(Error::invalid_request("target_alias is missing")) } else { Ok(request) }
+    if request.alias.is_empty() {
+        Err(Error::invalid_request("target_alias is missing"))
+    } else {
+        Ok(request)
+    }
 }
 
 async fn put(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
@@ -78,12 +102,19 @@ async fn status(app: App, call: Call) -> Result<Json<PushJson>> {
         status,
         target_alias: push.alias.clone(),
         target_index: push.target.clone(),
-        versions: if push.versions == PushVersions::Keep { "keep" } else { "sequence" },
+        versions: if push.versions == PushVersions::Keep {
+            "keep"
+        } else {
+            "sequence"
+        },
         detects_other_writers: !push.offsets.is_empty(),
         stops_other_writers: push::stops_other_writers(&push),
         pending: shards.iter().map(|shard| shard.pending).sum(),
         shards: shards.iter().enumerate().map(shard_json).collect(),
-        reason: push.paused.clone().or_else(|| shards.iter().find_map(|shard| shard.failure.clone())),
+        reason: push
+            .paused
+            .clone()
+            .or_else(|| shards.iter().find_map(|shard| shard.failure.clone())),
     })
 }
 

@@ -17,11 +17,41 @@ const PARAMETERS: &[&[&str]] = &[&["dry_run"]];
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        Route::typed(&[Method::POST], "/_plugins/_replication/_protection/_failover", PROTECT, PARAMETERS, failover),
-        Route::typed(&[Method::POST], "/_plugins/_replication/_protection/_switchover", PROTECT, PARAMETERS, switchover),
-        Route::typed(&[Method::POST], MAINTENANCE, PROTECT, PARAMETERS, begin_maintenance),
-        Route::typed(&[Method::DELETE], MAINTENANCE, PROTECT, PARAMETERS, end_maintenance),
-        Route::typed(&[Method::POST], "/_plugins/_replication/_protection/_remove", PROTECT, PARAMETERS, remove),
+        Route::typed(
+            &[Method::POST],
+            "/_plugins/_replication/_protection/_failover",
+            PROTECT,
+            PARAMETERS,
+            failover,
+        ),
+        Route::typed(
+            &[Method::POST],
+            "/_plugins/_replication/_protection/_switchover",
+            PROTECT,
+            PARAMETERS,
+            switchover,
+        ),
+        Route::typed(
+            &[Method::POST],
+            MAINTENANCE,
+            PROTECT,
+            PARAMETERS,
+            begin_maintenance,
+        ),
+        Route::typed(
+            &[Method::DELETE],
+            MAINTENANCE,
+            PROTECT,
+            PARAMETERS,
+            end_maintenance,
+        ),
+        Route::typed(
+            &[Method::POST],
+            "/_plugins/_replication/_protection/_remove",
+            PROTECT,
+            PARAMETERS,
+            remove,
+        ),
     ]
 }
 
@@ -48,6 +78,10 @@ async fn remove(app: App, call: Call) -> Result<Json<PairOperation>> {
 }
 
 async fn execute(app: &App, call: &Call, action: PairAction) -> Result<Json<PairOperation>> {
-    let mode = if call.params.bool("dry_run", false)? { RunMode::DryRun } else { RunMode::Apply };
+    let mode = if call.params.bool("dry_run", false)? {
+        RunMode::DryRun
+    } else {
+        RunMode::Apply
+    };
     Json::ok(&pair::execute(&app.services, &call.context, action, mode).await?)
 }

@@ -21,9 +21,27 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![
         Route::typed(&[Method::POST], PATH, ACTION, CHANGE, put),
         Route::typed(&[Method::DELETE], PATH, ACTION, CHANGE, delete),
-        Route::typed(&[Method::POST], "/_plugins/_replication/_autofollow/_pause", ACTION, CHANGE, pause),
-        Route::typed(&[Method::POST], "/_plugins/_replication/_autofollow/_resume", ACTION, CHANGE, resume),
-        Route::typed(&[Method::GET], PATH, Action("indices:admin/plugins/replication/autofollow/stats"), &[], list),
+        Route::typed(
+            &[Method::POST],
+            "/_plugins/_replication/_autofollow/_pause",
+            ACTION,
+            CHANGE,
+            pause,
+        ),
+        Route::typed(
+            &[Method::POST],
+            "/_plugins/_replication/_autofollow/_resume",
+            ACTION,
+            CHANGE,
+            resume,
+        ),
+        Route::typed(
+            &[Method::GET],
+            PATH,
+            Action("indices:admin/plugins/replication/autofollow/stats"),
+            &[],
+            list,
+        ),
     ]
 }
 
@@ -63,7 +81,9 @@ async fn set_paused(app: App, call: Call, paused: bool) -> Result<Json<Acknowled
 }
 
 async fn list(app: App, _call: Call) -> Result<Json<RulesJson>> {
-    Json::ok(&RulesJson { rules: rules::list(&app.services).iter().map(rule_json).collect() })
+    Json::ok(&RulesJson {
+        rules: rules::list(&app.services).iter().map(rule_json).collect(),
+    })
 }
 
 fn read(call: &Call) -> Result<RuleRequest> {
@@ -110,12 +130,18 @@ pub(super) fn excludes(filters: &Map<String, Value>) -> Result<Vec<String>> {
 
 /// Reads a name or a list of names.
 pub(crate) fn texts(field: &str, value: Option<&Value>) -> Result<Vec<String>> {
-    let wrong = || Error::XContentParse { reason: format!("[{field}] must be a list of names or patterns"), cause: None };
+    let wrong = || Error::XContentParse {
+        reason: format!("[{field}] must be a list of names or patterns"),
+        cause: None,
+    };
 
     match value {
         None | Some(Value::Null) => Ok(Vec::new()),
         Some(Value::String(name)) => Ok(vec![name.clone()]),
-        Some(Value::Array(names)) => names.iter().map(|name| name.as_str().map(str::to_owned).ok_or_else(wrong)).collect(),
+        Some(Value::Array(names)) => names
+            .iter()
+            .map(|name| name.as_str().map(str::to_owned).ok_or_else(wrong))
+            .collect(),
         Some(_) => Err(wrong()),
     }
 }
@@ -132,10 +158,14 @@ fn rule_json(rule: &FollowRule) -> RuleJson {
 }
 
 pub(crate) fn rule_options_json(rule: &FollowRule) -> RuleOptionsJson {
-    let roles = |UseRoles { leader, follower }: UseRoles| RolesJson { leader_cluster_role: leader, follower_cluster_role: follower };
+    let roles = |UseRoles { leader, follower }: UseRoles| RolesJson {
+        leader_cluster_role: leader,
+        follower_cluster_role: follower,
+    };
 
     RuleOptionsJson {
-        filters: non_empty(rule.excludes.clone()).map(|exclude_index: Vec<String>| FiltersJson { exclude_index }),
+        filters: non_empty(rule.excludes.clone())
+            .map(|exclude_index: Vec<String>| FiltersJson { exclude_index }),
         settings: rule.settings.to_flat_json(),
         templates: non_empty(rule.templates.clone()),
         pipelines: non_empty(rule.kept.pipelines.clone()),
@@ -155,10 +185,19 @@ mod tests {
     async fn a_rule_is_read_strictly() {
         let body = r#"{"leader_alias":"a","name":"r","pattern":"l*","filters":{"exclude_index":["l-x*"],"other":1},"settings":{"index":{"priority":2}}}"#;
         let request = read(&Call::of("", body)).unwrap();
-        assert_eq!((request.name.as_deref(), request.excludes.as_slice()), (Some("r"), ["l-x*".to_owned()].as_slice()));
+        assert_eq!(
+            (request.name.as_deref(), request.excludes.as_slice()),
+            (Some("r"), ["l-x*".to_owned()].as_slice())
+        );
         assert_eq!(request.settings.text("index.priority"), Some("2"));
-        assert_eq!(read(&Call::of("", "")).unwrap_err().to_string(), "request body is required");
-        assert_eq!(read(&Call::of("", r#"{"a":1}"#)).unwrap_err().to_string(), "[1:2] [AutoFollowRequestParser] unknown field [a]");
+        assert_eq!(
+            read(&Call::of("", "")).unwrap_err().to_string(),
+            "request body is required"
+        );
+        assert_eq!(
+            read(&Call::of("", r#"{"a":1}"#)).unwrap_err().to_string(),
+            "[1:2] [AutoFollowRequestParser] unknown field [a]"
+        );
         assert!(read(&Call::of("", r#"{"pattern":["a"]}"#)).is_err());
         assert!(read(&Call::of("", r#"{"filters":{"exclude_index":[1]}}"#)).is_err());
     }

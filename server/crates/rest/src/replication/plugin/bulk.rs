@@ -1,4 +1,5 @@
-//! Bulk replication APIs: start, stop, pause, resume and status for many indices, and the tasks that run them.
+//! Bulk replication APIs: start, stop, pause, resume and status for many indices, and the tasks
+//! that run them.
 
 use super::autofollow::excludes;
 use super::status::statuses_json;
@@ -83,16 +84,22 @@ async fn begin(app: App, call: Call, verb: Verb) -> Result<Json<BulkBegunJson>> 
 
     let task = bulk::begin(&app.services, &call.context, verb, request).await?;
     call.context.audit.mark_background();
-    Json::ok(&BulkBegunJson { acknowledged: true, task_id: format!("{}:{}", task.node, task.id) })
+    Json::ok(&BulkBegunJson {
+        acknowledged: true,
+        task_id: format!("{}:{}", task.node, task.id),
+    })
 }
 
 fn read_request(call: &Call) -> Result<BulkRequest> {
     let mut request = BulkRequest::default();
-    for field in required_fields_for(call, PARSER, "request body or source parameter is required")? {
+    for field in required_fields_for(call, PARSER, "request body or source parameter is required")?
+    {
         match (field.name.as_str(), &field.value) {
             ("pattern", _) => request.pattern = Some(field.text()?),
             ("leader_alias", _) => request.leader_alias = Some(field.text()?),
-            ("use_roles", Value::Object(_)) => (request.roles, request.half_roles) = use_roles(&field)?,
+            ("use_roles", Value::Object(_)) => {
+                (request.roles, request.half_roles) = use_roles(&field)?
+            }
             ("filters", Value::Object(filters)) => request.excludes = excludes(filters)?,
             ("use_roles" | "filters", _) => return Err(field.wrong_kind()),
             _ => return Err(field.unknown()),
@@ -104,7 +111,10 @@ fn read_request(call: &Call) -> Result<BulkRequest> {
 
 async fn status(app: App, call: Call) -> Result<Json<StatusesJson>> {
     let Some(pattern) = call.params.get("pattern") else {
-        return Ok(Json::refusal(Response::plain(400, "pattern parameter is required")));
+        return Ok(Json::refusal(Response::plain(
+            400,
+            "pattern parameter is required",
+        )));
     };
     let found = bulk::status_of(&app.services, &call.context, pattern).await?;
     Json::ok(&statuses_json(&found, false))
@@ -118,7 +128,10 @@ async fn task_status(app: App, call: Call) -> Result<Json<BulkTaskJson>> {
 async fn task_cancel(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     let id = call.value("task_id");
     if TaskId::parse(id).is_err() {
-        return Ok(Json::refusal(Response::plain(400, "Invalid task_id format")));
+        return Ok(Json::refusal(Response::plain(
+            400,
+            "Invalid task_id format",
+        )));
     }
     bulk::cancel(&app.services, &call.context, id).await?;
     Json::acknowledged()
@@ -126,7 +139,14 @@ async fn task_cancel(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
 
 fn bulk_task_json(status: BulkStatus) -> BulkTaskJson {
     let num_failed = status.failed.len();
-    let failed_indices = status.failed.into_iter().map(|(index, failure_reason)| FailedIndexJson { index, failure_reason }).collect();
+    let failed_indices = status
+        .failed
+        .into_iter()
+        .map(|(index, failure_reason)| FailedIndexJson {
+            index,
+            failure_reason,
+        })
+        .collect();
 
     BulkTaskJson {
         operation_type: status.operation_type,
@@ -146,11 +166,19 @@ mod tests {
 
     #[tokio::test]
     async fn a_bulk_body_is_parsed_strictly_except_for_its_filters() {
-        let request =
-            read_request(&Call::of("", r#"{"pattern":"a*","leader_alias":"l","filters":{"exclude_index":["a1"],"x":1}}"#)).unwrap();
-        assert_eq!((request.pattern.as_deref(), request.excludes), (Some("a*"), vec!["a1".to_owned()]));
+        let request = read_request(&Call::of(
+            "",
+            r#"{"pattern":"a*","leader_alias":"l","filters":{"exclude_index":["a1"],"x":1}}"#,
+        ))
+        .unwrap();
         assert_eq!(
-            read_request(&Call::of("", r#"{"x":1}"#)).unwrap_err().to_string(),
+            (request.pattern.as_deref(), request.excludes),
+            (Some("a*"), vec!["a1".to_owned()])
+        );
+        assert_eq!(
+            read_request(&Call::of("", r#"{"x":1}"#))
+                .unwrap_err()
+                .to_string(),
             "[1:2] [BulkReplicationRequestParser] unknown field [x]"
         );
     }

@@ -79,13 +79,17 @@ async fn stop(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
 
     // The body may be there, but has no fields.
     match optional_fields(&call, PARSER) {
-        Ok(fields) => fields.first().map_or(Ok(()), |field| Err(field.unknown()))?,
+        Ok(fields) => fields
+            .first()
+            .map_or(Ok(()), |field| Err(field.unknown()))?,
         Err(error) => return unread(error),
     }
 
     let index = call.value("index");
     if index.is_empty() {
-        return Err(Error::Replication { reason: "Error deleting replication metadata".into() });
+        return Err(Error::Replication {
+            reason: "Error deleting replication metadata".into(),
+        });
     }
 
     streams::stop(&app.services, &call.context, index).await?;
@@ -140,20 +144,39 @@ async fn update(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
         Err(error) => return unread(error),
     };
 
-    // The settings are at the top level or under `settings`. In the second case, other keys are ignored.
+    // The settings are at the top level or under `settings`. In the second case, other keys are
+    // ignored.
     let settings = match &body {
-        Value::Object(fields) => fields.get("settings").filter(|inner| inner.is_object()).unwrap_or(&body),
+        Value::Object(fields) => fields
+            .get("settings")
+            .filter(|inner| inner.is_object())
+            .unwrap_or(&body),
         // An empty array means no settings.
         Value::Array(items) if items.is_empty() => &Value::Null,
-        _ => return Err(Error::XContentParse { reason: "settings must be an object".into(), cause: None }),
+        _ => {
+            return Err(Error::XContentParse {
+                reason: "settings must be an object".into(),
+                cause: None,
+            });
+        }
     };
 
-    api::update(&app.services.cluster, &call.context, call.value("index"), Settings::from_json(settings)?).await?;
+    api::update(
+        &app.services.cluster,
+        &call.context,
+        call.value("index"),
+        Settings::from_json(settings)?,
+    )
+    .await?;
     Json::acknowledged()
 }
 
 fn optional_fields<'c>(call: &'c Call, parser: &'static str) -> Result<Vec<Field<'c>>> {
-    if call.body.is_empty() { Ok(Vec::new()) } else { fields::of_object(&call.body, parser) }
+    if call.body.is_empty() {
+        Ok(Vec::new())
+    } else {
+        fields::of_object(&call.body, parser)
+    }
 }
 
 fn required_fields<'c>(call: &'c Call, parser: &'static str) -> Result<Vec<Field<'c>>> {
@@ -174,7 +197,9 @@ fn start_request(call: &Call) -> Result<StartRequest> {
             ("leader_index", _) => request.leader_index = Some(field.text()?),
             ("accept_filtered_source", _) => request.accepts_filtered_source = field.bool()?,
             ("settings", Value::Object(_)) => request.settings = Settings::from_json(&field.value)?,
-            ("use_roles", Value::Object(_)) => (request.roles, request.half_roles) = use_roles(&field)?,
+            ("use_roles", Value::Object(_)) => {
+                (request.roles, request.half_roles) = use_roles(&field)?
+            }
             ("settings" | "use_roles", _) => return Err(field.wrong_kind()),
             _ => return Err(field.unknown()),
         }
@@ -189,7 +214,10 @@ mod tests {
     use std::collections::HashMap;
 
     fn call(body: &str) -> Call {
-        Call { values: HashMap::from([("index", "f".to_owned())]), ..Call::of("", body) }
+        Call {
+            values: HashMap::from([("index", "f".to_owned())]),
+            ..Call::of("", body)
+        }
     }
 
     fn refusal(body: &str) -> String {
@@ -201,18 +229,44 @@ mod tests {
         let request =
             start_request(&call(r#"{"leader_alias":"a","leader_index":"l","settings":{"index":{"number_of_replicas":0}},"use_roles":{}}"#))
                 .unwrap();
-        assert_eq!((request.leader_alias.as_deref(), request.leader_index.as_deref(), request.half_roles), (Some("a"), Some("l"), false));
+        assert_eq!(
+            (
+                request.leader_alias.as_deref(),
+                request.leader_index.as_deref(),
+                request.half_roles
+            ),
+            (Some("a"), Some("l"), false)
+        );
         assert_eq!(request.settings.text("index.number_of_replicas"), Some("0"));
         let body = r#"{"leader_alias":"a","leader_index":"leader_1","foo":1}"#;
-        assert_eq!(refusal(body), "[1:47] [FollowIndexRequestParser] unknown field [foo]");
-        assert_eq!(refusal("[]"), "[1:1] [FollowIndexRequestParser] Expected START_OBJECT but was: START_ARRAY");
+        assert_eq!(
+            refusal(body),
+            "[1:47] [FollowIndexRequestParser] unknown field [foo]"
+        );
+        assert_eq!(
+            refusal("[]"),
+            "[1:1] [FollowIndexRequestParser] Expected START_OBJECT but was: START_ARRAY"
+        );
         assert_eq!(refusal(""), "request body or source parameter is required");
-        assert!(refusal(r#"{"leader_alias":5}"#).contains("leader_alias doesn't support values of type: VALUE_NUMBER"));
-        assert!(start_request(&call(r#"{"use_roles":{"leader_cluster_role":"r"}}"#)).unwrap().half_roles);
+        assert!(
+            refusal(r#"{"leader_alias":5}"#)
+                .contains("leader_alias doesn't support values of type: VALUE_NUMBER")
+        );
+        assert!(
+            start_request(&call(r#"{"use_roles":{"leader_cluster_role":"r"}}"#))
+                .unwrap()
+                .half_roles
+        );
         let numbered = r#"{"use_roles":{"leader_cluster_role":1,"follower_cluster_role":"r"}}"#;
         let refused = start_request(&call(numbered)).unwrap_err();
-        assert_eq!(refused.to_string(), "[1:37] [FollowIndexRequestParser] failed to parse field [use_roles]");
+        assert_eq!(
+            refused.to_string(),
+            "[1:37] [FollowIndexRequestParser] failed to parse field [use_roles]"
+        );
         let cause = "[1:37] [UseRolesParser] leader_cluster_role doesn't support values of type: VALUE_NUMBER";
-        assert_eq!(refused.cause().map(ToString::to_string).as_deref(), Some(cause));
+        assert_eq!(
+            refused.cause().map(ToString::to_string).as_deref(),
+            Some(cause)
+        );
     }
 }

@@ -1,5 +1,5 @@
-//! Leader-side APIs: `_followers` lists the followers and the history retained for each; `_forget_follower` removes a follower's retention
-//! leases.
+//! Leader-side APIs: `_followers` lists the followers and the history retained for each;
+//! `_forget_follower` removes a follower's retention leases.
 
 use super::sections::awaited_json;
 use crate::framework::call::INDICES;
@@ -25,22 +25,41 @@ pub(crate) fn routes() -> Vec<Route> {
         &[&["cluster_manager_timeout"]],
         forget,
     )];
-    for path in ["/_plugins/_replication/_followers", "/_plugins/_replication/{index}/_followers"] {
-        routes.push(Route::typed(&[Method::GET], path, Action("indices:admin/plugins/replication/index/stats"), &[INDICES], list));
+    for path in [
+        "/_plugins/_replication/_followers",
+        "/_plugins/_replication/{index}/_followers",
+    ] {
+        routes.push(Route::typed(
+            &[Method::GET],
+            path,
+            Action("indices:admin/plugins/replication/index/stats"),
+            &[INDICES],
+            list,
+        ));
     }
     routes
 }
 
 async fn list(app: App, call: Call) -> Result<Json<FollowersJson>> {
-    let options = IndicesOptions { expand_hidden: true, ..IndicesOptions::default() };
+    let options = IndicesOptions {
+        expand_hidden: true,
+        ..IndicesOptions::default()
+    };
     let found = followers::list(&app.services, &call.context, &call.indices(options)?).await?;
 
-    let indices = found.iter().map(|(index, followers)| (index.clone(), followers.iter().map(follower_json).collect())).collect();
+    let indices = found
+        .iter()
+        .map(|(index, followers)| (index.clone(), followers.iter().map(follower_json).collect()))
+        .collect();
     Json::ok(&FollowersJson { indices })
 }
 
 async fn forget(app: App, call: Call) -> Result<Json<ForgottenJson>> {
-    let fields = match required_fields_for(&call, PARSER, "request body or source parameter is required") {
+    let fields = match required_fields_for(
+        &call,
+        PARSER,
+        "request body or source parameter is required",
+    ) {
         Ok(fields) => fields,
         Err(error) => return unread(error),
     };
@@ -56,11 +75,23 @@ async fn forget(app: App, call: Call) -> Result<Json<ForgottenJson>> {
     }
 
     let (Some(cluster), Some(index)) = (cluster, index) else {
-        return Err(Error::invalid_request("follower_cluster and follower_index are required"));
+        return Err(Error::invalid_request(
+            "follower_cluster and follower_index are required",
+        ));
     };
 
-    let forgotten = followers::forget(&app.services, &call.context, call.value("index"), &cluster, &index).await?;
-    Json::ok(&ForgottenJson { acknowledged: true, leases: forgotten })
+    let forgotten = followers::forget(
+        &app.services,
+        &call.context,
+        call.value("index"),
+        &cluster,
+        &index,
+    )
+    .await?;
+    Json::ok(&ForgottenJson {
+        acknowledged: true,
+        leases: forgotten,
+    })
 }
 
 #[response]
@@ -80,7 +111,9 @@ fn follower_json(follower: &Follower) -> FollowerJson {
         retained_operations,
         retained_bytes,
         shards: follower.shards.iter().map(retained_json).collect(),
-        tandem: follower.synchronous.as_ref().map(|status| OwnFollowerJson { synchronous: awaited_json(status) }),
+        tandem: follower.synchronous.as_ref().map(|status| OwnFollowerJson {
+            synchronous: awaited_json(status),
+        }),
     }
 }
 
@@ -102,8 +135,18 @@ mod tests {
 
     #[test]
     fn retained_history_is_summed_over_the_shards_of_a_follower() {
-        let kept = |shard| KeptHistory { shard, operations: 2, bytes: 30, age: Duration::from_secs(1), ..KeptHistory::default() };
-        let follower = Follower { index: "f".into(), shards: vec![kept(0), kept(1)], ..Follower::default() };
+        let kept = |shard| KeptHistory {
+            shard,
+            operations: 2,
+            bytes: 30,
+            age: Duration::from_secs(1),
+            ..KeptHistory::default()
+        };
+        let follower = Follower {
+            index: "f".into(),
+            shards: vec![kept(0), kept(1)],
+            ..Follower::default()
+        };
         let body = follower_json(&follower);
         assert_eq!((body.retained_operations, body.retained_bytes), (4, 60));
         assert_eq!(body.shards[1].renewed_millis_ago, 1_000);

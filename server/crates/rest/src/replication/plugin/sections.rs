@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 use tandem_api::replication::{
-    AwaitedJson, ConfirmedJson, ConfirmedShardJson, DelayJson, GroupSynchronousJson, MomentLabelJson, RestLeaderJson, SyncState,
-    SynchronousJson,
+    AwaitedJson, ConfirmedJson, ConfirmedShardJson, DelayJson, GroupSynchronousJson,
+    MomentLabelJson, RestLeaderJson, SyncState, SynchronousJson,
 };
 use tandem_common::units::{format_time, iso_time};
 use tandem_failover::group::synchronous::{GroupSynchronous, PartStatus};
@@ -22,14 +22,25 @@ pub(super) fn confirmed_json(state: &SynchronousState, shards: &[(u32, i64)]) ->
     ConfirmedJson {
         state: synchronous_json(state),
         confirmed: shards.iter().map(|(_, confirmed)| confirmed).sum(),
-        shards: shards.iter().map(|&(shard, confirmed)| ConfirmedShardJson { shard, confirmed }).collect(),
+        shards: shards
+            .iter()
+            .map(|&(shard, confirmed)| ConfirmedShardJson { shard, confirmed })
+            .collect(),
     }
 }
 
 pub(super) fn awaited_json(status: &PartStatus) -> AwaitedJson {
     let state = SynchronousState::new(status.part.state, Some(status.part.since_millis));
-    let shards: Vec<(u32, i64)> = status.shards.iter().map(|&(shard, confirmed, _)| (shard, confirmed)).collect();
-    let unconfirmed_operations = status.shards.iter().map(|&(_, confirmed, last)| (last - confirmed).max(0)).sum();
+    let shards: Vec<(u32, i64)> = status
+        .shards
+        .iter()
+        .map(|&(shard, confirmed, _)| (shard, confirmed))
+        .collect();
+    let unconfirmed_operations = status
+        .shards
+        .iter()
+        .map(|&(_, confirmed, last)| (last - confirmed).max(0))
+        .sum();
 
     AwaitedJson {
         confirmed: confirmed_json(&state, &shards),
@@ -56,7 +67,10 @@ pub(crate) fn group_synchronous_json(status: &GroupSynchronous) -> GroupSynchron
 }
 
 pub(crate) fn point_label_json(point: &ConsistentPoint) -> MomentLabelJson {
-    MomentLabelJson { moment: point.id, at: iso_time(point.at_millis) }
+    MomentLabelJson {
+        moment: point.id,
+        at: iso_time(point.at_millis),
+    }
 }
 
 pub(crate) fn delay_json(status: &DelayStatus) -> DelayJson {

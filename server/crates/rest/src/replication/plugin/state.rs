@@ -1,4 +1,5 @@
-//! The replication sections of `_cluster/state`, as tools for the OpenSearch replication plugin expect them.
+//! The replication sections of `_cluster/state`, as tools for the OpenSearch replication plugin
+//! expect them.
 
 use crate::framework::typed::{Named, Nullable, response};
 use schemars::JsonSchema;
@@ -25,12 +26,18 @@ impl ReplicationMetadataJson {
             state: entry.plugin_state().as_str(),
             connection_name: entry.leader_alias.clone(),
         };
-        Self { replication_details: state.replications.iter().map(|(index, entry)| (index.clone(), details(entry))).collect() }
+        Self {
+            replication_details: state
+                .replications
+                .iter()
+                .map(|(index, entry)| (index.clone(), details(entry)))
+                .collect(),
+        }
     }
 }
 
-/// `persistent_tasks`: one task per running follower index, per shard of such an index, and per active auto-follow rule. Rules run on the
-/// cluster manager.
+/// `persistent_tasks`: one task per running follower index, per shard of such an index, and per
+/// active auto-follow rule. Rules run on the cluster manager.
 #[response]
 pub(crate) struct PersistentTasksJson {
     last_allocation_id: u64,
@@ -39,32 +46,74 @@ pub(crate) struct PersistentTasksJson {
 
 impl PersistentTasksJson {
     pub(crate) fn of(state: &ClusterState, manager: Option<&NodeId>) -> Self {
-        let running = state.replications.iter().filter(|(_, entry)| entry.is_running());
-        let mut tasks: Vec<PersistentTaskJson> = running.flat_map(|(index, entry)| index_tasks(state, index, entry)).collect();
+        let running = state
+            .replications
+            .iter()
+            .filter(|(_, entry)| entry.is_running());
+        let mut tasks: Vec<PersistentTaskJson> = running
+            .flat_map(|(index, entry)| index_tasks(state, index, entry))
+            .collect();
 
         for (key, rule) in state.follow_rules.iter().filter(|(_, rule)| !rule.paused) {
-            let params = TaskParamsJson::Rule { leader_cluster: rule.leader_alias.clone(), pattern_name: rule.name.clone() };
-            tasks.push(PersistentTaskJson::of(PersistentTask::Rule(key), params, None, manager));
+            let params = TaskParamsJson::Rule {
+                leader_cluster: rule.leader_alias.clone(),
+                pattern_name: rule.name.clone(),
+            };
+            tasks.push(PersistentTaskJson::of(
+                PersistentTask::Rule(key),
+                params,
+                None,
+                manager,
+            ));
         }
 
-        Self { last_allocation_id: tasks.iter().map(|task| task.allocation_id).max().unwrap_or(0), tasks }
+        Self {
+            last_allocation_id: tasks
+                .iter()
+                .map(|task| task.allocation_id)
+                .max()
+                .unwrap_or(0),
+            tasks,
+        }
     }
 }
 
 /// Returns the task of a follower index and, after its bootstrap, the tasks of its shards.
-fn index_tasks(state: &ClusterState, name: &str, entry: &ReplicationEntry) -> Vec<PersistentTaskJson> {
-    let bootstrapped = state.index_by_uuid(&entry.follower_uuid).filter(|index| index.all_shards_have_started());
-    let node = |shard| state.primary(&entry.follower_uuid, shard).and_then(|copy| copy.node.as_ref());
+fn index_tasks(
+    state: &ClusterState,
+    name: &str,
+    entry: &ReplicationEntry,
+) -> Vec<PersistentTaskJson> {
+    let bootstrapped = state
+        .index_by_uuid(&entry.follower_uuid)
+        .filter(|index| index.all_shards_have_started());
+    let node = |shard| {
+        state
+            .primary(&entry.follower_uuid, shard)
+            .and_then(|copy| copy.node.as_ref())
+    };
     let leader = &entry.leader_index;
     let leader_uuid = &entry.leader_uuid;
 
     let params = TaskParamsJson::Index {
         leader_alias: entry.leader_alias.clone(),
-        leader_index: LeaderIndexJson { index_name: leader.clone(), index_uuid: leader_uuid.to_string() },
+        leader_index: LeaderIndexJson {
+            index_name: leader.clone(),
+            index_uuid: leader_uuid.to_string(),
+        },
         follower_index: name.to_owned(),
     };
-    let phase = if bootstrapped.is_some() { "MONITORING" } else { "RESTORING" };
-    let mut tasks = vec![PersistentTaskJson::of(PersistentTask::Index(name), params, Some(phase), node(0))];
+    let phase = if bootstrapped.is_some() {
+        "MONITORING"
+    } else {
+        "RESTORING"
+    };
+    let mut tasks = vec![PersistentTaskJson::of(
+        PersistentTask::Index(name),
+        params,
+        Some(phase),
+        node(0),
+    )];
 
     let shard_count = bootstrapped.map_or(0, |index| index.number_of_shards());
     for shard in 0..shard_count {
@@ -75,7 +124,12 @@ fn index_tasks(state: &ClusterState, name: &str, entry: &ReplicationEntry) -> Ve
             follower_shard: format!("[{name}][{shard}]"),
             follower_index_uuid: entry.follower_uuid.to_string(),
         };
-        tasks.push(PersistentTaskJson::of(PersistentTask::Shard(name, shard), params, Some("FOLLOWING"), node(shard)));
+        tasks.push(PersistentTaskJson::of(
+            PersistentTask::Shard(name, shard),
+            params,
+            Some("FOLLOWING"),
+            node(shard),
+        ));
     }
     tasks
 }
@@ -98,9 +152,22 @@ struct TaskBodyJson {
 #[derive(Serialize, JsonSchema)]
 #[serde(untagged)]
 enum TaskParamsJson {
-    Rule { leader_cluster: String, pattern_name: String },
-    Index { leader_alias: String, leader_index: LeaderIndexJson, follower_index: String },
-    Shard { leader_alias: String, leader_shard: String, leader_index_uuid: String, follower_shard: String, follower_index_uuid: String },
+    Rule {
+        leader_cluster: String,
+        pattern_name: String,
+    },
+    Index {
+        leader_alias: String,
+        leader_index: LeaderIndexJson,
+        follower_index: String,
+    },
+    Shard {
+        leader_alias: String,
+        leader_shard: String,
+        leader_index_uuid: String,
+        follower_shard: String,
+        follower_index_uuid: String,
+    },
 }
 
 #[response]
@@ -121,15 +188,30 @@ struct AssignmentJson {
 }
 
 impl PersistentTaskJson {
-    fn of(task: PersistentTask<'_>, params: TaskParamsJson, state: Option<&'static str>, node: Option<&NodeId>) -> Self {
-        let body = TaskBodyJson { params, state: state.map(|state| TaskStateJson { state }) };
-        let explanation = if node.is_some() { "" } else { "No active shard found" };
+    fn of(
+        task: PersistentTask<'_>,
+        params: TaskParamsJson,
+        state: Option<&'static str>,
+        node: Option<&NodeId>,
+    ) -> Self {
+        let body = TaskBodyJson {
+            params,
+            state: state.map(|state| TaskStateJson { state }),
+        };
+        let explanation = if node.is_some() {
+            ""
+        } else {
+            "No active shard found"
+        };
 
         Self {
             id: task.id(),
             task: Named::from([(task.action().to_owned(), body)]),
             allocation_id: task.allocation_id(),
-            assignment: AssignmentJson { executor_node: node.map(ToString::to_string), explanation },
+            assignment: AssignmentJson {
+                executor_node: node.map(ToString::to_string),
+                explanation,
+            },
         }
     }
 }

@@ -6,10 +6,14 @@ use crate::{App, Call};
 use http::Method;
 use std::collections::BTreeMap;
 use std::ops::AddAssign;
-use tandem_api::replication::{AttemptJson, AutofollowStatsJson, OwnRuleStatsJson, RuleCountersJson, RuleStatsJson};
+use tandem_api::replication::{
+    AttemptJson, AutofollowStatsJson, OwnRuleStatsJson, RuleCountersJson, RuleStatsJson,
+};
 use tandem_common::{Action, Result};
 use tandem_following::rule_progress::{Attempt, RuleStats};
-use tandem_following::stats::{self, FollowerState, FollowerStats, FollowerStatsResponse, LeaderStats};
+use tandem_following::stats::{
+    self, FollowerState, FollowerStats, FollowerStatsResponse, LeaderStats,
+};
 use tandem_state::FollowRule;
 
 /// Returns the routes of this module.
@@ -17,7 +21,13 @@ pub(crate) fn routes() -> Vec<Route> {
     let get = &[Method::GET];
 
     vec![
-        Route::typed(get, "/_plugins/_replication/leader_stats", Action("indices:admin/plugins/replication/index/stats"), &[], leader),
+        Route::typed(
+            get,
+            "/_plugins/_replication/leader_stats",
+            Action("indices:admin/plugins/replication/index/stats"),
+            &[],
+            leader,
+        ),
         Route::typed(
             get,
             "/_plugins/_replication/follower_stats",
@@ -68,8 +78,15 @@ struct LeaderStatsJson {
 
 impl LeaderStatsJson {
     fn of(indices: &BTreeMap<String, LeaderStats>) -> Self {
-        let index_stats = indices.iter().map(|(name, stats)| (name.clone(), LeaderCountersJson::of(stats))).collect();
-        Self { num_replicated_indices: indices.len(), total: LeaderCountersJson::of(&sum(indices)), index_stats }
+        let index_stats = indices
+            .iter()
+            .map(|(name, stats)| (name.clone(), LeaderCountersJson::of(stats)))
+            .collect();
+        Self {
+            num_replicated_indices: indices.len(),
+            total: LeaderCountersJson::of(&sum(indices)),
+            index_stats,
+        }
     }
 }
 
@@ -127,7 +144,11 @@ impl FollowerStatsJson {
             num_shard_tasks: total.shards,
             num_index_tasks: syncing + bootstrapping,
             total: FollowerCountersJson::of(&total),
-            index_stats: stats.indices.iter().map(|(name, counters)| (name.clone(), FollowerCountersJson::of(counters))).collect(),
+            index_stats: stats
+                .indices
+                .iter()
+                .map(|(name, counters)| (name.clone(), FollowerCountersJson::of(counters)))
+                .collect(),
         }
     }
 }
@@ -172,11 +193,18 @@ fn autofollow_stats_json(rules: &[(FollowRule, RuleStats)]) -> AutofollowStatsJs
     };
 
     let all: Vec<&RuleStats> = rules.iter().map(|(_, stats)| stats).collect();
-    AutofollowStatsJson { total: rule_counters_json(&all), autofollow_stats: rules.iter().map(rule_json).collect() }
+    AutofollowStatsJson {
+        total: rule_counters_json(&all),
+        autofollow_stats: rules.iter().map(rule_json).collect(),
+    }
 }
 
 fn rule_counters_json(rules: &[&RuleStats]) -> RuleCountersJson {
-    let failed_indices: Vec<String> = rules.iter().flat_map(|stats| stats.failed_indices()).map(str::to_owned).collect();
+    let failed_indices: Vec<String> = rules
+        .iter()
+        .flat_map(|stats| stats.failed_indices())
+        .map(str::to_owned)
+        .collect();
 
     RuleCountersJson {
         num_success_start_replication: rules.iter().map(|stats| stats.started).sum(),
@@ -195,7 +223,11 @@ fn own_rule_stats_json(rule: &FollowRule, stats: &RuleStats) -> OwnRuleStatsJson
     };
 
     OwnRuleStatsJson {
-        indices: stats.attempts.iter().map(|(name, last)| (name.clone(), attempt(last))).collect(),
+        indices: stats
+            .attempts
+            .iter()
+            .map(|(name, last)| (name.clone(), attempt(last)))
+            .collect(),
         paused: rule.paused.then_some(true),
         template_failure: stats.template_failure.as_ref().map(ToString::to_string),
         leader_failure: stats.leader_failure.as_ref().map(ToString::to_string),
@@ -209,16 +241,54 @@ mod tests {
 
     #[test]
     fn the_number_of_keys_matches_opensearch() {
-        let read = LeaderStats { operations_read: 5, ..LeaderStats::default() };
-        let leader = json!(LeaderStatsJson::of(&BTreeMap::from([("l".to_owned(), read)])));
-        assert_eq!((leader.as_object().unwrap().len(), leader["index_stats"]["l"].as_object().unwrap().len()), (9, 7));
+        let read = LeaderStats {
+            operations_read: 5,
+            ..LeaderStats::default()
+        };
+        let leader = json!(LeaderStatsJson::of(&BTreeMap::from([(
+            "l".to_owned(),
+            read
+        )])));
+        assert_eq!(
+            (
+                leader.as_object().unwrap().len(),
+                leader["index_stats"]["l"].as_object().unwrap().len()
+            ),
+            (9, 7)
+        );
         assert_eq!(leader["operations_read_translog"], 5);
-        let indices = BTreeMap::from([("f".to_owned(), FollowerStats { shards: 2, ..FollowerStats::default() })]);
-        let states = [("f", FollowerState::Syncing), ("g", FollowerState::Bootstrapping), ("h", FollowerState::Paused)];
+        let indices = BTreeMap::from([(
+            "f".to_owned(),
+            FollowerStats {
+                shards: 2,
+                ..FollowerStats::default()
+            },
+        )]);
+        let states = [
+            ("f", FollowerState::Syncing),
+            ("g", FollowerState::Bootstrapping),
+            ("h", FollowerState::Paused),
+        ];
         let states = states.map(|(name, state)| (name.to_owned(), state)).into();
-        let follower = json!(FollowerStatsJson::of(&FollowerStatsResponse { states, indices, ..FollowerStatsResponse::default() }));
-        assert_eq!((follower.as_object().unwrap().len(), follower["index_stats"]["f"].as_object().unwrap().len()), (16, 9));
-        assert_eq!((&follower["num_shard_tasks"], &follower["num_index_tasks"]), (&json!(2), &json!(2)));
-        assert_eq!(json!(autofollow_stats_json(&[])).as_object().unwrap().len(), 5);
+        let follower = json!(FollowerStatsJson::of(&FollowerStatsResponse {
+            states,
+            indices,
+            ..FollowerStatsResponse::default()
+        }));
+        assert_eq!(
+            (
+                follower.as_object().unwrap().len(),
+                follower["index_stats"]["f"].as_object().unwrap().len()
+            ),
+            (16, 9)
+        );
+        assert_eq!(
+            (&follower["num_shard_tasks"], &follower["num_index_tasks"]),
+            (&json!(2), &json!(2))
+        );
+        assert_eq!(
+            json!(autofollow_stats_json(&[])).as_object().unwrap().len(),
+            5
+        );
     }
 }

@@ -14,12 +14,31 @@ use tandem_failover::recovery::deleted::{self, RestoreRequest};
 use tandem_following::retired::RetiredIndex;
 use tandem_state::deleted::DeletedDefinition;
 
-/// Returns the routes of this module. The permission that a request needs is that of the kind of thing that it is about.
+/// Returns the routes of this module. The permission that a request needs is that of the kind of
+/// thing that it is about.
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        Route::typed(&[Method::GET], "/_plugins/_replication/_deleted", Action("deleted:list"), &[], list),
-        Route::typed(&[Method::POST], "/_plugins/_replication/_deleted/{id}/_restore", Action("deleted:restore"), CHANGE, restore),
-        Route::typed(&[Method::DELETE], "/_plugins/_replication/_deleted/{id}", Action("deleted:purge"), CHANGE, purge),
+        Route::typed(
+            &[Method::GET],
+            "/_plugins/_replication/_deleted",
+            Action("deleted:list"),
+            &[],
+            list,
+        ),
+        Route::typed(
+            &[Method::POST],
+            "/_plugins/_replication/_deleted/{id}/_restore",
+            Action("deleted:restore"),
+            CHANGE,
+            restore,
+        ),
+        Route::typed(
+            &[Method::DELETE],
+            "/_plugins/_replication/_deleted/{id}",
+            Action("deleted:purge"),
+            CHANGE,
+            purge,
+        ),
     ]
 }
 
@@ -41,19 +60,38 @@ async fn list(app: App, call: Call) -> Result<Json<DeletedListJson>> {
 
     let index = |RetiredIndex { id, retired, bytes }: &RetiredIndex| DeletedJson {
         expires_at: state.expiry_of_index(retired).map(iso_time),
-        index: Some(DeletedIndexJson { aliases: retired.aliases.keys().cloned().collect(), size_in_bytes: *bytes }),
+        index: Some(DeletedIndexJson {
+            aliases: retired.aliases.keys().cloned().collect(),
+            size_in_bytes: *bytes,
+        }),
         warning: retired.warning().map(str::to_owned),
         ..head(id.as_str(), "index", &retired.index, retired.at_millis)
     };
 
     let definition = |kept: &Arc<DeletedDefinition>| DeletedJson {
-        expires_at: if kept.is_lost { None } else { state.expiry_of(kept.at_millis).map(iso_time) },
+        expires_at: if kept.is_lost {
+            None
+        } else {
+            state.expiry_of(kept.at_millis).map(iso_time)
+        },
         replaced: Some(kept.is_replaced),
         deletion: kept.definition.text.is_none().then_some(true),
-        ..head(&kept.id, &kept.definition.kind, &kept.definition.name, kept.at_millis)
+        ..head(
+            &kept.id,
+            &kept.definition.kind,
+            &kept.definition.name,
+            kept.at_millis,
+        )
     };
 
-    Json::ok(&DeletedListJson { deleted: found.indices.iter().map(index).chain(found.definitions.iter().map(definition)).collect() })
+    Json::ok(&DeletedListJson {
+        deleted: found
+            .indices
+            .iter()
+            .map(index)
+            .chain(found.definitions.iter().map(definition))
+            .collect(),
+    })
 }
 
 async fn restore(app: App, call: Call) -> Result<Json<UndeletedJson>> {
@@ -64,7 +102,12 @@ async fn restore(app: App, call: Call) -> Result<Json<UndeletedJson>> {
     };
 
     let mut request = RestoreRequest::default();
-    for (key, value) in call.json()?.unwrap_or_else(|| Map::new().into()).as_object().ok_or_else(wrong)? {
+    for (key, value) in call
+        .json()?
+        .unwrap_or_else(|| Map::new().into())
+        .as_object()
+        .ok_or_else(wrong)?
+    {
         match (key.as_str(), value) {
             ("index", Value::String(name)) => request.index = Some(name.clone()),
             ("include_aliases", Value::Bool(flag)) => request.include_aliases = Some(*flag),
@@ -74,8 +117,13 @@ async fn restore(app: App, call: Call) -> Result<Json<UndeletedJson>> {
         }
     }
 
-    let (kind, name) = deleted::restore(&app.services, &call.context, call.value("id"), request).await?;
-    Json::ok(&UndeletedJson { acknowledged: true, r#type: kind, name })
+    let (kind, name) =
+        deleted::restore(&app.services, &call.context, call.value("id"), request).await?;
+    Json::ok(&UndeletedJson {
+        acknowledged: true,
+        r#type: kind,
+        name,
+    })
 }
 
 async fn purge(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {

@@ -17,9 +17,27 @@ pub(crate) fn routes() -> Vec<Route> {
     let stop = Action("indices:admin/plugins/replication/index/stop");
 
     vec![
-        Route::typed(&[Method::GET], "/_plugins/_replication/_retired", status, &[], list),
-        Route::typed(&[Method::POST], "/_plugins/_replication/_retired/{id}/_restore", stop, CHANGE, restore),
-        Route::typed(&[Method::DELETE], "/_plugins/_replication/_retired/{id}", stop, CHANGE, purge),
+        Route::typed(
+            &[Method::GET],
+            "/_plugins/_replication/_retired",
+            status,
+            &[],
+            list,
+        ),
+        Route::typed(
+            &[Method::POST],
+            "/_plugins/_replication/_retired/{id}/_restore",
+            stop,
+            CHANGE,
+            restore,
+        ),
+        Route::typed(
+            &[Method::DELETE],
+            "/_plugins/_replication/_retired/{id}",
+            stop,
+            CHANGE,
+            purge,
+        ),
         Route::typed(
             &[Method::POST],
             "/_plugins/_replication/_retired/_purge",
@@ -31,16 +49,36 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 async fn list(app: App, call: Call) -> Result<Json<RetiredListJson>> {
-    Json::ok(&RetiredListJson { retired: retired::list(&app.services, &call.context, None).await.iter().map(retired_json).collect() })
+    Json::ok(&RetiredListJson {
+        retired: retired::list(&app.services, &call.context, None)
+            .await
+            .iter()
+            .map(retired_json)
+            .collect(),
+    })
 }
 
 async fn restore(app: App, call: Call) -> Result<Json<RestoredIndexJson>> {
-    let name = retired::restore(&app.services, &call.context, &IndexUuid(call.value("id").to_owned()), typed_body(&call)?).await?;
-    Json::ok(&RestoredIndexJson { acknowledged: true, index: name })
+    let name = retired::restore(
+        &app.services,
+        &call.context,
+        &IndexUuid(call.value("id").to_owned()),
+        typed_body(&call)?,
+    )
+    .await?;
+    Json::ok(&RestoredIndexJson {
+        acknowledged: true,
+        index: name,
+    })
 }
 
 async fn purge(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
-    retired::purge(&app.services, &call.context, &IndexUuid(call.value("id").to_owned())).await?;
+    retired::purge(
+        &app.services,
+        &call.context,
+        &IndexUuid(call.value("id").to_owned()),
+    )
+    .await?;
     Json::acknowledged()
 }
 
@@ -51,7 +89,9 @@ async fn purge_matching(app: App, call: Call) -> Result<Json<RetiredListJson>> {
     } else {
         retired::purge_matching(&app.services, &call.context, &request).await?
     };
-    Json::ok(&RetiredListJson { retired: purged.iter().map(retired_json).collect() })
+    Json::ok(&RetiredListJson {
+        retired: purged.iter().map(retired_json).collect(),
+    })
 }
 
 pub(crate) fn retired_json(RetiredIndex { id, retired, bytes }: &RetiredIndex) -> RetiredJson {

@@ -13,7 +13,9 @@ use tandem_common::env::clock;
 use tandem_common::{Action, Context, Error, Result};
 use tandem_failover::group;
 use tandem_following::CcrServices;
-use tandem_following::verify::{self, Depth, Difference, VerifiedShard, VerifyOptions, VerifyProgress};
+use tandem_following::verify::{
+    self, Depth, Difference, VerifiedShard, VerifyOptions, VerifyProgress,
+};
 
 const ACTION: Action = Action("indices:admin/plugins/replication/index/verify");
 const PARAMS: &[&[&str]] = &[&["timeout", "full", "wait_for_completion"]];
@@ -27,8 +29,20 @@ const RUNNING_MAX: usize = 16;
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        Route::typed(&[Method::GET], "/_plugins/_replication/{index}/_verify", ACTION, PARAMS, verify_index),
-        Route::typed(&[Method::GET], "/_plugins/_replication/_group/{name}/_verify", ACTION, PARAMS, verify_group),
+        Route::typed(
+            &[Method::GET],
+            "/_plugins/_replication/{index}/_verify",
+            ACTION,
+            PARAMS,
+            verify_index,
+        ),
+        Route::typed(
+            &[Method::GET],
+            "/_plugins/_replication/_group/{name}/_verify",
+            ACTION,
+            PARAMS,
+            verify_group,
+        ),
     ]
 }
 
@@ -36,9 +50,17 @@ async fn verify_index(app: App, call: Call) -> Result<Json<ResultOrTaskJson<Veri
     let index = call.value("index").to_owned();
     verify::check_verifiable(&app.services.cluster.state(), &call.context, &index)?;
 
-    run(&app, &call, format!("verify index [{index}]"), move |services, context, options| async move {
-        Ok(VerifiedJson::of(&index, &verify::verify_index(&services, &context, &index, &options).await?))
-    })
+    run(
+        &app,
+        &call,
+        format!("verify index [{index}]"),
+        move |services, context, options| async move {
+            Ok(VerifiedJson::of(
+                &index,
+                &verify::verify_index(&services, &context, &index, &options).await?,
+            ))
+        },
+    )
     .await
 }
 
@@ -46,9 +68,17 @@ async fn verify_group(app: App, call: Call) -> Result<Json<ResultOrTaskJson<Grou
     let name = call.value("name").to_owned();
     let members = group::verifiable_members(&app.services, &call.context, &name)?;
 
-    run(&app, &call, format!("verify group [{name}]"), move |services, context, options| async move {
-        Ok(GroupVerifiedJson::of(&name, &verify::verify_indices(&services, &context, &members, &options).await))
-    })
+    run(
+        &app,
+        &call,
+        format!("verify group [{name}]"),
+        move |services, context, options| async move {
+            Ok(GroupVerifiedJson::of(
+                &name,
+                &verify::verify_indices(&services, &context, &members, &options).await,
+            ))
+        },
+    )
     .await
 }
 
@@ -59,32 +89,64 @@ async fn run<T: Serialize, F: Future<Output = Result<T>> + Send + 'static>(
     description: String,
     verification: impl FnOnce(CcrServices, Context, VerifyOptions) -> F,
 ) -> Result<Json<ResultOrTaskJson<T>>> {
-    let depth = if call.params.bool("full", false)? { Depth::Full } else { Depth::Counts };
+    let depth = if call.params.bool("full", false)? {
+        Depth::Full
+    } else {
+        Depth::Counts
+    };
     let waits = call.params.bool("wait_for_completion", true)?;
 
     // A comparison takes longer than the usual timeout of a request allows.
     let default_deadline = clock::now() + if waits { REQUEST_TIMEOUT } else { TASK_TIMEOUT };
-    let deadline = if call.params.get("timeout").is_some() { call.context.deadline } else { default_deadline };
+    let deadline = if call.params.get("timeout").is_some() {
+        call.context.deadline
+    } else {
+        default_deadline
+    };
 
     let services = CcrServices::clone(&app.services);
-    let context = Context { deadline, ..call.context.clone() };
+    let context = Context {
+        deadline,
+        ..call.context.clone()
+    };
     if waits {
-        return Json::ok(&ResultOrTaskJson::Result(verification(services, context, VerifyOptions { depth, task: None }).await?));
+        return Json::ok(&ResultOrTaskJson::Result(
+            verification(services, context, VerifyOptions { depth, task: None }).await?,
+        ));
     }
 
     let manager = &app.services.task_manager;
     // The list includes this request.
-    if manager.list(&TaskFilter { actions: vec![ACTION.0.to_owned()], ..TaskFilter::default() }).len() > RUNNING_MAX {
-        return Err(Error::Rejected { reason: format!("this node already runs [{RUNNING_MAX}] verifications") });
+    if manager
+        .list(&TaskFilter {
+            actions: vec![ACTION.0.to_owned()],
+            ..TaskFilter::default()
+        })
+        .len()
+        > RUNNING_MAX
+    {
+        return Err(Error::Rejected {
+            reason: format!("this node already runs [{RUNNING_MAX}] verifications"),
+        });
     }
 
     let id = manager.background_id();
     let progress = Arc::<VerifyProgress>::default();
-    let context = Context { task: id, ..context };
+    let context = Context {
+        task: id,
+        ..context
+    };
     let guard = manager.begin_with_progress(&context, Arc::<VerifyProgress>::clone(&progress));
     manager.describe(id, || description);
 
-    let verifying = Box::pin(verification(services, context, VerifyOptions { depth, task: Some(progress) }));
+    let verifying = Box::pin(verification(
+        services,
+        context,
+        VerifyOptions {
+            depth,
+            task: Some(progress),
+        },
+    ));
     app.services.tasks.spawn("verify", async move {
         let outcome = tokio::select! {
             biased;
@@ -94,7 +156,9 @@ async fn run<T: Serialize, F: Future<Output = Result<T>> + Send + 'static>(
         guard.finish(outcome).await;
     });
 
-    Json::ok(&ResultOrTaskJson::Task { task: format!("{}:{id}", app.services.cluster.local_node().id) })
+    Json::ok(&ResultOrTaskJson::Task {
+        task: format!("{}:{id}", app.services.cluster.local_node().id),
+    })
 }
 
 /// The result, or with `wait_for_completion=false` the id of the task whose `response` it becomes.
@@ -106,7 +170,8 @@ enum ResultOrTaskJson<T> {
     Task { task: String },
 }
 
-/// The comparison of a follower with its leader. A member of a group that could not be compared has `error` instead of `shards`.
+/// The comparison of a follower with its leader. A member of a group that could not be compared has
+/// `error` instead of `shards`.
 #[response]
 struct VerifiedJson {
     follower_index: String,
@@ -135,7 +200,12 @@ struct DifferenceJson {
 
 impl VerifiedJson {
     fn of(index: &str, shards: &[VerifiedShard]) -> Self {
-        let difference = |Difference { from, to, leader_documents, follower_documents }: Difference| DifferenceJson {
+        let difference = |Difference {
+                              from,
+                              to,
+                              leader_documents,
+                              follower_documents,
+                          }: Difference| DifferenceJson {
             from_seq_no: from,
             to_seq_no: to,
             leader_documents,
@@ -152,11 +222,21 @@ impl VerifiedJson {
         };
 
         let equal = shards.iter().all(|shard| shard.difference.is_none());
-        Self { follower_index: index.to_owned(), equal, shards: Some(shards.iter().map(shard_json).collect()), error: None }
+        Self {
+            follower_index: index.to_owned(),
+            equal,
+            shards: Some(shards.iter().map(shard_json).collect()),
+            error: None,
+        }
     }
 
     fn failed(index: &str, error: &Error) -> Self {
-        Self { follower_index: index.to_owned(), equal: false, shards: None, error: Some(error_json(error)) }
+        Self {
+            follower_index: index.to_owned(),
+            equal: false,
+            shards: None,
+            error: Some(error_json(error)),
+        }
     }
 }
 
@@ -176,7 +256,11 @@ impl GroupVerifiedJson {
         };
 
         let indices: Named<VerifiedJson> = members.iter().map(member_json).collect();
-        Self { group: name.to_owned(), equal: indices.values().all(|index| index.equal), indices }
+        Self {
+            group: name.to_owned(),
+            equal: indices.values().all(|index| index.equal),
+            indices,
+        }
     }
 }
 
@@ -187,9 +271,26 @@ mod tests {
 
     #[test]
     fn the_first_range_that_differs_is_named() {
-        let difference = Some(Difference { from: 4, to: 9, leader_documents: 2, follower_documents: 1 });
-        let shard = VerifiedShard { shard: 1, checkpoint: 20, leader_documents: 5, follower_documents: 4, difference };
+        let difference = Some(Difference {
+            from: 4,
+            to: 9,
+            leader_documents: 2,
+            follower_documents: 1,
+        });
+        let shard = VerifiedShard {
+            shard: 1,
+            checkpoint: 20,
+            leader_documents: 5,
+            follower_documents: 4,
+            difference,
+        };
         let body = json!(VerifiedJson::of("a", &[shard]));
-        assert_eq!((&body["equal"], &body["shards"][0]["first_difference"]["from_seq_no"]), (&json!(false), &json!(4)));
+        assert_eq!(
+            (
+                &body["equal"],
+                &body["shards"][0]["first_difference"]["from_seq_no"]
+            ),
+            (&json!(false), &json!(4))
+        );
     }
 }

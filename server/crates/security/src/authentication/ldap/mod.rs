@@ -28,7 +28,8 @@ pub(super) struct Directory {
     server: Server,
     users: Vec<Query>,
     name_attribute: Option<String>,
-    /// The attributes that become `attr.ldap.*`, and the maximum length of their values in characters.
+    /// The attributes that become `attr.ldap.*`, and the maximum length of their values in
+    /// characters.
     kept: (Vec<String>, u64),
 }
 
@@ -49,7 +50,11 @@ struct Query {
 
 impl Directory {
     pub(super) fn parse(config: Section<'_>, folder: &Path) -> Result<Self, String> {
-        let allowed = [config.list("custom_attr_allowlist"), config.list("custom_attr_whitelist")].concat();
+        let allowed = [
+            config.list("custom_attr_allowlist"),
+            config.list("custom_attr_whitelist"),
+        ]
+        .concat();
         let users = Query::parse_all(config, "user", "(sAMAccountName={0})")?;
         if users.iter().any(|query| !query.filter.contains("{0}")) {
             return Err("the search for users must hold {0}".into());
@@ -58,7 +63,14 @@ impl Directory {
             server: Server::parse(config, folder)?,
             users,
             name_attribute: config.text("username_attribute").map(str::to_owned),
-            kept: (if allowed.is_empty() { vec!["*".into()] } else { allowed }, config.count("custom_attr_maxval_len", 36)),
+            kept: (
+                if allowed.is_empty() {
+                    vec!["*".into()]
+                } else {
+                    allowed
+                },
+                config.count("custom_attr_maxval_len", 36),
+            ),
         })
     }
 
@@ -68,14 +80,22 @@ impl Directory {
         if password.is_empty() {
             return Verdict::WrongPassword;
         }
-        let outcome = self.server.session(|session| Box::pin(self.bind(session, name, password))).await;
-        outcome.inspect_err(|error| log::warn!(%error, "a password could not be checked with LDAP")).unwrap_or(Verdict::Unavailable)
+        let outcome = self
+            .server
+            .session(|session| Box::pin(self.bind(session, name, password)))
+            .await;
+        outcome
+            .inspect_err(|error| log::warn!(%error, "a password could not be checked with LDAP"))
+            .unwrap_or(Verdict::Unavailable)
     }
 
     async fn bind(&self, session: Session, name: &str, password: &str) -> Result<Verdict> {
         let entry = self.find(&session, name, &[]).await?;
-        // Bind for an unknown user too, so that the response time does not reveal whether the user exists.
-        let dn = entry.as_ref().map_or("cn=no such user", |entry| entry.dn.as_str());
+        // Bind for an unknown user too, so that the response time does not reveal whether the user
+        // exists.
+        let dn = entry
+            .as_ref()
+            .map_or("cn=no such user", |entry| entry.dn.as_str());
         let is_bound = session.bind(dn, password).await?.rc == 0;
         Ok(match entry {
             Some(entry) if is_bound => Verdict::Accepted(self.user(name, &entry)),
@@ -84,11 +104,22 @@ impl Directory {
         })
     }
 
-    /// Finds the entry of a user, with the default attributes and the given ones. Returns nothing if several entries match.
-    async fn find(&self, session: &Session, name: &str, further: &[String]) -> Result<Option<SearchEntry>> {
-        let attributes: Vec<String> = ["*".to_owned()].into_iter().chain(further.iter().cloned()).collect();
+    /// Finds the entry of a user, with the default attributes and the given ones. Returns nothing
+    /// if several entries match.
+    async fn find(
+        &self,
+        session: &Session,
+        name: &str,
+        further: &[String],
+    ) -> Result<Option<SearchEntry>> {
+        let attributes: Vec<String> = ["*".to_owned()]
+            .into_iter()
+            .chain(further.iter().cloned())
+            .collect();
         for query in &self.users {
-            let mut entries = session.search(&query.base, &query.filter(&[name]), &attributes).await?;
+            let mut entries = session
+                .search(&query.base, &query.filter(&[name]), &attributes)
+                .await?;
             if let Some(entry) = entries.pop() {
                 return Ok((entries.is_empty() && !entry.dn.is_empty()).then_some(entry));
             }
@@ -97,36 +128,65 @@ impl Directory {
     }
 
     fn user(&self, typed: &str, entry: &SearchEntry) -> User {
-        let name = self.name_attribute.as_ref().and_then(|attribute| values(entry, attribute).first()).unwrap_or(&entry.dn);
+        let name = self
+            .name_attribute
+            .as_ref()
+            .and_then(|attribute| values(entry, attribute).first())
+            .unwrap_or(&entry.dn);
         let (allowed, chars_max) = &self.kept;
-        let mut attributes =
-            BTreeMap::from([(DN_ATTRIBUTE.to_owned(), entry.dn.clone()), (TYPED_NAME_ATTRIBUTE.to_owned(), typed.to_owned())]);
+        let mut attributes = BTreeMap::from([
+            (DN_ATTRIBUTE.to_owned(), entry.dn.clone()),
+            (TYPED_NAME_ATTRIBUTE.to_owned(), typed.to_owned()),
+        ]);
         for (key, values) in &entry.attrs {
-            let is_kept = !key.to_ascii_lowercase().contains("password") && allowed.iter().any(|allowed| pattern::matches(allowed, key));
-            if let Some(value) = values.first().filter(|value| is_kept && value.chars().count() as u64 <= *chars_max) {
+            let is_kept = !key.to_ascii_lowercase().contains("password")
+                && allowed.iter().any(|allowed| pattern::matches(allowed, key));
+            if let Some(value) = values
+                .first()
+                .filter(|value| is_kept && value.chars().count() as u64 <= *chars_max)
+            {
                 attributes.insert(format!("attr.ldap.{key}"), value.clone());
             }
         }
-        User { name: name.clone(), attributes, ..User::default() }
+        User {
+            name: name.clone(),
+            attributes,
+            ..User::default()
+        }
     }
 }
 
 impl Query {
-    /// Reads `<kind>base` and `<kind>search`, or the named pairs of `base` and `search` under `<kind>s`.
-    fn parse_all(config: Section<'_>, kind: &str, default_filter: &str) -> Result<Vec<Self>, String> {
+    /// Reads `<kind>base` and `<kind>search`, or the named pairs of `base` and `search` under
+    /// `<kind>s`.
+    fn parse_all(
+        config: Section<'_>,
+        kind: &str,
+        default_filter: &str,
+    ) -> Result<Vec<Self>, String> {
         let query = |base: Option<&str>, filter: Option<&str>| Self {
             base: base.unwrap_or_default().to_owned(),
             filter: filter.unwrap_or(default_filter).to_owned(),
         };
         let named = config.get(&format!("{kind}s")).entries();
-        let mut queries: Vec<Self> = named.map(|(_, one)| query(one.text("base"), one.text("search"))).collect();
+        let mut queries: Vec<Self> = named
+            .map(|(_, one)| query(one.text("base"), one.text("search")))
+            .collect();
         if queries.is_empty() {
-            queries.push(query(config.text(&format!("{kind}base")), config.text(&format!("{kind}search"))));
+            queries.push(query(
+                config.text(&format!("{kind}base")),
+                config.text(&format!("{kind}search")),
+            ));
         }
         if queries.iter().any(|query| query.depth() > FILTER_DEPTH_MAX) {
-            return Err(format!("an LDAP filter may be nested at most {FILTER_DEPTH_MAX} times"));
+            return Err(format!(
+                "an LDAP filter may be nested at most {FILTER_DEPTH_MAX} times"
+            ));
         }
-        match queries.iter().find(|query| ldap3::parse_filter(query.filter(&["a", "b", "c"])).is_err()) {
+        match queries
+            .iter()
+            .find(|query| ldap3::parse_filter(query.filter(&["a", "b", "c"])).is_err())
+        {
             Some(broken) => Err(format!("[{}] is not an LDAP filter", broken.filter)),
             None => Ok(queries),
         }
@@ -142,12 +202,15 @@ impl Query {
         depths.max().unwrap_or(0)
     }
 
-    /// Fills in `{0}`, `{1}` and so on, escaped and in one pass, so that no value is read as a filter or as a placeholder.
+    /// Fills in `{0}`, `{1}` and so on, escaped and in one pass, so that no value is read as a
+    /// filter or as a placeholder.
     fn filter(&self, values: &[&str]) -> String {
         let mut parts = self.filter.split('{');
         let mut filter = parts.next().unwrap_or_default().to_owned();
         for part in parts {
-            match part.split_once('}').and_then(|(number, rest)| Some((*values.get(number.parse::<usize>().ok()?)?, rest))) {
+            match part.split_once('}').and_then(|(number, rest)| {
+                Some((*values.get(number.parse::<usize>().ok()?)?, rest))
+            }) {
                 Some((value, rest)) => filter.extend([&*ldap_escape(value), rest]),
                 None => filter.extend(["{", part]),
             }
@@ -158,7 +221,12 @@ impl Query {
 
 /// Returns the values of an attribute. Its name is case-insensitive.
 fn values<'a>(entry: &'a SearchEntry, attribute: &str) -> &'a [String] {
-    entry.attrs.iter().find(|(name, _)| name.eq_ignore_ascii_case(attribute)).map(|(_, values)| values.as_slice()).unwrap_or_default()
+    entry
+        .attrs
+        .iter()
+        .find(|(name, _)| name.eq_ignore_ascii_case(attribute))
+        .map(|(_, values)| values.as_slice())
+        .unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -167,7 +235,13 @@ mod tests {
 
     #[test]
     fn a_user_name_is_escaped_in_a_filter() {
-        let query = Query { base: String::new(), filter: "(|(a={0})(b={1})(c={x}))".into() };
-        assert_eq!(query.filter(&["*)(uid={1}", "\\"]), r"(|(a=\2a\29\28uid={1})(b=\5c)(c={x}))");
+        let query = Query {
+            base: String::new(),
+            filter: "(|(a={0})(b={1})(c={x}))".into(),
+        };
+        assert_eq!(
+            query.filter(&["*)(uid={1}", "\\"]),
+            r"(|(a=\2a\29\28uid={1})(b=\5c)(c={x}))"
+        );
     }
 }

@@ -13,7 +13,8 @@ use tandem_common::planted;
 use tandem_index::verified::ChecksummedFile;
 use tantivy::directory::error::{DeleteError, LockError, OpenReadError, OpenWriteError};
 use tantivy::directory::{
-    AntiCallToken, Directory, DirectoryLock, FileHandle, Lock, OwnedBytes, TerminatingWrite, WatchCallback, WatchHandle, WritePtr,
+    AntiCallToken, Directory, DirectoryLock, FileHandle, Lock, OwnedBytes, TerminatingWrite,
+    WatchCallback, WatchHandle, WritePtr,
 };
 
 const MANAGED: &str = ".managed.json";
@@ -53,7 +54,9 @@ impl TerminatingWrite for NrtFile {
         if self.directory.check_epoch(&state).is_ok()
             && let Some(checksums) = std::mem::take(&mut self.hasher).store(self.file.path())
         {
-            state.checksums.insert(self.name.clone(), Arc::new(checksums));
+            state
+                .checksums
+                .insert(self.name.clone(), Arc::new(checksums));
         }
         Ok(())
     }
@@ -81,33 +84,63 @@ impl Directory for NrtDirectory {
                 OpenReadError::wrap_io_error(error, path.to_owned())
             }
         })?;
-        let bytes = if contents.is_empty() { OwnedBytes::empty() } else { OwnedBytes::new(contents) };
+        let bytes = if contents.is_empty() {
+            OwnedBytes::empty()
+        } else {
+            OwnedBytes::new(contents)
+        };
         let checksums = self.inner.state.lock().checksums.get(path).cloned();
         let is_merge = MergeIo::current().is_some();
-        let checksums = checksums.map(|checksums| if is_merge { Arc::new(checksums.unverified()) } else { checksums });
+        let checksums = checksums.map(|checksums| {
+            if is_merge {
+                Arc::new(checksums.unverified())
+            } else {
+                checksums
+            }
+        });
         if checksums.is_none() && is_merge {
             let whole = self.root().join(path);
-            let damaged = |error| OpenReadError::wrap_io_error(io::Error::other(self.damage().report(&whole, error)), path.to_owned());
+            let damaged = |error| {
+                OpenReadError::wrap_io_error(
+                    io::Error::other(self.damage().report(&whole, error)),
+                    path.to_owned(),
+                )
+            };
             checksum::verify(&whole, &bytes).map_err(damaged)?;
         }
         let file: Arc<dyn FileHandle> = match checksums {
             Some(checksums) => {
-                let verifier = StoreVerifier { checksums, damage: Arc::clone(&self.inner.damage) };
+                let verifier = StoreVerifier {
+                    checksums,
+                    damage: Arc::clone(&self.inner.damage),
+                };
                 Arc::new(ChecksummedFile::new(bytes, Arc::new(verifier)))
             }
             None => Arc::new(bytes),
         };
-        if path.extension().is_some_and(|extension| extension == "fieldnorm") {
+        if path
+            .extension()
+            .is_some_and(|extension| extension == "fieldnorm")
+        {
             let (meta, normed) = {
                 let state = self.inner.state.lock();
-                (state.meta.as_ref().map(|meta| meta.without_schema().to_vec()).unwrap_or_default(), state.normed.clone())
+                (
+                    state
+                        .meta
+                        .as_ref()
+                        .map(|meta| meta.without_schema().to_vec())
+                        .unwrap_or_default(),
+                    state.normed.clone(),
+                )
             };
-            return norms::padded(path, file, &normed, &meta).map_err(|error| OpenReadError::wrap_io_error(error, path.to_owned()));
+            return norms::padded(path, file, &normed, &meta)
+                .map_err(|error| OpenReadError::wrap_io_error(error, path.to_owned()));
         }
         Ok(file)
     }
 
-    /// tantivy only forgets the file. The directory deletes it when no commit and no merge needs it any more.
+    /// tantivy only forgets the file. The directory deletes it when no commit and no merge needs it
+    /// any more.
     fn delete(&self, _: &Path) -> Result<(), DeleteError> {
         Ok(())
     }
@@ -125,7 +158,10 @@ impl Directory for NrtDirectory {
         let mut state = self.inner.state.lock();
         self.check_epoch(&state).map_err(failed)?;
         let merge = MergeIo::current();
-        merge.as_deref().map_or(Ok(()), MergeIo::check).map_err(failed)?;
+        merge
+            .as_deref()
+            .map_or(Ok(()), MergeIo::check)
+            .map_err(failed)?;
         if fs::exists(&full) {
             if state.names(&path.to_string_lossy()).unwrap_or(true) {
                 return Err(OpenWriteError::FileAlreadyExists(path.to_owned()));
@@ -139,12 +175,23 @@ impl Directory for NrtDirectory {
         let name = path.to_owned();
         let hasher = BlockHasher::default();
         let directory = self.clone();
-        Ok(BufWriter::new(Box::new(NrtFile { file, name, hasher, directory, merge, unsynced_bytes: 0 })))
+        Ok(BufWriter::new(Box::new(NrtFile {
+            file,
+            name,
+            hasher,
+            directory,
+            merge,
+            unsynced_bytes: 0,
+        })))
     }
 
     fn atomic_read(&self, path: &Path) -> Result<Vec<u8>, OpenReadError> {
         let state = self.inner.state.lock();
-        let content = if path == Path::new(META) { state.meta.as_ref().map(CommitPoint::to_bytes) } else { state.managed.clone() };
+        let content = if path == Path::new(META) {
+            state.meta.as_ref().map(CommitPoint::to_bytes)
+        } else {
+            state.managed.clone()
+        };
         content.ok_or_else(|| OpenReadError::FileDoesNotExist(path.to_owned()))
     }
 
@@ -156,7 +203,10 @@ impl Directory for NrtDirectory {
         } else if path == Path::new(MANAGED) {
             state.managed = Some(data.to_vec());
         } else {
-            return Err(io::Error::other(format!("unexpected file [{}]", path.display())));
+            return Err(io::Error::other(format!(
+                "unexpected file [{}]",
+                path.display()
+            )));
         }
         Ok(())
     }
@@ -174,7 +224,10 @@ impl Directory for NrtDirectory {
             self.inner.unlocked.wait(&mut held);
         }
         held.insert(lock.filepath.clone());
-        Ok(DirectoryLock::from(Box::new(HeldLock { inner: self.inner.clone(), path: lock.filepath.clone() })))
+        Ok(DirectoryLock::from(Box::new(HeldLock {
+            inner: self.inner.clone(),
+            path: lock.filepath.clone(),
+        })))
     }
 
     fn watch(&self, _: WatchCallback) -> tantivy::Result<WatchHandle> {

@@ -1,8 +1,9 @@
 //! What the directory does differently for a merge.
 //!
-//! A merge gives what it reads new checksums, so it relies on no earlier verification. It syncs its files in steps, so that no translog
-//! sync has to wait behind gigabytes, and a slow disk slows the merge down. And it stops in the middle of a file once it is abandoned.
-//! Files are opened through tantivy, which passes nothing along, so the merge is known by its thread.
+//! A merge gives what it reads new checksums, so it relies on no earlier verification. It syncs its
+//! files in steps, so that no translog sync has to wait behind gigabytes, and a slow disk slows the
+//! merge down. And it stops in the middle of a file once it is abandoned. Files are opened through
+//! tantivy, which passes nothing along, so the merge is known by its thread.
 
 use std::cell::RefCell;
 use std::io;
@@ -55,7 +56,11 @@ impl MergeIo {
 
     /// Fails once the merge is abandoned.
     pub(super) fn check(&self) -> io::Result<()> {
-        if self.is_abandoned() { Err(io::Error::other("the merge was abandoned")) } else { Ok(()) }
+        if self.is_abandoned() {
+            Err(io::Error::other("the merge was abandoned"))
+        } else {
+            Ok(())
+        }
     }
 
     pub(super) fn note_full_disk(&self) {
@@ -72,11 +77,17 @@ impl MergeIo {
     }
 
     /// Appends to a file of this merge, which has grown by `unsynced_bytes` since its last sync.
-    pub(super) fn write(&self, file: &mut File, unsynced_bytes: &mut usize, bytes: &[u8]) -> io::Result<()> {
+    pub(super) fn write(
+        &self,
+        file: &mut File,
+        unsynced_bytes: &mut usize,
+        bytes: &[u8],
+    ) -> io::Result<()> {
         for step in bytes.chunks(SYNC_STEP_BYTES) {
             self.check()?;
             file.write_all(step)?;
-            self.written_bytes.fetch_add(step.len() as u64, Ordering::Relaxed);
+            self.written_bytes
+                .fetch_add(step.len() as u64, Ordering::Relaxed);
             *unsynced_bytes += step.len();
             if *unsynced_bytes >= SYNC_STEP_BYTES {
                 *unsynced_bytes = 0;

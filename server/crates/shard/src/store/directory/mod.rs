@@ -1,14 +1,17 @@
 //! A tantivy directory whose commits are cheap, and become durable only on a flush.
 //!
-//! The engine commits often, to make documents searchable. The translog provides durability, so a commit syncs nothing and `meta.json` stays
-//! in memory. [`NrtDirectory::flush`] makes the current commit durable: it syncs the commit's files and the folder, replaces `meta.json`,
-//! then syncs the folder again. A file is deleted only when no merge reads it and no commit references it, whether current, durable,
-//! possibly durable or leased.
+//! The engine commits often, to make documents searchable. The translog provides durability, so a
+//! commit syncs nothing and `meta.json` stays in memory. [`NrtDirectory::flush`] makes the current
+//! commit durable: it syncs the commit's files and the folder, replaces `meta.json`, then syncs the
+//! folder again. A file is deleted only when no merge reads it and no commit references it, whether
+//! current, durable, possibly durable or leased.
 //!
 //! Edge cases:
-//! - An abandoned merge may still be running after the index has returned to an earlier state, or was closed. Each handle therefore carries
-//!   an *epoch*, and a handle of an old epoch cannot create, commit or delete.
-//! - A file name (`<segment>.<stamp>.del`) can be reused after work is discarded. An unreferenced file of that name is replaced.
+//! - An abandoned merge may still be running after the index has returned to an earlier state, or
+//!   was closed. Each handle therefore carries an *epoch*, and a handle of an old epoch cannot
+//!   create, commit or delete.
+//! - A file name (`<segment>.<stamp>.del`) can be reused after work is discarded. An unreferenced
+//!   file of that name is replaced.
 
 mod for_tantivy;
 mod merge_io;
@@ -48,7 +51,8 @@ struct Inner {
     state: Mutex<State>,
     locks: Mutex<HashSet<PathBuf>>,
     unlocked: Condvar,
-    /// Serializes syncs, so that no thread treats a file as synced after another thread failed to sync it.
+    /// Serializes syncs, so that no thread treats a file as synced after another thread failed to
+    /// sync it.
     syncing: Mutex<()>,
     /// Whether a write outside a merge hit a full disk, which tantivy does not always report.
     out_of_space: AtomicBool,
@@ -80,8 +84,8 @@ struct State {
     /// The segments that merges read.
     pinned: HashSet<String>,
     durable: Option<Arc<DurableCommit>>,
-    /// The commit being flushed. If the flush fails half-way, the disk may hold either this commit or `durable`, so the files of both must
-    /// be kept for the next open.
+    /// The commit being flushed. If the flush fails half-way, the disk may hold either this commit
+    /// or `durable`, so the files of both must be kept for the next open.
     attempted: Option<Arc<DurableCommit>>,
     leased: HashMap<u64, Arc<DurableCommit>>,
     next_lease: u64,
@@ -104,8 +108,8 @@ pub(crate) struct FilesLease {
 }
 
 impl FilesLease {
-    /// Makes `folder` a durable copy of the commit, by hard links. The block checksums are linked too, so that opening the copy does not
-    /// read its files. Blocking.
+    /// Makes `folder` a durable copy of the commit, by hard links. The block checksums are linked
+    /// too, so that opening the copy does not read its files. Blocking.
     pub(crate) fn link_into(&self, folder: &Path) -> Result<()> {
         fs::create_folders(folder)?;
         for name in &self.commit.files {
@@ -113,14 +117,22 @@ impl FilesLease {
             fs::hard_link(&source, &folder.join(name))?;
             block_checksums::link(&source, &folder.join(name));
         }
-        Ok(fs::write_durably(&folder.join(META), &self.commit.sealed_meta())?)
+        Ok(fs::write_durably(
+            &folder.join(META),
+            &self.commit.sealed_meta(),
+        )?)
     }
 }
 
 impl Drop for FilesLease {
     fn drop(&mut self) {
         blocking::in_place(|| {
-            self.directory.inner.state.lock().leased.remove(&self.number);
+            self.directory
+                .inner
+                .state
+                .lock()
+                .leased
+                .remove(&self.number);
             if let Err(error) = self.directory.remove_unreferenced() {
                 log::warn!(%error, "cannot remove the files of a released lease");
             }
@@ -129,7 +141,8 @@ impl Drop for FilesLease {
 }
 
 impl NrtDirectory {
-    /// Opens a folder at its durable commit, if any, and deletes every file that the commit does not reference.
+    /// Opens a folder at its durable commit, if any, and deletes every file that the commit does
+    /// not reference.
     ///
     /// # Errors
     /// [`Error::Corrupt`] when `meta.json` is damaged.
@@ -143,9 +156,14 @@ impl NrtDirectory {
             let meta = CommitPoint::parse(&checked_file::unseal(&path, &sealed_meta)?, None)?;
             named = files_named(meta.without_schema(), &present)?;
             state.meta = Some(meta.clone());
-            state.durable = Some(Arc::new(DurableCommit { meta, files: named.clone() }));
+            state.durable = Some(Arc::new(DurableCommit {
+                meta,
+                files: named.clone(),
+            }));
         }
-        let is_named = |name: &str| name == META || named.contains(block_checksums::segment_file_of(name).unwrap_or(name));
+        let is_named = |name: &str| {
+            name == META || named.contains(block_checksums::segment_file_of(name).unwrap_or(name))
+        };
         for name in present.iter().filter(|name| !is_named(name)) {
             fs::remove_file_if_exists(&root.join(name))?;
         }
@@ -160,18 +178,28 @@ impl NrtDirectory {
             damage: Arc::default(),
             merges: Arc::default(),
         };
-        Ok(NrtDirectory { inner: Arc::new(inner), epoch: 0 })
+        Ok(NrtDirectory {
+            inner: Arc::new(inner),
+            epoch: 0,
+        })
     }
 
     /// Loads the block checksums of the durable commit, and verifies the files that have none.
     ///
     /// # Errors
-    /// [`Error::Corrupt`] for a damaged file, or an I/O error for an unreadable one. Both name the file.
+    /// [`Error::Corrupt`] for a damaged file, or an I/O error for an unreadable one. Both name the
+    /// file.
     pub(crate) fn load_checksums(&self) -> Result<()> {
-        let Some(commit) = self.durable() else { return Ok(()) };
+        let Some(commit) = self.durable() else {
+            return Ok(());
+        };
         for name in &commit.files {
             if let Some(checksums) = BlockChecksums::open(&self.root().join(name))? {
-                self.inner.state.lock().checksums.insert(name.into(), Arc::new(checksums));
+                self.inner
+                    .state
+                    .lock()
+                    .checksums
+                    .insert(name.into(), Arc::new(checksums));
             }
         }
         Ok(())
@@ -192,7 +220,8 @@ impl NrtDirectory {
         &self.inner.root
     }
 
-    /// Returns a handle with a new epoch. Older handles can no longer write, and their unreferenced files are deleted.
+    /// Returns a handle with a new epoch. Older handles can no longer write, and their unreferenced
+    /// files are deleted.
     pub(crate) fn next_epoch(&self) -> Result<NrtDirectory> {
         let epoch = {
             let mut state = self.inner.state.lock();
@@ -200,17 +229,22 @@ impl NrtDirectory {
             state.managed = None;
             state.uncommitted.clear();
             state.pinned.clear();
-            let present =
-                fs::list(&self.inner.root)?.into_iter().filter(|name| name != META && block_checksums::segment_file_of(name).is_none());
+            let present = fs::list(&self.inner.root)?
+                .into_iter()
+                .filter(|name| name != META && block_checksums::segment_file_of(name).is_none());
             state.deferred.extend(present.map(PathBuf::from));
             state.epoch
         };
-        let next = NrtDirectory { inner: self.inner.clone(), epoch };
+        let next = NrtDirectory {
+            inner: self.inner.clone(),
+            epoch,
+        };
         next.remove_unreferenced()?;
         Ok(next)
     }
 
-    /// Stops all handles from creating or deleting files, including those of abandoned merges, so that the folder can be deleted.
+    /// Stops all handles from creating or deleting files, including those of abandoned merges, so
+    /// that the folder can be deleted.
     pub(crate) fn close(&self) {
         let mut state = self.inner.state.lock();
         state.epoch += 1;
@@ -222,32 +256,61 @@ impl NrtDirectory {
     }
 
     /// Sets fields of the current commit.
-    pub(crate) fn set_in_meta(&self, fields: impl IntoIterator<Item = (&'static str, serde_json::Value)>) -> Result<()> {
+    pub(crate) fn set_in_meta(
+        &self,
+        fields: impl IntoIterator<Item = (&'static str, serde_json::Value)>,
+    ) -> Result<()> {
         let mut state = self.inner.state.lock();
         self.check_epoch(&state)?;
-        let damaged = |error| Error::Corrupt { reason: format!("[{META}] is no object: {error}") };
-        let present = state.meta.as_ref().map_or(&[][..], CommitPoint::without_schema);
-        let mut meta: serde_json::Map<String, serde_json::Value> = serde_json::from_slice(present).map_err(damaged)?;
-        meta.extend(fields.into_iter().map(|(key, value)| (key.to_owned(), value)));
+        let damaged = |error| Error::Corrupt {
+            reason: format!("[{META}] is no object: {error}"),
+        };
+        let present = state
+            .meta
+            .as_ref()
+            .map_or(&[][..], CommitPoint::without_schema);
+        let mut meta: serde_json::Map<String, serde_json::Value> =
+            serde_json::from_slice(present).map_err(damaged)?;
+        meta.extend(
+            fields
+                .into_iter()
+                .map(|(key, value)| (key.to_owned(), value)),
+        );
         state.set_meta(&serde_json::to_vec_pretty(&meta).map_err(damaged)?)
     }
 
     /// As [`Self::set_in_meta`], for a change of the segments, which the subscribers are told of.
-    pub(crate) fn commit(&self, fields: impl IntoIterator<Item = (&'static str, serde_json::Value)>) -> Result<()> {
+    pub(crate) fn commit(
+        &self,
+        fields: impl IntoIterator<Item = (&'static str, serde_json::Value)>,
+    ) -> Result<()> {
         self.set_in_meta(fields)?;
         self.inner.commits.send_replace(());
         Ok(())
     }
 
-    /// Gives up the uncommitted files of the `discarded` segments, and deletes all files that nothing needs. Those of the `pinned` segments
-    /// stay until the next call. Does nothing in an old epoch.
-    pub(crate) fn collect_garbage(&self, discarded: &[String], pinned: HashSet<String>) -> Result<()> {
+    /// Gives up the uncommitted files of the `discarded` segments, and deletes all files that
+    /// nothing needs. Those of the `pinned` segments stay until the next call. Does nothing in an
+    /// old epoch.
+    pub(crate) fn collect_garbage(
+        &self,
+        discarded: &[String],
+        pinned: HashSet<String>,
+    ) -> Result<()> {
         let mut state = self.inner.state.lock();
         if self.check_epoch(&state).is_err() {
             return Ok(());
         }
-        let State { uncommitted, deferred, .. } = &mut *state;
-        deferred.extend(uncommitted.extract_if(|file| discarded.iter().any(|stem| stem == stem_of(&file.to_string_lossy()))));
+        let State {
+            uncommitted,
+            deferred,
+            ..
+        } = &mut *state;
+        deferred.extend(uncommitted.extract_if(|file| {
+            discarded
+                .iter()
+                .any(|stem| stem == stem_of(&file.to_string_lossy()))
+        }));
         state.pinned = pinned;
         state.remove_unreferenced(self.root())
     }
@@ -263,12 +326,17 @@ impl NrtDirectory {
     /// Returns the schema of the current commit.
     pub(crate) fn schema(&self) -> Result<Schema> {
         let meta = self.inner.state.lock().meta.clone();
-        meta.ok_or_else(|| Error::Corrupt { reason: format!("[{}/{META}] is missing", self.root().display()) })?.schema()
+        meta.ok_or_else(|| Error::Corrupt {
+            reason: format!("[{}/{META}] is missing", self.root().display()),
+        })?
+        .schema()
     }
 
     /// Records which fields have norms, so that segments older than a field can be padded.
     pub(crate) fn set_schema(&self, schema: &Schema) {
-        let normed = schema.fields().filter(|(_, entry)| entry.is_indexed() && entry.has_fieldnorms());
+        let normed = schema
+            .fields()
+            .filter(|(_, entry)| entry.is_indexed() && entry.has_fieldnorms());
         self.inner.state.lock().normed = normed.map(|(field, _)| field.field_id()).collect();
     }
 
@@ -279,7 +347,12 @@ impl NrtDirectory {
 
     /// Returns the in-memory content of `meta.json`, with an empty schema.
     pub(crate) fn meta(&self) -> Option<Vec<u8>> {
-        self.inner.state.lock().meta.as_ref().map(|meta| meta.without_schema().to_vec())
+        self.inner
+            .state
+            .lock()
+            .meta
+            .as_ref()
+            .map(|meta| meta.without_schema().to_vec())
     }
 
     /// Whether a tantivy write hit a full disk since the last call.
@@ -289,16 +362,20 @@ impl NrtDirectory {
 
     /// Whether a full disk or damage explains a failure of the index. Changes nothing.
     pub(crate) fn has_disk_trouble(&self) -> bool {
-        self.inner.out_of_space.load(Ordering::Acquire) || self.damage().unless_found(Ok(())).is_err()
+        self.inner.out_of_space.load(Ordering::Acquire)
+            || self.damage().unless_found(Ok(())).is_err()
     }
 
     /// Makes the current commit durable. Blocking.
     ///
     /// # Errors
-    /// [`Error::DiskFull`] leaves the previous durable commit intact. Any other error is permanent: a failed sync is never retried.
+    /// [`Error::DiskFull`] leaves the previous durable commit intact. Any other error is permanent:
+    /// a failed sync is never retried.
     pub(crate) fn flush(&self) -> Result<()> {
         self.once(|| {
-            let Some(commit) = self.synced_commit()? else { return Ok(()) };
+            let Some(commit) = self.synced_commit()? else {
+                return Ok(());
+            };
             self.inner.state.lock().attempted = Some(commit.commit.clone());
             fs::write_durably(&self.root().join(META), &commit.commit.sealed_meta())?;
             {
@@ -310,8 +387,8 @@ impl NrtDirectory {
         })
     }
 
-    /// Syncs the files of the current commit ahead of a flush. Indexing can continue during this call, so the flush, which pauses indexing,
-    /// has little left to sync. Blocking.
+    /// Syncs the files of the current commit ahead of a flush. Indexing can continue during this
+    /// call, so the flush, which pauses indexing, has little left to sync. Blocking.
     ///
     /// # Errors
     /// See [`NrtDirectory::flush`].
@@ -329,28 +406,44 @@ impl NrtDirectory {
     fn once(&self, work: impl FnOnce() -> Result<()>) -> Result<()> {
         let _turn = self.inner.syncing.lock();
         if std::mem::replace(&mut self.inner.state.lock().broken, true) {
-            return Err(Error::Io { reason: format!("an earlier sync in [{}] failed", self.root().display()) });
+            return Err(Error::Io {
+                reason: format!("an earlier sync in [{}] failed", self.root().display()),
+            });
         }
         let outcome = work();
         self.inner.state.lock().broken = !matches!(outcome, Ok(()) | Err(Error::DiskFull { .. }));
         outcome
     }
 
-    /// Syncs the files of the current commit, if any, and returns a lease on it. The lease keeps a concurrent merge from deleting them.
+    /// Syncs the files of the current commit, if any, and returns a lease on it. The lease keeps a
+    /// concurrent merge from deleting them.
     fn synced_commit(&self) -> Result<Option<FilesLease>> {
         let (commit, unsynced) = {
             let mut state = self.inner.state.lock();
-            let Some(meta) = state.meta.clone() else { return Ok(None) };
-            // List under the lock. Otherwise a merge could commit files that are missing from the list, and they would be neither synced
-            // nor copied.
+            let Some(meta) = state.meta.clone() else {
+                return Ok(None);
+            };
+            // List under the lock. Otherwise a merge could commit files that are missing from the
+            // list, and they would be neither synced nor copied.
             let present = fs::list(self.root())?;
             let files = files_named(meta.without_schema(), &present)?;
-            let unsynced: Vec<PathBuf> = files.iter().map(PathBuf::from).filter(|file| state.unsynced.contains(file)).collect();
+            let unsynced: Vec<PathBuf> = files
+                .iter()
+                .map(PathBuf::from)
+                .filter(|file| state.unsynced.contains(file))
+                .collect();
             let commit = Arc::new(DurableCommit { meta, files });
             state.next_lease += 1;
             let number = state.next_lease;
             state.leased.insert(number, commit.clone());
-            (FilesLease { directory: self.clone(), number, commit }, unsynced)
+            (
+                FilesLease {
+                    directory: self.clone(),
+                    number,
+                    commit,
+                },
+                unsynced,
+            )
         };
         for file in &unsynced {
             planted!(SegmentNotSynced, self.root(), continue);
@@ -361,7 +454,8 @@ impl NrtDirectory {
         let mut has_new_names = !unsynced.is_empty();
         planted!(SegmentNameNotSynced, self.root(), has_new_names = false);
         if has_new_names {
-            // Sync the directory entries before `meta.json` references them: the file system may persist entries in any order.
+            // Sync the directory entries before `meta.json` references them: the file system may
+            // persist entries in any order.
             fs::sync_folder(self.root())?;
         }
         let mut state = self.inner.state.lock();
@@ -384,7 +478,11 @@ impl NrtDirectory {
         state.next_lease += 1;
         let number = state.next_lease;
         state.leased.insert(number, commit.clone());
-        Some(FilesLease { directory: self.clone(), number, commit })
+        Some(FilesLease {
+            directory: self.clone(),
+            number,
+            commit,
+        })
     }
 
     /// Deletes the deferred files that no commit references any more.
@@ -394,11 +492,22 @@ impl NrtDirectory {
 
     /// Returns the contents of a completely written file.
     fn contents(&self, path: &Path) -> io::Result<Contents> {
-        if let Some(open) = self.inner.state.lock().opened.get(path).and_then(WeakContents::upgrade) {
+        if let Some(open) = self
+            .inner
+            .state
+            .lock()
+            .opened
+            .get(path)
+            .and_then(WeakContents::upgrade)
+        {
             return Ok(open);
         }
         let contents = fs::contents(&self.inner.root.join(path))?;
-        self.inner.state.lock().opened.insert(path.to_owned(), contents.downgrade());
+        self.inner
+            .state
+            .lock()
+            .opened
+            .insert(path.to_owned(), contents.downgrade());
         Ok(contents)
     }
 
@@ -409,13 +518,22 @@ impl NrtDirectory {
 
     /// Refuses a handle of an old epoch.
     fn check_epoch(&self, state: &State) -> io::Result<()> {
-        if state.epoch == self.epoch { Ok(()) } else { Err(io::Error::other("the index of this handle was closed or replaced")) }
+        if state.epoch == self.epoch {
+            Ok(())
+        } else {
+            Err(io::Error::other(
+                "the index of this handle was closed or replaced",
+            ))
+        }
     }
 }
 
 impl Inner {
     fn note_space(&self, error: io::Error) -> io::Error {
-        if matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) {
+        if matches!(
+            error.kind(),
+            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded
+        ) {
             // A merge that fails leaves the index as it was.
             match MergeIo::current() {
                 Some(merge) => merge.note_full_disk(),
@@ -430,17 +548,30 @@ impl State {
     fn set_meta(&mut self, meta: &[u8]) -> Result<()> {
         let meta = CommitPoint::parse(meta, self.meta.as_ref())?;
         let named = NamedFiles::of(meta.without_schema())?;
-        self.deferred.extend(self.uncommitted.extract_if(|file| named.contains(&file.to_string_lossy())));
+        self.deferred.extend(
+            self.uncommitted
+                .extract_if(|file| named.contains(&file.to_string_lossy())),
+        );
         self.meta = Some(meta);
         Ok(())
     }
 
     fn remove_unreferenced(&mut self, root: &Path) -> Result<()> {
-        let named = self.meta.as_ref().map(|meta| NamedFiles::of(meta.without_schema())).transpose()?.unwrap_or_default();
+        let named = self
+            .meta
+            .as_ref()
+            .map(|meta| NamedFiles::of(meta.without_schema()))
+            .transpose()?
+            .unwrap_or_default();
         // A merge has read the deletes of its sources before it begins.
         let is_pinned = |name: &str| !name.ends_with(".del") && self.pinned.contains(stem_of(name));
         let is_needed = |name: &str| named.contains(name) || self.is_kept(name) || is_pinned(name);
-        let going: Vec<PathBuf> = self.deferred.iter().filter(|file| !is_needed(&file.to_string_lossy())).cloned().collect();
+        let going: Vec<PathBuf> = self
+            .deferred
+            .iter()
+            .filter(|file| !is_needed(&file.to_string_lossy()))
+            .cloned()
+            .collect();
         for file in going {
             fs::remove_file_if_exists(&root.join(&file))?;
             self.deferred.remove(&file);
@@ -471,7 +602,11 @@ impl State {
 
     /// Whether a durable, possibly durable or leased commit references the file.
     fn is_kept(&self, file: &str) -> bool {
-        let mut kept = self.durable.iter().chain(&self.attempted).chain(self.leased.values());
+        let mut kept = self
+            .durable
+            .iter()
+            .chain(&self.attempted)
+            .chain(self.leased.values());
         kept.any(|commit| commit.files.contains(file))
     }
 }

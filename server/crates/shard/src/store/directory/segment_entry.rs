@@ -32,7 +32,9 @@ impl SegmentEntry {
 pub(crate) fn segments_of(meta: &[u8]) -> Result<Vec<SegmentEntry>> {
     serde_json::from_slice::<MetaEntries>(meta)
         .map(|meta| meta.segments)
-        .map_err(|error| Error::Corrupt { reason: format!("[{META}] cannot be read: {error}") })
+        .map_err(|error| Error::Corrupt {
+            reason: format!("[{META}] cannot be read: {error}"),
+        })
 }
 
 /// Returns the name of the segment that a file belongs to.
@@ -46,17 +48,32 @@ pub(super) struct NamedFiles(HashMap<String, Option<String>>);
 
 impl NamedFiles {
     pub(super) fn of(meta: &[u8]) -> Result<Self> {
-        let entry = |segment: SegmentEntry| (segment.stem(), segment.deletes.map(|deletes| format!("{}.del", deletes.opstamp)));
+        let entry = |segment: SegmentEntry| {
+            (
+                segment.stem(),
+                segment
+                    .deletes
+                    .map(|deletes| format!("{}.del", deletes.opstamp)),
+            )
+        };
         Ok(Self(segments_of(meta)?.into_iter().map(entry).collect()))
     }
 
     pub(super) fn contains(&self, file: &str) -> bool {
-        let Some((stem, ending)) = file.split_once('.') else { return false };
-        self.0.get(stem).is_some_and(|deletes| !ending.ends_with("del") || deletes.as_deref() == Some(ending))
+        let Some((stem, ending)) = file.split_once('.') else {
+            return false;
+        };
+        self.0
+            .get(stem)
+            .is_some_and(|deletes| !ending.ends_with("del") || deletes.as_deref() == Some(ending))
     }
 }
 
 pub(super) fn files_named(meta: &[u8], present: &[String]) -> Result<BTreeSet<String>> {
     let named = NamedFiles::of(meta)?;
-    Ok(present.iter().filter(|file| named.contains(file)).cloned().collect())
+    Ok(present
+        .iter()
+        .filter(|file| named.contains(file))
+        .cloned()
+        .collect())
 }

@@ -25,7 +25,10 @@ pub(crate) struct Tally {
 
 /// Returns the case limit: `TANDEM_RIG_CASES` if it is set for a long run, or else `otherwise`.
 pub(super) fn cases_max(otherwise: usize) -> usize {
-    std::env::var("TANDEM_RIG_CASES").ok().and_then(|text| text.parse().ok()).unwrap_or(otherwise)
+    std::env::var("TANDEM_RIG_CASES")
+        .ok()
+        .and_then(|text| text.parse().ok())
+        .unwrap_or(otherwise)
 }
 
 /// Whether a case is in an even, aperiodic sample of about `max` out of `count`.
@@ -34,7 +37,8 @@ pub(super) fn is_chosen(number: usize, count: usize, max: usize) -> bool {
     (number / stride * 7 + number / stride / stride) % stride == number % stride
 }
 
-/// Lists the crash states of a recording as (position, variant). An identical state is repeated only after a further acknowledgement.
+/// Lists the crash states of a recording as (position, variant). An identical state is repeated
+/// only after a further acknowledgement.
 fn distinct_states(replay: &Replay, journal: &Journal) -> Vec<(usize, Variant)> {
     let mut seen = HashSet::new();
     let mut states = Vec::new();
@@ -55,13 +59,23 @@ fn distinct_states(replay: &Replay, journal: &Journal) -> Vec<(usize, Variant)> 
 /// Runs a script and checks its crash states. Returns the first violation, if any.
 pub(crate) async fn enumerate(script: &Script, states_max: usize) -> Result<Tally, String> {
     let mut rig = Rig::new(script.settings);
-    script.begin(&mut rig).await.map_err(|error| format!("{}: {error}", script.name))?;
+    script
+        .begin(&mut rig)
+        .await
+        .map_err(|error| format!("{}: {error}", script.name))?;
     let created = rig.disk.position();
-    script.go_on(&mut rig).await.map_err(|error| format!("{}: {error}", script.name))?;
+    script
+        .go_on(&mut rig)
+        .await
+        .map_err(|error| format!("{}: {error}", script.name))?;
     rig.shard = None;
     let replay = rig.disk.replay();
     let states = distinct_states(&replay, &rig.journal);
-    let mut tally = Tally { events: replay.len(), distinct: states.len(), ..Tally::default() };
+    let mut tally = Tally {
+        events: replay.len(),
+        distinct: states.len(),
+        ..Tally::default()
+    };
     let mut at = replay.clone();
     for (number, (position, variant)) in states.into_iter().enumerate() {
         at.advance(position);
@@ -73,8 +87,16 @@ pub(crate) async fn enumerate(script: &Script, states_max: usize) -> Result<Tall
         state.write_to(folder.path()).unwrap();
         tally.opened += 1;
         let context = |detail: String| {
-            let files: Vec<String> = state.files().map(|(path, length)| format!("{} ({length})", path.display())).collect();
-            format!("{}, crash after {position} ({}), {variant:?}: {detail}\n{}", script.name, replay.describe(position), files.join("\n"))
+            let files: Vec<String> = state
+                .files()
+                .map(|(path, length)| format!("{} ({length})", path.display()))
+                .collect();
+            format!(
+                "{}, crash after {position} ({}), {variant:?}: {detail}\n{}",
+                script.name,
+                replay.describe(position),
+                files.join("\n")
+            )
         };
         if position < created && !Translog::exists(&folder.path().join("shard/translog")) {
             // The store had not been created: creating it again must work.
@@ -88,14 +110,21 @@ pub(crate) async fn enumerate(script: &Script, states_max: usize) -> Result<Tall
         rig.check(folder.path(), position).await.map_err(context)?;
         if tally.opened.is_multiple_of(SECOND_CRASH_EVERY) {
             tally.second += 1;
-            second_crash(&rig, &disk, position, number).await.map_err(|detail| context(format!("second crash: {detail}")))?;
+            second_crash(&rig, &disk, position, number)
+                .await
+                .map_err(|detail| context(format!("second crash: {detail}")))?;
         }
     }
     Ok(tally)
 }
 
 /// Crash a second time, while the shard recovers from the first crash.
-async fn second_crash(rig: &Rig, disk: &TestDisk, position: usize, number: usize) -> Result<(), String> {
+async fn second_crash(
+    rig: &Rig,
+    disk: &TestDisk,
+    position: usize,
+    number: usize,
+) -> Result<(), String> {
     let mut replay = disk.replay();
     // The check has written one more operation, which is not guaranteed before its acknowledgement.
     let moment = replay.len().saturating_sub(1) * (number % 7) / 7;
@@ -106,15 +135,28 @@ async fn second_crash(rig: &Rig, disk: &TestDisk, position: usize, number: usize
     replay.state(variant).write_to(folder.path()).unwrap();
     let mut again = Rig::new(&[]);
     again.journal = rig.journal.clone();
-    // An unacknowledged operation may be present, absent, or replaced by the one that the check wrote.
-    again.journal.acknowledged.retain(|_, operation| operation.position <= position);
+    // An unacknowledged operation may be present, absent, or replaced by the one that the check
+    // wrote.
+    again
+        .journal
+        .acknowledged
+        .retain(|_, operation| operation.position <= position);
     again.journal.asked.extend(rig.journal.after_a_check());
-    again.journal.terms.push(Stage { value: CHECK_TERM, began: 0, acknowledged: None });
+    again.journal.terms.push(Stage {
+        value: CHECK_TERM,
+        began: 0,
+        acknowledged: None,
+    });
     again.mapping = rig.mapping.clone();
     again
         .check(folder.path(), position)
         .await
-        .map_err(|detail| format!("after {moment} ({}), {variant:?}: {detail}", replay.describe(moment)))
+        .map_err(|detail| {
+            format!(
+                "after {moment} ({}), {variant:?}: {detail}",
+                replay.describe(moment)
+            )
+        })
 }
 
 macro_rules! crash_tests {

@@ -1,4 +1,5 @@
-//! Compares a shard with an in-memory model over many random operations, process crashes and power losses.
+//! Compares a shard with an in-memory model over many random operations, process crashes and power
+//! losses.
 //!
 //! No call is in flight during a crash, so the shard must match the model exactly.
 
@@ -70,20 +71,50 @@ impl Life {
     async fn begin(seed: u64) -> Life {
         let forgetful = seed % 2 == 1;
         let place = TestStore::new().with("index.translog.generation_threshold_size", "4kb");
-        let place = if forgetful { place.with("index.gc_deletes", "0s") } else { place };
-        let place = if seed.is_multiple_of(3) { place.with("index.refresh_interval", "-1") } else { place };
+        let place = if forgetful {
+            place.with("index.gc_deletes", "0s")
+        } else {
+            place
+        };
+        let place = if seed.is_multiple_of(3) {
+            place.with("index.refresh_interval", "-1")
+        } else {
+            place
+        };
         let folder = tempfile::tempdir().unwrap();
         let disk = TestDisk::install(folder.path()).unwrap();
-        let model = Model { states: BTreeMap::new(), log: Vec::new(), leases: BTreeMap::new(), primary_term: 1, forgetful };
-        let mut life = Life { place, folder, disk, shard: None, model, dice: Dice(seed << 32), count: Count::default() };
-        let shard = IndexShard::create(life.open_shard(), HistoryId("history".into())).await.unwrap();
-        shard.activate_primary(PrimaryTerm(1), &alone()).await.unwrap();
+        let model = Model {
+            states: BTreeMap::new(),
+            log: Vec::new(),
+            leases: BTreeMap::new(),
+            primary_term: 1,
+            forgetful,
+        };
+        let mut life = Life {
+            place,
+            folder,
+            disk,
+            shard: None,
+            model,
+            dice: Dice(seed << 32),
+            count: Count::default(),
+        };
+        let shard = IndexShard::create(life.open_shard(), HistoryId("history".into()))
+            .await
+            .unwrap();
+        shard
+            .activate_primary(PrimaryTerm(1), &alone())
+            .await
+            .unwrap();
         life.shard = Some(shard);
         life
     }
 
     fn open_shard(&self) -> OpenShard {
-        OpenShard { path: self.folder.path().join("shard"), ..self.place.open_shard() }
+        OpenShard {
+            path: self.folder.path().join("shard"),
+            ..self.place.open_shard()
+        }
     }
 
     fn shard(&self) -> Arc<IndexShard> {
@@ -100,12 +131,22 @@ impl Life {
             5 | 6 => (WriteKind::Delete, Condition::None),
             7 => {
                 let version = known.map_or(1, |state| state.version) + self.dice.below(3) as i64;
-                (WriteKind::Index { source: text }, Condition::External(version))
+                (
+                    WriteKind::Index { source: text },
+                    Condition::External(version),
+                )
             }
             _ => {
                 let wrong = i64::from(self.dice.below(3) == 0);
-                let (seq_no, primary_term) = known.map_or((0, 1), |state| (state.seq_no + wrong, state.op_term));
-                (WriteKind::Index { source: text }, Condition::IfSeqNo { seq_no: SeqNo(seq_no), primary_term: PrimaryTerm(primary_term) })
+                let (seq_no, primary_term) =
+                    known.map_or((0, 1), |state| (state.seq_no + wrong, state.op_term));
+                (
+                    WriteKind::Index { source: text },
+                    Condition::IfSeqNo {
+                        seq_no: SeqNo(seq_no),
+                        primary_term: PrimaryTerm(primary_term),
+                    },
+                )
             }
         };
         operation(&id, kind, condition)
@@ -171,11 +212,16 @@ impl Life {
         let deadline = soon();
         let shard = loop {
             match IndexShard::open(self.open_shard()).await {
-                Err(Error::ShardNotReady { .. }) if clock::now() < deadline => tokio::task::yield_now().await,
+                Err(Error::ShardNotReady { .. }) if clock::now() < deadline => {
+                    tokio::task::yield_now().await
+                }
                 other => break other.unwrap(),
             }
         };
-        shard.activate_primary(PrimaryTerm(self.model.primary_term), &alone()).await.unwrap();
+        shard
+            .activate_primary(PrimaryTerm(self.model.primary_term), &alone())
+            .await
+            .unwrap();
         self.shard = Some(shard);
         self.check().await;
     }
@@ -185,22 +231,41 @@ impl Life {
         let model = &self.model;
         shard.refresh().await.unwrap();
         for id in (0..IDS).map(|id| id.to_string()) {
-            let expected = model.states.get(&id).filter(|state| state.source.is_some()).cloned();
+            let expected = model
+                .states
+                .get(&id)
+                .filter(|state| state.source.is_some())
+                .cloned();
             for realtime in [true, false] {
-                let found = shard.get(&id, realtime, soon()).await.unwrap().map(|found| State {
-                    version: found.version,
-                    seq_no: found.seq_no.0,
-                    op_term: found.op_term.0,
-                    source: Some(found.source),
-                });
+                let found = shard
+                    .get(&id, realtime, soon())
+                    .await
+                    .unwrap()
+                    .map(|found| State {
+                        version: found.version,
+                        seq_no: found.seq_no.0,
+                        op_term: found.op_term.0,
+                        source: Some(found.source),
+                    });
                 assert_eq!(found, expected, "document {id}, realtime {realtime}");
             }
         }
-        let live = model.states.values().filter(|state| state.source.is_some()).count();
+        let live = model
+            .states
+            .values()
+            .filter(|state| state.source.is_some())
+            .count();
         assert_eq!(shard.stats().docs, live as u64);
         let history = shard.history();
-        assert_eq!((history.max_seq_no.0, history.global_checkpoint.0), (model.log.len() as i64 - 1, model.log.len() as i64 - 1));
-        let leases: BTreeMap<String, i64> = shard.leases().into_iter().map(|lease| (lease.id, lease.retaining_seq_no.0)).collect();
+        assert_eq!(
+            (history.max_seq_no.0, history.global_checkpoint.0),
+            (model.log.len() as i64 - 1, model.log.len() as i64 - 1)
+        );
+        let leases: BTreeMap<String, i64> = shard
+            .leases()
+            .into_iter()
+            .map(|lease| (lease.id, lease.retaining_seq_no.0))
+            .collect();
         assert_eq!(leases, model.leases);
         let lowest = history.lowest_retained.0;
         assert!(leases.values().all(|retaining| lowest <= *retaining));
@@ -209,7 +274,12 @@ impl Life {
         for operation in operations {
             let asked = Asked::logged(&operation);
             let (id, source) = &model.log[usize::try_from(operation.seq_no.0).unwrap()];
-            assert_eq!((&asked.id, &asked.source), (id, source), "operation {}", operation.seq_no);
+            assert_eq!(
+                (&asked.id, &asked.source),
+                (id, source),
+                "operation {}",
+                operation.seq_no
+            );
         }
     }
 
@@ -232,7 +302,10 @@ impl Life {
                 94 => self.shard().trim_history().await.unwrap(),
                 95 => {
                     self.model.primary_term += 1;
-                    self.shard().activate_primary(PrimaryTerm(self.model.primary_term), &alone()).await.unwrap();
+                    self.shard()
+                        .activate_primary(PrimaryTerm(self.model.primary_term), &alone())
+                        .await
+                        .unwrap();
                 }
                 96 | 97 => self.crash().await,
                 98 => self.restart(false).await,
@@ -255,10 +328,16 @@ impl Model {
         let unsure = self.forgetful && known.is_some() && live.is_none();
         let refused = match (&operation.kind, operation.condition) {
             (WriteKind::Create { .. }, _) => live.is_some(),
-            (_, Condition::IfSeqNo { seq_no, primary_term }) => {
-                live.is_none_or(|live| (live.seq_no, live.op_term) != (seq_no.0, primary_term.0))
+            (
+                _,
+                Condition::IfSeqNo {
+                    seq_no,
+                    primary_term,
+                },
+            ) => live.is_none_or(|live| (live.seq_no, live.op_term) != (seq_no.0, primary_term.0)),
+            (_, Condition::External(version)) => {
+                known.is_some_and(|known| known.version >= version)
             }
-            (_, Condition::External(version)) => known.is_some_and(|known| known.version >= version),
             _ => false,
         };
         let result = match result {
@@ -269,14 +348,23 @@ impl Model {
             }
             Err(error) => panic!("{operation:?}: {error}"),
         };
-        assert!(!refused || unsure, "{operation:?} was not refused, known is {known:?}");
+        assert!(
+            !refused || unsure,
+            "{operation:?} was not refused, known is {known:?}"
+        );
         let before = known.map_or(0, |known| known.version);
         let version = match operation.condition {
             Condition::External(version) => version,
             _ => before + 1,
         };
-        assert!(result.version == version || (unsure && result.version == 1), "{operation:?} gives {result:?}, known is {known:?}");
-        assert_eq!((result.seq_no.0, result.op_term.0), (self.log.len() as i64, self.primary_term));
+        assert!(
+            result.version == version || (unsure && result.version == 1),
+            "{operation:?} gives {result:?}, known is {known:?}"
+        );
+        assert_eq!(
+            (result.seq_no.0, result.op_term.0),
+            (self.log.len() as i64, self.primary_term)
+        );
         let outcome = match (&operation.kind, live) {
             (WriteKind::Delete, Some(_)) => WriteOutcome::Deleted,
             (WriteKind::Delete, None) => WriteOutcome::NotFound,
@@ -285,7 +373,12 @@ impl Model {
         };
         assert_eq!(result.outcome, outcome, "{operation:?}");
         let Asked { id, source } = Asked::new(operation);
-        let state = State { version: result.version, seq_no: result.seq_no.0, op_term: result.op_term.0, source: source.clone() };
+        let state = State {
+            version: result.version,
+            seq_no: result.seq_no.0,
+            op_term: result.op_term.0,
+            source: source.clone(),
+        };
         self.states.insert(id.clone(), state);
         self.log.push((id, source));
     }
@@ -303,8 +396,15 @@ async fn lives(parity: u64) {
         total.crashes += life.count.crashes;
         total.restarts += life.count.restarts;
     }
-    eprintln!("{total:?} in {:?}", clock::now().saturating_duration_since(started));
-    assert!(total.operations >= 10 / share.step * cases_max(OPERATIONS) && total.crashes > 0 && total.restarts > 0);
+    eprintln!(
+        "{total:?} in {:?}",
+        clock::now().saturating_duration_since(started)
+    );
+    assert!(
+        total.operations >= 10 / share.step * cases_max(OPERATIONS)
+            && total.crashes > 0
+            && total.restarts > 0
+    );
 }
 
 #[tokio::test]

@@ -95,17 +95,37 @@ async fn search(search: Search) -> Result<(), String> {
     match search {
         Search::Crashes(name) => enumerate(script(name), CASES_MAX).await.map(drop),
         Search::EveryCrash(name) => enumerate(script(name), usize::MAX).await.map(drop),
-        Search::Device(name) => fail_everywhere(script(name), Failure::Device, false, CASES_MAX).await.map(drop),
-        Search::NoSpace(name) => fail_everywhere(script(name), Failure::NoSpace, false, CASES_MAX).await.map(drop),
-        Search::Flips(name) => flip_every_byte(script(name), Share { first: 0, step: FLIP_STEP }).await.map(drop),
+        Search::Device(name) => fail_everywhere(script(name), Failure::Device, false, CASES_MAX)
+            .await
+            .map(drop),
+        Search::NoSpace(name) => fail_everywhere(script(name), Failure::NoSpace, false, CASES_MAX)
+            .await
+            .map(drop),
+        Search::Flips(name) => flip_every_byte(
+            script(name),
+            Share {
+                first: 0,
+                step: FLIP_STEP,
+            },
+        )
+        .await
+        .map(drop),
         Search::Copies => copies::search(0..HISTORIES).await,
     }
 }
 
-/// Runs the search with `bug` enabled and returns the failure it finds, if any. A panic counts as a failure.
+/// Runs the search with `bug` enabled and returns the failure it finds, if any. A panic counts as a
+/// failure.
 fn finding(bug: Bug, how: Search) -> Option<String> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let searched = planted::with(bug, || std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| runtime.block_on(search(how)))));
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .unwrap();
+    let searched = planted::with(bug, || {
+        std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
+            runtime.block_on(search(how))
+        }))
+    });
     runtime.shutdown_background();
     match searched {
         Ok(outcome) => outcome.err(),
@@ -118,7 +138,10 @@ fn nightly_every_planted_bug_is_found() {
     let mut missed = Vec::new();
     for (bug, how) in Share::draw(7).of(EXPECTED) {
         match finding(*bug, *how) {
-            Some(finding) => eprintln!("{bug:?} is found: {}", finding.lines().next().unwrap_or_default()),
+            Some(finding) => eprintln!(
+                "{bug:?} is found: {}",
+                finding.lines().next().unwrap_or_default()
+            ),
             None => missed.push(*bug),
         }
     }
@@ -128,7 +151,10 @@ fn nightly_every_planted_bug_is_found() {
 #[test]
 #[cfg_attr(not(debug_assertions), ignore = "planted bugs need debug assertions")]
 fn a_panic_of_the_index_library_fails_the_copy_alone() {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .unwrap();
     planted::with(Bug::LibraryPanics, || {
         runtime.block_on(async {
             let mut rig = Rig::new(&[("index.refresh_interval", "-1")]);
@@ -136,7 +162,11 @@ fn a_panic_of_the_index_library_fails_the_copy_alone() {
             let shard = rig.shard().unwrap();
             let refused = shard.refresh().await.unwrap_err();
             assert_eq!(shard.failure(), Some(refused), "the copy says so");
-            assert_eq!(shard.searcher().searcher.num_docs(), 0, "what was refreshed before goes on");
+            assert_eq!(
+                shard.searcher().searcher.num_docs(),
+                0,
+                "what was refreshed before goes on"
+            );
             rig.shard = None;
         });
     });
@@ -152,5 +182,8 @@ fn a_panic_of_the_index_library_fails_the_copy_alone() {
 #[test]
 fn every_bug_of_the_shard_has_a_search() {
     let searched: Vec<Bug> = EXPECTED.iter().map(|(bug, _)| *bug).collect();
-    assert_eq!(searched, &Bug::ALL[..Bug::AcknowledgedBeforeCopies as usize]);
+    assert_eq!(
+        searched,
+        &Bug::ALL[..Bug::AcknowledgedBeforeCopies as usize]
+    );
 }

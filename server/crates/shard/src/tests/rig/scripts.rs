@@ -40,34 +40,98 @@ const QUIET: (&str, &str) = ("index.refresh_interval", "-1");
 
 /// Every script.
 pub(crate) const SCRIPTS: &[Script] = &[
-    Script { name: "single", settings: &[QUIET], kind: Steps::Single },
-    Script { name: "bulk", settings: &[QUIET, SMALL_FILES], kind: Steps::Bulk },
-    Script { name: "lives", settings: &[QUIET], kind: Steps::Lives },
-    Script { name: "flushes", settings: &[QUIET], kind: Steps::Flushes },
-    Script { name: "racing", settings: &[SMALL_FILES], kind: Steps::Racing },
-    Script { name: "merges", settings: &[QUIET, TRIMMING], kind: Steps::Merges },
+    Script {
+        name: "single",
+        settings: &[QUIET],
+        kind: Steps::Single,
+    },
+    Script {
+        name: "bulk",
+        settings: &[QUIET, SMALL_FILES],
+        kind: Steps::Bulk,
+    },
+    Script {
+        name: "lives",
+        settings: &[QUIET],
+        kind: Steps::Lives,
+    },
+    Script {
+        name: "flushes",
+        settings: &[QUIET],
+        kind: Steps::Flushes,
+    },
+    Script {
+        name: "racing",
+        settings: &[SMALL_FILES],
+        kind: Steps::Racing,
+    },
+    Script {
+        name: "merges",
+        settings: &[QUIET, TRIMMING],
+        kind: Steps::Merges,
+    },
     Script {
         name: "asynchronous",
-        settings: &[QUIET, ("index.translog.durability", "async"), ("index.translog.sync_interval", "1h")],
+        settings: &[
+            QUIET,
+            ("index.translog.durability", "async"),
+            ("index.translog.sync_interval", "1h"),
+        ],
         kind: Steps::Asynchronous,
     },
-    Script { name: "trims", settings: &[QUIET, TRIMMING, SMALL_FILES], kind: Steps::Trims },
-    Script { name: "leases", settings: &[QUIET, TRIMMING], kind: Steps::Leases },
-    Script { name: "growth", settings: &[QUIET], kind: Steps::Growth },
-    Script { name: "roles", settings: &[QUIET], kind: Steps::Roles },
-    Script { name: "follower", settings: &[QUIET, TRIMMING, SMALL_FILES], kind: Steps::Follower },
-    Script { name: "files", settings: &[QUIET], kind: Steps::Files },
+    Script {
+        name: "trims",
+        settings: &[QUIET, TRIMMING, SMALL_FILES],
+        kind: Steps::Trims,
+    },
+    Script {
+        name: "leases",
+        settings: &[QUIET, TRIMMING],
+        kind: Steps::Leases,
+    },
+    Script {
+        name: "growth",
+        settings: &[QUIET],
+        kind: Steps::Growth,
+    },
+    Script {
+        name: "roles",
+        settings: &[QUIET],
+        kind: Steps::Roles,
+    },
+    Script {
+        name: "follower",
+        settings: &[QUIET, TRIMMING, SMALL_FILES],
+        kind: Steps::Follower,
+    },
+    Script {
+        name: "files",
+        settings: &[QUIET],
+        kind: Steps::Files,
+    },
     Script {
         name: "truncations",
-        settings: &[QUIET, SMALL_FILES, ("index.translog.durability", "async"), ("index.translog.sync_interval", "1h")],
+        settings: &[
+            QUIET,
+            SMALL_FILES,
+            ("index.translog.durability", "async"),
+            ("index.translog.sync_interval", "1h"),
+        ],
         kind: Steps::Truncations,
     },
-    Script { name: "restarts", settings: &[QUIET, SMALL_FILES], kind: Steps::Restarts },
+    Script {
+        name: "restarts",
+        settings: &[QUIET, SMALL_FILES],
+        kind: Steps::Restarts,
+    },
 ];
 
 /// Returns the script with this name.
 pub(crate) fn script(name: &str) -> &'static Script {
-    SCRIPTS.iter().find(|script| script.name == name).expect("the name is in the list")
+    SCRIPTS
+        .iter()
+        .find(|script| script.name == name)
+        .expect("the name is in the list")
 }
 
 /// Builds an operation from a leader's translog.
@@ -81,7 +145,9 @@ pub(crate) fn logged(seq_no: i64, op_term: u64, id: &str, text: Option<&str>) ->
         id: id.into(),
         routing: None,
         fresh: false,
-        kind: text.map_or(LoggedKind::Delete, |text| LoggedKind::Index { source: source(text) }),
+        kind: text.map_or(LoggedKind::Delete, |text| LoggedKind::Index {
+            source: source(text),
+        }),
     }
 }
 
@@ -130,7 +196,12 @@ async fn single(rig: &mut Rig) -> Result<()> {
 async fn bulk(rig: &mut Rig) -> Result<()> {
     rig.primary().await?;
     for round in 0..4 {
-        rig.bulk((0..6).map(|id| index(&id.to_string(), &format!("{round}"))).collect()).await?;
+        rig.bulk(
+            (0..6)
+                .map(|id| index(&id.to_string(), &format!("{round}")))
+                .collect(),
+        )
+        .await?;
     }
     rig.write(delete("3")).await
 }
@@ -146,14 +217,26 @@ async fn lives(rig: &mut Rig) -> Result<()> {
     }
     rig.refresh().await?;
     rig.write(index("a", "3")).await?;
-    rig.write(operation("b", WriteKind::Create { source: source("no") }, Condition::None)).await?;
+    rig.write(operation(
+        "b",
+        WriteKind::Create {
+            source: source("no"),
+        },
+        Condition::None,
+    ))
+    .await?;
     rig.write(delete("b")).await
 }
 
 async fn flushes(rig: &mut Rig) -> Result<()> {
     rig.primary().await?;
     for round in 0..3 {
-        rig.bulk((0..4).map(|id| index(&id.to_string(), &format!("{round}"))).collect()).await?;
+        rig.bulk(
+            (0..4)
+                .map(|id| index(&id.to_string(), &format!("{round}")))
+                .collect(),
+        )
+        .await?;
         rig.write(delete(&round.to_string())).await?;
         rig.refresh().await?;
         rig.write(index("late", &format!("{round}"))).await?;
@@ -163,16 +246,30 @@ async fn flushes(rig: &mut Rig) -> Result<()> {
     rig.close().await
 }
 
-/// Concurrent writes, a flush and a refresh. The interleaving varies between runs, and the checks must hold for any.
+/// Concurrent writes, a flush and a refresh. The interleaving varies between runs, and the checks
+/// must hold for any.
 async fn racing(rig: &mut Rig) -> Result<()> {
     rig.primary().await?;
     let shard = rig.shard()?;
     for round in 0..3 {
-        let batches: Vec<Vec<WriteOperation>> =
-            (0..3).map(|writer| (0..3).map(|id| index(&format!("{writer}-{id}"), &format!("{round}"))).collect()).collect();
-        let asked: Vec<Vec<Asked>> = batches.iter().map(|batch| batch.iter().map(Asked::new).collect()).collect();
+        let batches: Vec<Vec<WriteOperation>> = (0..3)
+            .map(|writer| {
+                (0..3)
+                    .map(|id| index(&format!("{writer}-{id}"), &format!("{round}")))
+                    .collect()
+            })
+            .collect();
+        let asked: Vec<Vec<Asked>> = batches
+            .iter()
+            .map(|batch| batch.iter().map(Asked::new).collect())
+            .collect();
         rig.journal.asked.extend(asked.iter().flatten().cloned());
-        let mut parsed = batches.into_iter().map(|batch| batch.into_iter().map(|operation| shard.parse_any(operation)).collect());
+        let mut parsed = batches.into_iter().map(|batch| {
+            batch
+                .into_iter()
+                .map(|operation| shard.parse_any(operation))
+                .collect()
+        });
         let mut next = || parsed.next().unwrap();
         let first = next();
         let second = next();
@@ -186,7 +283,8 @@ async fn racing(rig: &mut Rig) -> Result<()> {
                 async { position(shard.write(third, deadline).await) },
             )
         };
-        let ((one, two, three), flushed, refreshed) = tokio::join!(writes, shard.flush(), shard.refresh());
+        let ((one, two, three), flushed, refreshed) =
+            tokio::join!(writes, shard.flush(), shard.refresh());
         let mut failed = None;
         for ((result, position), asked) in [one, two, three].into_iter().zip(asked) {
             match result {
@@ -209,7 +307,8 @@ async fn merges(rig: &mut Rig) -> Result<()> {
     rig.primary().await?;
     for round in 0..3 {
         for id in 0..3 {
-            rig.write(index(&format!("{id}"), &format!("{round}"))).await?;
+            rig.write(index(&format!("{id}"), &format!("{round}")))
+                .await?;
             rig.refresh().await?;
         }
         rig.merge().await?;
@@ -224,7 +323,12 @@ async fn merges(rig: &mut Rig) -> Result<()> {
 async fn asynchronous(rig: &mut Rig) -> Result<()> {
     rig.primary().await?;
     for round in 0..3 {
-        rig.bulk((0..3).map(|id| index(&id.to_string(), &format!("{round}"))).collect()).await?;
+        rig.bulk(
+            (0..3)
+                .map(|id| index(&id.to_string(), &format!("{round}")))
+                .collect(),
+        )
+        .await?;
         rig.write(delete("1")).await?;
         rig.refresh().await?;
         rig.journal.synced_until(rig.disk.position());
@@ -238,13 +342,23 @@ async fn asynchronous(rig: &mut Rig) -> Result<()> {
 async fn trims(rig: &mut Rig) -> Result<()> {
     rig.primary().await?;
     for round in 0..4 {
-        rig.bulk((0..5).map(|id| index(&id.to_string(), &format!("{round}"))).collect()).await?;
+        rig.bulk(
+            (0..5)
+                .map(|id| index(&id.to_string(), &format!("{round}")))
+                .collect(),
+        )
+        .await?;
         rig.flush().await?;
         rig.trim().await?;
     }
     rig.lease("follower", Some(20)).await?;
     for round in 0..2 {
-        rig.bulk((0..5).map(|id| index(&id.to_string(), &format!("again {round}"))).collect()).await?;
+        rig.bulk(
+            (0..5)
+                .map(|id| index(&id.to_string(), &format!("again {round}")))
+                .collect(),
+        )
+        .await?;
         rig.flush().await?;
     }
     rig.lease("follower", Some(26)).await?;
@@ -254,12 +368,14 @@ async fn trims(rig: &mut Rig) -> Result<()> {
 async fn leases(rig: &mut Rig) -> Result<()> {
     rig.primary().await?;
     rig.lease("one", Some(0)).await?;
-    rig.bulk((0..5).map(|id| index(&id.to_string(), "x")).collect()).await?;
+    rig.bulk((0..5).map(|id| index(&id.to_string(), "x")).collect())
+        .await?;
     rig.flush().await?;
     rig.lease("two", Some(3)).await?;
     rig.lease("one", Some(5)).await?;
     rig.trim().await?;
-    rig.bulk((0..5).map(|id| index(&id.to_string(), "y")).collect()).await?;
+    rig.bulk((0..5).map(|id| index(&id.to_string(), "y")).collect())
+        .await?;
     rig.flush().await?;
     rig.lease("two", None).await?;
     rig.trim().await?;
@@ -274,9 +390,11 @@ async fn growth(rig: &mut Rig) -> Result<()> {
     rig.primary().await?;
     rig.write_dynamic("1", r#"{"a": 1}"#).await?;
     rig.refresh().await?;
-    rig.write_dynamic("2", r#"{"b": "words in a text"}"#).await?;
+    rig.write_dynamic("2", r#"{"b": "words in a text"}"#)
+        .await?;
     rig.flush().await?;
-    rig.write_dynamic("3", r#"{"c": "more", "b": "again"}"#).await?;
+    rig.write_dynamic("3", r#"{"c": "more", "b": "again"}"#)
+        .await?;
     rig.refresh().await?;
     rig.write_dynamic("1", r#"{"d": 1.5}"#).await?;
     rig.merge().await?;
@@ -295,7 +413,11 @@ async fn roles(rig: &mut Rig) -> Result<()> {
     rig.write(index("b", "3")).await?;
     rig.restart().await?;
     rig.follow().await?;
-    rig.replicate(vec![logged(3, 40, "a", Some("led")), logged(4, 41, "c", Some("led"))]).await?;
+    rig.replicate(vec![
+        logged(3, 40, "a", Some("led")),
+        logged(4, 41, "c", Some("led")),
+    ])
+    .await?;
     rig.open_for_writes("own", 1000).await?;
     rig.write(index("c", "own")).await?;
     rig.flush().await?;
@@ -307,7 +429,12 @@ async fn follower(rig: &mut Rig) -> Result<()> {
     let log: Vec<LoggedOperation> = (0..40)
         .map(|seq_no| {
             let text = format!("{seq_no}");
-            logged(seq_no, 5 + seq_no as u64 / 15, &format!("{}", seq_no % 7), (seq_no % 5 != 4).then_some(&text))
+            logged(
+                seq_no,
+                5 + seq_no as u64 / 15,
+                &format!("{}", seq_no % 7),
+                (seq_no % 5 != 4).then_some(&text),
+            )
         })
         .collect();
     let part = |from: usize, to: usize| log[from..to].to_vec();
@@ -346,7 +473,12 @@ async fn restarts(rig: &mut Rig) -> Result<()> {
     for round in 0..3 {
         rig.primary().await?;
         rig.write(index("a", &format!("{round}"))).await?;
-        rig.bulk((0..4).map(|id| index(&id.to_string(), &format!("{round}"))).collect()).await?;
+        rig.bulk(
+            (0..4)
+                .map(|id| index(&id.to_string(), &format!("{round}")))
+                .collect(),
+        )
+        .await?;
         if round == 1 {
             rig.close().await?;
         }
@@ -361,7 +493,12 @@ async fn restarts(rig: &mut Rig) -> Result<()> {
 async fn truncations(rig: &mut Rig) -> Result<()> {
     for round in 0..3 {
         rig.primary().await?;
-        rig.bulk((0..2 + round).map(|id| index(&id.to_string(), &format!("kept {round}"))).collect()).await?;
+        rig.bulk(
+            (0..2 + round)
+                .map(|id| index(&id.to_string(), &format!("kept {round}")))
+                .collect(),
+        )
+        .await?;
         rig.refresh().await?;
         rig.journal.synced_until(rig.disk.position());
         rig.write(index("0", &format!("cut {round}"))).await?;

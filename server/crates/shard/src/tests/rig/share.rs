@@ -1,4 +1,5 @@
-//! Selects the subset of a long test's cases to run: the first, the one that `TANDEM_ROUNDS` numbers, or with `full` all.
+//! Selects the subset of a long test's cases to run: the first, the one that `TANDEM_ROUNDS`
+//! numbers, or with `full` all.
 
 /// Every `step`th case, from `first` on.
 #[derive(Clone, Copy, Debug)]
@@ -10,9 +11,18 @@ pub(crate) struct Share {
 impl Share {
     pub(super) fn draw(parts: usize) -> Self {
         match std::env::var("TANDEM_ROUNDS").unwrap_or_default().as_str() {
-            "" => Self { first: 0, step: parts },
+            "" => Self {
+                first: 0,
+                step: parts,
+            },
             "full" => Self { first: 0, step: 1 },
-            round => Self { first: round.parse::<usize>().expect("TANDEM_ROUNDS is a number or full") % parts, step: parts },
+            round => Self {
+                first: round
+                    .parse::<usize>()
+                    .expect("TANDEM_ROUNDS is a number or full")
+                    % parts,
+                step: parts,
+            },
         }
     }
 

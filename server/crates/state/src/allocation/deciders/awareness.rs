@@ -1,5 +1,5 @@
-//! Spreads the copies of a shard over the values of a node attribute, so that one survives the loss of a rack or zone
-//! (`cluster.routing.allocation.awareness`).
+//! Spreads the copies of a shard over the values of a node attribute, so that one survives the loss
+//! of a rack or zone (`cluster.routing.allocation.awareness`).
 
 use super::{LazyDecision, no, yes};
 use crate::IndexMetadata;
@@ -11,18 +11,35 @@ pub(super) fn may_move(routing_nodes: &RoutingNodes, _: &IndexMetadata) -> bool 
     !routing_nodes.rules.awareness.is_empty()
 }
 
-pub(super) fn allocate<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
+pub(super) fn allocate<'a>(
+    routing_nodes: &'a RoutingNodes,
+    subject: &'a Subject<'a>,
+    node: &'a NodeView,
+) -> LazyDecision<'a> {
     judge(routing_nodes, subject, node, true)
 }
 
-pub(super) fn remain<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
+pub(super) fn remain<'a>(
+    routing_nodes: &'a RoutingNodes,
+    subject: &'a Subject<'a>,
+    node: &'a NodeView,
+) -> LazyDecision<'a> {
     judge(routing_nodes, subject, node, false)
 }
 
-fn judge<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject<'a>, node: &'a NodeView, moves_there: bool) -> LazyDecision<'a> {
+fn judge<'a>(
+    routing_nodes: &'a RoutingNodes,
+    subject: &'a Subject<'a>,
+    node: &'a NodeView,
+    moves_there: bool,
+) -> LazyDecision<'a> {
     let rules = &routing_nodes.rules;
     if rules.awareness.is_empty() {
-        return yes(|| format!("allocation awareness is not enabled, set cluster setting [{AWARENESS}] to enable it"));
+        return yes(|| {
+            format!(
+                "allocation awareness is not enabled, set cluster setting [{AWARENESS}] to enable it"
+            )
+        });
     }
     for (attribute, &values) in rules.awareness.iter().zip(&routing_nodes.awareness_values) {
         let Some(value) = node.node.attributes.get(attribute) else {
@@ -33,10 +50,21 @@ fn judge<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject<'a>, node: &'
                 )
             });
         };
-        let here = |id: &NodeId| routing_nodes.nodes.get(id).is_some_and(|view| view.node.attributes.get(attribute) == Some(value));
+        let here = |id: &NodeId| {
+            routing_nodes
+                .nodes
+                .get(id)
+                .is_some_and(|view| view.node.attributes.get(attribute) == Some(value))
+        };
         // A relocating copy counts on its target node.
-        let staying = subject.copies.iter().filter(|copy| copy.target_in(subject.copies).is_none());
-        let mut count = staying.filter_map(|copy| copy.node.as_ref()).filter(|id| here(id)).count();
+        let staying = subject
+            .copies
+            .iter()
+            .filter(|copy| copy.target_in(subject.copies).is_none());
+        let mut count = staying
+            .filter_map(|copy| copy.node.as_ref())
+            .filter(|id| here(id))
+            .count();
         if moves_there {
             let leaves_here = subject.copy.node.as_ref().is_some_and(here);
             count += usize::from(!leaves_here);

@@ -1,4 +1,5 @@
-//! Stops allocating a copy after too many consecutive failures, until its failure count is reset, as by `retry_failed`.
+//! Stops allocating a copy after too many consecutive failures, until its failure count is reset,
+//! as by `retry_failed`.
 
 use super::{LazyDecision, no, yes};
 use crate::IndexMetadata;
@@ -11,7 +12,11 @@ pub(crate) fn attempts_max(index: &IndexMetadata) -> u32 {
     ALLOCATION_MAX_RETRIES.get(&index.settings)
 }
 
-pub(super) fn allocate<'a>(_: &'a RoutingNodes, subject: &'a Subject<'a>, _: &'a NodeView) -> LazyDecision<'a> {
+pub(super) fn allocate<'a>(
+    _: &'a RoutingNodes,
+    subject: &'a Subject<'a>,
+    _: &'a NodeView,
+) -> LazyDecision<'a> {
     let max = attempts_max(subject.index);
     if subject.copy.failed_moves >= max && subject.copy.is_assigned() && !subject.by_hand {
         return no(move || {
@@ -21,7 +26,12 @@ pub(super) fn allocate<'a>(_: &'a RoutingNodes, subject: &'a Subject<'a>, _: &'a
             )
         });
     }
-    let Some(why) = subject.copy.unassigned.as_ref().filter(|why| why.failed_attempts > 0) else {
+    let Some(why) = subject
+        .copy
+        .unassigned
+        .as_ref()
+        .filter(|why| why.failed_attempts > 0)
+    else {
         return yes(|| "shard has no previous failures".into());
     };
     let failed = why.failed_attempts;
@@ -34,5 +44,7 @@ pub(super) fn allocate<'a>(_: &'a RoutingNodes, subject: &'a Subject<'a>, _: &'a
             )
         });
     }
-    yes(move || format!("shard has failed allocating [{failed}] times but [{max}] retries are allowed"))
+    yes(move || {
+        format!("shard has failed allocating [{failed}] times but [{max}] retries are allowed")
+    })
 }

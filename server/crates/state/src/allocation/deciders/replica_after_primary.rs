@@ -3,7 +3,11 @@
 use super::{LazyDecision, no, yes};
 use crate::allocation::routing_nodes::{NodeView, RoutingNodes, Subject};
 
-pub(super) fn allocate<'a>(_: &'a RoutingNodes, subject: &'a Subject<'a>, _: &'a NodeView) -> LazyDecision<'a> {
+pub(super) fn allocate<'a>(
+    _: &'a RoutingNodes,
+    subject: &'a Subject<'a>,
+    _: &'a NodeView,
+) -> LazyDecision<'a> {
     if subject.copy.primary {
         return yes(|| "shard is primary and can be allocated".into());
     }

@@ -24,11 +24,19 @@ pub(super) fn may_move(routing_nodes: &RoutingNodes, index: &IndexMetadata) -> b
     routing_nodes.rules.limits_copies() || index.settings.get(INDEX_SHARDS_PER_NODE.key).is_some()
 }
 
-pub(super) fn allocate<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
+pub(super) fn allocate<'a>(
+    routing_nodes: &'a RoutingNodes,
+    subject: &'a Subject<'a>,
+    node: &'a NodeView,
+) -> LazyDecision<'a> {
     check_limits(routing_nodes, subject, node, |count, limit| count >= limit)
 }
 
-pub(super) fn remain<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
+pub(super) fn remain<'a>(
+    routing_nodes: &'a RoutingNodes,
+    subject: &'a Subject<'a>,
+    node: &'a NodeView,
+) -> LazyDecision<'a> {
     check_limits(routing_nodes, subject, node, |count, limit| count > limit)
 }
 
@@ -48,10 +56,15 @@ fn check_limits<'a>(
         });
     }
     let all = copies_of(node);
-    let of_index = subject.of_index.get(&node.node.id).map_or(0, |count| i64::try_from(*count).unwrap_or(i64::MAX));
+    let of_index = subject
+        .of_index
+        .get(&node.node.id)
+        .map_or(0, |count| i64::try_from(*count).unwrap_or(i64::MAX));
     if cluster_limit > 0 && too_many(all, cluster_limit) {
         return no(move || {
-            format!("too many shards [{all}] allocated to this node, cluster setting [{TOTAL_SHARDS_PER_NODE}={cluster_limit}]")
+            format!(
+                "too many shards [{all}] allocated to this node, cluster setting [{TOTAL_SHARDS_PER_NODE}={cluster_limit}]"
+            )
         });
     }
     if index_limit > 0 && too_many(of_index, index_limit) {

@@ -23,7 +23,8 @@ use tandem_common::{Error, HistoryId, IndexUuid, PrimaryTerm, Result, feature_le
 const RUNNING_MAX: usize = 8;
 const ENDED_MAX: usize = 50;
 const REFUSALS_KEPT_MAX: usize = 100;
-/// How far the primary terms of the new index begin above those of the old one, which skips some with every restart.
+/// How far the primary terms of the new index begin above those of the old one, which skips some
+/// with every restart.
 const PRIMARY_TERM_MARGIN: u64 = 1 << 22;
 
 /// A change of an online reindex.
@@ -40,7 +41,8 @@ pub enum AlterCommand {
         /// What changes.
         change: AlterChange,
     },
-    /// Removes a staged index that no run fills, as after a failover. It is kept as a deleted index.
+    /// Removes a staged index that no run fills, as after a failover. It is kept as a deleted
+    /// index.
     DropAbandoned(IndexUuid),
     /// Closes the stores of an old index, which were kept open for its readers.
     CloseOld(IndexUuid),
@@ -91,11 +93,21 @@ impl AlterCommand {
         let mut changed = state.clone();
         match self {
             Self::Start(start) => start.apply(&mut changed, facts)?,
-            Self::Change { target, revision, change } => {
-                let found = state.alters.iter().find(|(_, alter)| alter.target == *target && alter.is_running());
-                let (name, alter) = found.ok_or_else(|| Error::illegal_argument("the alter has ended"))?;
+            Self::Change {
+                target,
+                revision,
+                change,
+            } => {
+                let found = state
+                    .alters
+                    .iter()
+                    .find(|(_, alter)| alter.target == *target && alter.is_running());
+                let (name, alter) =
+                    found.ok_or_else(|| Error::illegal_argument("the alter has ended"))?;
                 if revision.is_some_and(|revision| revision != alter.revision) {
-                    return Err(Error::IllegalState { reason: format!("the alter of [{name}] has gone on") });
+                    return Err(Error::IllegalState {
+                        reason: format!("the alter of [{name}] has gone on"),
+                    });
                 }
                 let mut alter = Alter::clone(alter);
                 change.apply(&mut changed, facts, &mut alter)?;
@@ -106,7 +118,13 @@ impl AlterCommand {
             }
             Self::Queue(name, command) => command.apply(&mut changed, facts, name)?,
             Self::DropAbandoned(uuid) if state.abandoned_copies().contains(&uuid) => {
-                retire(&mut changed, facts, (uuid, PrimaryTerm(0)), "", RetiredReason::Deleted)?;
+                retire(
+                    &mut changed,
+                    facts,
+                    (uuid, PrimaryTerm(0)),
+                    "",
+                    RetiredReason::Deleted,
+                )?;
             }
             Self::CloseOld(uuid) if state.is_altered(uuid) => _ = changed.kept_open.remove(uuid),
             Self::DropAbandoned(_) | Self::CloseOld(_) => {}
@@ -115,15 +133,22 @@ impl AlterCommand {
         Ok(())
     }
 
-    /// Returns the indices whose change needs the leader lease, and waits for a synchronous standby.
+    /// Returns the indices whose change needs the leader lease, and waits for a synchronous
+    /// standby.
     pub(super) fn changed_indices(&self, state: &ClusterState) -> Vec<String> {
         let name = match self {
             Self::Start(start) => Some(&start.target.name),
             Self::Queue(_, command) => command.new_index(),
-            Self::Change { target, change: AlterChange::Switch(_), .. } => state.index_by_uuid(target).map(|index| &index.name),
+            Self::Change {
+                target,
+                change: AlterChange::Switch(_),
+                ..
+            } => state.index_by_uuid(target).map(|index| &index.name),
             _ => None,
         };
-        name.map(|name| final_name(name).to_owned()).into_iter().collect()
+        name.map(|name| final_name(name).to_owned())
+            .into_iter()
+            .collect()
     }
 }
 
@@ -131,21 +156,49 @@ impl StartAlter {
     fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         let name = final_name(&self.target.name);
         let source = Arc::clone(state.index(name)?);
-        if source.uuid != self.source || source.settings_version != self.settings_version || !state.is_leader_index(&source) {
-            return Err(Error::illegal_argument(format!("[{name}] has changed while the alter was planned; try again")));
+        if source.uuid != self.source
+            || source.settings_version != self.settings_version
+            || !state.is_leader_index(&source)
+        {
+            return Err(Error::illegal_argument(format!(
+                "[{name}] has changed while the alter was planned; try again"
+            )));
         }
-        if state.alters.get(name).is_some_and(|alter| alter.is_running()) {
-            return Err(Error::illegal_argument(format!("[{name}] is being altered already")));
+        if state
+            .alters
+            .get(name)
+            .is_some_and(|alter| alter.is_running())
+        {
+            return Err(Error::illegal_argument(format!(
+                "[{name}] is being altered already"
+            )));
         }
-        if state.alters.values().filter(|alter| alter.is_running()).count() >= RUNNING_MAX {
-            return Err(Error::illegal_argument(format!("at most [{RUNNING_MAX}] indices are altered at once")));
+        if state
+            .alters
+            .values()
+            .filter(|alter| alter.is_running())
+            .count()
+            >= RUNNING_MAX
+        {
+            return Err(Error::illegal_argument(format!(
+                "at most [{RUNNING_MAX}] indices are altered at once"
+            )));
         }
         self.target.apply(state, facts)?;
         // Under other primary terms, no `if_seq_no` from the old index can match.
-        let highest = source.shards.iter().map(|shard| shard.primary_term.0).max().unwrap_or(0);
-        let first_primary_term = random_term_in_next_block(PrimaryTerm(highest + PRIMARY_TERM_MARGIN), 0);
+        let highest = source
+            .shards
+            .iter()
+            .map(|shard| shard.primary_term.0)
+            .max()
+            .unwrap_or(0);
+        let first_primary_term =
+            random_term_in_next_block(PrimaryTerm(highest + PRIMARY_TERM_MARGIN), 0);
         if let Some(target) = state.indices.get_mut(&self.target.name).map(Arc::make_mut) {
-            target.shards.iter_mut().for_each(|shard| shard.primary_term = first_primary_term);
+            target
+                .shards
+                .iter_mut()
+                .for_each(|shard| shard.primary_term = first_primary_term);
             target.stays_replicated = source.stays_replicated;
             target.inherit_overrides(&source);
         }
@@ -164,11 +217,17 @@ impl StartAlter {
             started_millis: facts.at_millis,
             ended_millis: None,
             source_settings: Arc::clone(&source.settings),
-            histories: histories(state, [&self.source, &self.target.uuid]).cloned().collect(),
+            histories: histories(state, [&self.source, &self.target.uuid])
+                .cloned()
+                .collect(),
             first_primary_term,
         };
         state.alters.insert(name.to_owned(), Arc::new(alter));
-        let mut ended: Vec<_> = state.alters.iter().filter_map(|(name, alter)| Some((alter.ended_millis?, name.clone()))).collect();
+        let mut ended: Vec<_> = state
+            .alters
+            .iter()
+            .filter_map(|(name, alter)| Some((alter.ended_millis?, name.clone())))
+            .collect();
         ended.sort();
         for (_, name) in ended.iter().rev().skip(ENDED_MAX) {
             state.alters.remove(name);
@@ -189,7 +248,9 @@ impl AlterChange {
                     Some(since) if alter.step == *step => since,
                     _ => facts.at_millis,
                 };
-                alter.waiting_since_millis = (!detail.is_empty() && state.feature_level >= feature_level::ALTER_QUEUES).then_some(since);
+                alter.waiting_since_millis = (!detail.is_empty()
+                    && state.feature_level >= feature_level::ALTER_QUEUES)
+                    .then_some(since);
                 alter.progress = progress.clone();
                 alter.step = *step;
                 alter.detail.clone_from(detail);
@@ -215,8 +276,14 @@ impl AlterChange {
             }
             Self::Cancel => retreat(alter, None),
             Self::End => {
-                if state.live_index(&alter.target).is_some_and(|target| state.is_leader_index(target)) {
-                    DeleteIndex { uuids: vec![alter.target.clone()] }.remove(state)?;
+                if state
+                    .live_index(&alter.target)
+                    .is_some_and(|target| state.is_leader_index(target))
+                {
+                    DeleteIndex {
+                        uuids: vec![alter.target.clone()],
+                    }
+                    .remove(state)?;
                 }
                 end(alter, facts);
             }
@@ -253,11 +320,19 @@ fn end(alter: &mut Alter, facts: &Facts) {
     alter.progress.refused.truncate(REFUSALS_KEPT_MAX);
 }
 
-fn histories<'a>(state: &'a ClusterState, indices: [&'a IndexUuid; 2]) -> impl Iterator<Item = &'a HistoryId> {
-    indices.into_iter().filter_map(|uuid| state.live_index(uuid)).flat_map(|index| &index.shards).map(|shard| &shard.history)
+fn histories<'a>(
+    state: &'a ClusterState,
+    indices: [&'a IndexUuid; 2],
+) -> impl Iterator<Item = &'a HistoryId> {
+    indices
+        .into_iter()
+        .filter_map(|uuid| state.live_index(uuid))
+        .flat_map(|index| &index.shards)
+        .map(|shard| &shard.history)
 }
 
-/// Gives up the runs that a command has taken an index from. This follows every command, because a driver could miss a brief change.
+/// Gives up the runs that a command has taken an index from. This follows every command, because a
+/// driver could miss a brief change.
 pub(super) fn retreat_if_disturbed(state: &mut ClusterState) {
     // Refusals quote documents, so they go with their index.
     for alter in state.alters.values_mut() {
@@ -265,8 +340,13 @@ pub(super) fn retreat_if_disturbed(state: &mut ClusterState) {
             Arc::make_mut(alter).progress.refused.clear();
         }
     }
-    let active = state.alters.iter().filter(|(_, alter)| alter.is_running() && alter.step != AlterStep::Retreat);
-    let disturbed: Vec<_> = active.filter_map(|(name, alter)| Some((name.clone(), disturbance(state, alter)?))).collect();
+    let active = state
+        .alters
+        .iter()
+        .filter(|(_, alter)| alter.is_running() && alter.step != AlterStep::Retreat);
+    let disturbed: Vec<_> = active
+        .filter_map(|(name, alter)| Some((name.clone(), disturbance(state, alter)?)))
+        .collect();
     for (name, reason) in disturbed {
         if let Some(alter) = state.alters.get_mut(&name) {
             retreat(Arc::make_mut(alter), Some(reason.to_owned()));
@@ -275,19 +355,35 @@ pub(super) fn retreat_if_disturbed(state: &mut ClusterState) {
 }
 
 fn disturbance(state: &ClusterState, alter: &Alter) -> Option<&'static str> {
-    let Some(source) = state.live_index(&alter.source) else { return Some("the index was deleted or replaced") };
-    let own_pipelines = [DEFAULT_PIPELINE.text(&source.settings), FINAL_PIPELINE.text(&source.settings)];
+    let Some(source) = state.live_index(&alter.source) else {
+        return Some("the index was deleted or replaced");
+    };
+    let own_pipelines = [
+        DEFAULT_PIPELINE.text(&source.settings),
+        FINAL_PIPELINE.text(&source.settings),
+    ];
     if !state.is_leader_index(source) {
         Some("another cluster leads the index now; start the alter again there")
     } else if source.state == IndexState::Close {
         Some("the index was closed")
-    } else if alter.options.pipeline.as_deref().is_some_and(|pipeline| own_pipelines.contains(&pipeline)) {
-        Some("the old index was given the pipeline of the alter, which would run twice on a document")
+    } else if alter
+        .options
+        .pipeline
+        .as_deref()
+        .is_some_and(|pipeline| own_pipelines.contains(&pipeline))
+    {
+        Some(
+            "the old index was given the pipeline of the alter, which would run twice on a document",
+        )
     } else if state.pushes.contains_key(&alter.source) {
         Some("a push of the index was started")
     } else if !histories(state, [&alter.source, &alter.target]).eq(&alter.histories) {
         Some("a shard of the old or the new index was restored or lost")
-    } else if source.shards.iter().any(|shard| shard.primary_term >= alter.first_primary_term) {
+    } else if source
+        .shards
+        .iter()
+        .any(|shard| shard.primary_term >= alter.first_primary_term)
+    {
         Some("the primaries of the index have restarted too often")
     } else {
         None
@@ -297,7 +393,18 @@ fn disturbance(state: &ClusterState, alter: &Alter) -> Option<&'static str> {
 impl ClusterState {
     /// Returns the staged indices that neither a run nor a leader fills.
     pub fn abandoned_copies(&self) -> Vec<&IndexUuid> {
-        let staged = self.indices.values().filter(|index| index.is_staged() && self.is_leader_index(index)).map(|index| &index.uuid);
-        staged.filter(|uuid| !self.alters.values().any(|alter| alter.is_running() && alter.target == **uuid)).collect()
+        let staged = self
+            .indices
+            .values()
+            .filter(|index| index.is_staged() && self.is_leader_index(index))
+            .map(|index| &index.uuid);
+        staged
+            .filter(|uuid| {
+                !self
+                    .alters
+                    .values()
+                    .any(|alter| alter.is_running() && alter.target == **uuid)
+            })
+            .collect()
     }
 }

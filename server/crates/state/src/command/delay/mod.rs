@@ -1,8 +1,9 @@
 //! The commands of delayed followers, and the steps that a delay adds to the commands of groups.
 //!
-//! A delayed follower stores what its leader sends, but applies it only when a consistent point that includes it is released. Each shard
-//! has a ceiling, the highest sequence number that it may apply. Metadata waits in the follower's [`crate::delay::Journal`]. One command
-//! releases both operations and metadata.
+//! A delayed follower stores what its leader sends, but applies it only when a consistent point
+//! that includes it is released. Each shard has a ceiling, the highest sequence number that it may
+//! apply. Metadata waits in the follower's [`crate::delay::Journal`]. One command releases both
+//! operations and metadata.
 
 mod fork;
 mod journal;
@@ -15,7 +16,9 @@ mod tests;
 use super::leader_metadata as metadata;
 pub use fork::CrossFork;
 pub use journal::{LevelCeilings, NoteMetadata};
-pub(in crate::command) use journal::{begin_holding, note_following_again, note_point, note_resync, settle_aliases};
+pub(in crate::command) use journal::{
+    begin_holding, note_following_again, note_point, note_resync, settle_aliases,
+};
 pub use promotion::PromotionTarget;
 pub(in crate::command) use promotion::{begin_promotion, promote_held, stop_holding};
 pub use release::ReleasePoint;
@@ -37,7 +40,8 @@ pub enum DelayCommand {
     ReleasePoint(ReleasePoint),
     /// Applies the changed overrides of this follower index, which are not delayed.
     TakeOverrides(IndexUuid),
-    /// Releases everything that this follower index holds back, because it is not in a delayed group.
+    /// Releases everything that this follower index holds back, because it is not in a delayed
+    /// group.
     Lift(IndexUuid),
     /// Takes a follower shard across a fork of its leader's history.
     CrossFork(CrossFork),

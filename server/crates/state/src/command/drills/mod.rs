@@ -76,31 +76,51 @@ impl DrillCommand {
             Self::Branch(branch) => branch.apply(state, facts)?,
             Self::Open(id) => {
                 let drill = in_phase(state, id, Phase::Filling)?;
-                (drill.phase, drill.opened_millis, drill.detail) = (Phase::Open, Some(facts.at_millis), String::new());
+                (drill.phase, drill.opened_millis, drill.detail) =
+                    (Phase::Open, Some(facts.at_millis), String::new());
             }
             Self::Note(id, phase, detail, observed) => {
                 let drill = in_phase(state, id, *phase)?;
                 (drill.detail, drill.observed) = (detail.clone(), observed.clone());
             }
-            Self::End { id, ending, detail, observed } => {
+            Self::End {
+                id,
+                ending,
+                detail,
+                observed,
+            } => {
                 let seen = Arc::clone(state.drills.get(id)?);
-                // A failure to open that is committed late must not end a branch that has opened meanwhile.
+                // A failure to open that is committed late must not end a branch that has opened
+                // meanwhile.
                 if seen.is_running() && (*ending != Ending::Failure || seen.phase != Phase::Open) {
                     in_phase(state, id, seen.phase)?.observed = observed.clone();
                     end(state, facts, id, *ending, detail)?;
                 }
             }
             Self::Forget(id) if state.drills.get(id)?.is_running() => {
-                return Err(Error::illegal_argument(format!("drill [{id}] has not ended; end it first")));
+                return Err(Error::illegal_argument(format!(
+                    "drill [{id}] has not ended; end it first"
+                )));
             }
-            Self::Forget(id) => Arc::make_mut(&mut state.drills).all.retain(|one| one.id != *id),
-            Self::Schedule(group, schedule) => begin::put_schedule(state, group, schedule.as_ref())?,
+            Self::Forget(id) => Arc::make_mut(&mut state.drills)
+                .all
+                .retain(|one| one.id != *id),
+            Self::Schedule(group, schedule) => {
+                begin::put_schedule(state, group, schedule.as_ref())?
+            }
             Self::NoteLeader(group, prefixes) => {
                 let of_leaders = &mut Arc::make_mut(&mut state.drills).of_leaders;
                 of_leaders.insert(group.clone(), prefixes.clone());
-                of_leaders.retain(|group, prefixes| !prefixes.is_empty() && state.groups.contains_key(group));
+                of_leaders.retain(|group, prefixes| {
+                    !prefixes.is_empty() && state.groups.contains_key(group)
+                });
             }
-            Self::Due { group, id, due_millis, next_millis } => begin::run_schedule(state, facts, id, group, (*due_millis, *next_millis))?,
+            Self::Due {
+                group,
+                id,
+                due_millis,
+                next_millis,
+            } => begin::run_schedule(state, facts, id, group, (*due_millis, *next_millis))?,
         }
         Ok(())
     }
@@ -108,23 +128,51 @@ impl DrillCommand {
 
 /// Returns a drill for modification, if it is in this phase.
 fn in_phase<'a>(state: &'a mut ClusterState, id: &str, phase: Phase) -> Result<&'a mut Drill> {
-    let found = Arc::make_mut(&mut state.drills).all.iter_mut().find(|one| one.id == id && one.phase == phase);
-    found.map(Arc::make_mut).ok_or_else(|| Error::IllegalState { reason: format!("drill [{id}] has changed meanwhile") })
+    let found = Arc::make_mut(&mut state.drills)
+        .all
+        .iter_mut()
+        .find(|one| one.id == id && one.phase == phase);
+    found.map(Arc::make_mut).ok_or_else(|| Error::IllegalState {
+        reason: format!("drill [{id}] has changed meanwhile"),
+    })
 }
 
 /// Deletes the branch of a running drill, and keeps its report.
-fn end(state: &mut ClusterState, facts: &Facts, id: &str, ending: Ending, detail: &str) -> Result<()> {
+fn end(
+    state: &mut ClusterState,
+    facts: &Facts,
+    id: &str,
+    ending: Ending,
+    detail: &str,
+) -> Result<()> {
     let seen = Arc::clone(state.drills.get(id)?);
-    let uuids = state.branch_of(&seen).map(|index| index.uuid.clone()).collect();
+    let uuids = state
+        .branch_of(&seen)
+        .map(|index| index.uuid.clone())
+        .collect();
     DeleteIndex { uuids }.remove(state)?;
     let drill = in_phase(state, id, seen.phase)?;
-    (drill.phase, drill.ended_millis, drill.detail) = (Phase::Ended(ending), Some(facts.at_millis), detail.to_owned());
+    (drill.phase, drill.ended_millis, drill.detail) = (
+        Phase::Ended(ending),
+        Some(facts.at_millis),
+        detail.to_owned(),
+    );
     let all = &mut Arc::make_mut(&mut state.drills).all;
-    let ended: Vec<usize> = (0..all.len()).filter(|at| !all[*at].is_running() && all[*at].id != id).collect();
+    let ended: Vec<usize> = (0..all.len())
+        .filter(|at| !all[*at].is_running() && all[*at].id != id)
+        .collect();
     if ended.len() >= REPORTS_MAX {
         // The last report with a prefix reserves it, so others go first.
-        let has_successor = |at: &usize| all[*at + 1..].iter().any(|later| later.terms.prefix == all[*at].terms.prefix);
-        let oldest = ended.iter().copied().find(has_successor).unwrap_or(ended[0]);
+        let has_successor = |at: &usize| {
+            all[*at + 1..]
+                .iter()
+                .any(|later| later.terms.prefix == all[*at].terms.prefix)
+        };
+        let oldest = ended
+            .iter()
+            .copied()
+            .find(has_successor)
+            .unwrap_or(ended[0]);
         all.remove(oldest);
     }
     Ok(())

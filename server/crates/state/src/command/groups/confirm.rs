@@ -26,15 +26,27 @@ impl ConfirmMetadata {
     /// Returns the metadata sync state after this command, or `None` if it changes nothing.
     pub fn next_part(&self, state: &ClusterState) -> Option<MetadataPart> {
         let group = state.groups.get(&self.group)?;
-        if group.is_followed() || !group.options.synchronous || group.peer.uuid != self.follower || self.version > state.version {
+        if group.is_followed()
+            || !group.options.synchronous
+            || group.peer.uuid != self.follower
+            || self.version > state.version
+        {
             return None;
         }
         let next = match &group.confirmed {
             Some(part) => part.after_confirmation(self.version, &self.unfollowed),
-            // The follower has just been upgraded. It stays an in-sync standby, and changes wait for it from now on.
-            None => MetadataPart { is_awaited: true, unfollowed: self.unfollowed.clone(), ..MetadataPart::joining(state.version) },
+            // The follower has just been upgraded. It stays an in-sync standby, and changes wait
+            // for it from now on.
+            None => MetadataPart {
+                is_awaited: true,
+                unfollowed: self.unfollowed.clone(),
+                ..MetadataPart::joining(state.version)
+            },
         };
-        let next = MetadataPart { keeps_sources: self.keeps_sources, ..next };
+        let next = MetadataPart {
+            keeps_sources: self.keeps_sources,
+            ..next
+        };
         (Some(&next) != group.confirmed.as_ref()).then_some(next)
     }
 
@@ -46,9 +58,15 @@ impl ConfirmMetadata {
     }
 }
 
-/// Records that a change is about to be acknowledged without the follower, unless that has confirmed the last one meanwhile.
+/// Records that a change is about to be acknowledged without the follower, unless that has
+/// confirmed the last one meanwhile.
 pub(super) fn go_alone(state: &mut ClusterState, group: &str) -> Result<()> {
-    if let Some(part) = state.group_mut(group)?.confirmed.as_mut().filter(|part| part.confirmed < part.changed) {
+    if let Some(part) = state
+        .group_mut(group)?
+        .confirmed
+        .as_mut()
+        .filter(|part| part.confirmed < part.changed)
+    {
         part.is_awaited = false;
     }
     Ok(())

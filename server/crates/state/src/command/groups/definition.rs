@@ -1,7 +1,10 @@
-//! Creates, changes and deletes the definition of a group, on the follower's and on the leader's side.
+//! Creates, changes and deletes the definition of a group, on the follower's and on the leader's
+//! side.
 
 use super::super::{Facts, FollowAgain, overrides, synchronous};
-use super::{TakeMetadata, TakeStep, member_names, raise_epochs, set_positions, stale, write_aliases};
+use super::{
+    TakeMetadata, TakeStep, member_names, raise_epochs, set_positions, stale, write_aliases,
+};
 use crate::command::FenceRelease;
 use crate::groups::{Group, MetadataPart, Side};
 use crate::pause_cause::PauseCause;
@@ -11,14 +14,16 @@ use std::sync::Arc;
 use tandem_common::settings::catalogue::{CLUSTER_READ_ONLY, LEADER_INDEX};
 use tandem_common::{IndexUuid, Result, feature_level};
 
-/// Creates or changes a group that this cluster follows. If this cluster led the group, the direction of replication is reversed.
+/// Creates or changes a group that this cluster follows. If this cluster led the group, the
+/// direction of replication is reversed.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct PutGroup {
     /// The definition. Only its name, rule, options, peer and promotions are used.
     pub group: Group,
     /// The epoch of the group of this name that the submitter saw; `None` if there was none.
     pub replaces: Option<u64>,
-    /// The regular indices that become members by a delta resync. Only the logs of feature level 5 have any.
+    /// The regular indices that become members by a delta resync. Only the logs of feature level 5
+    /// have any.
     pub resyncs: Vec<FollowAgain>,
     /// The leader's metadata, if the group gets new members. Its epoch and serial are not used.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -26,7 +31,8 @@ pub struct PutGroup {
     /// Whether `cluster.blocks.read_only` is lifted in the same step.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lifts_read_only: bool,
-    /// Whether the members move to the connection of this definition, as in [`ClusterState::move_members`].
+    /// Whether the members move to the connection of this definition, as in
+    /// [`ClusterState::move_members`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub moves_members: bool,
 }
@@ -60,10 +66,13 @@ pub struct WithdrawGroup {
 impl PutGroup {
     /// Returns the names of the existing indices that follow by a delta resync.
     pub fn resynced(&self) -> impl Iterator<Item = &String> {
-        self.metadata.iter().flat_map(|metadata| &metadata.taken).filter_map(|taken| match &taken.step {
-            TakeStep::Resync(resync) => Some(&resync.follower_index),
-            TakeStep::Update(_) | TakeStep::Create { .. } => None,
-        })
+        self.metadata
+            .iter()
+            .flat_map(|metadata| &metadata.taken)
+            .filter_map(|taken| match &taken.step {
+                TakeStep::Resync(resync) => Some(&resync.follower_index),
+                TakeStep::Update(_) | TakeStep::Create { .. } => None,
+            })
     }
 
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
@@ -74,16 +83,23 @@ impl PutGroup {
         }
         let mut group = self.group.clone();
         // Only the commands of the leader election switch failover on and off.
-        group.options.failover = before.as_ref().and_then(|before| before.options.failover.clone());
+        group.options.failover = before
+            .as_ref()
+            .and_then(|before| before.options.failover.clone());
         group.options.alone_after = state.merged_alone_after(&self.group);
         let kept = Arc::clone(&state.deleted_definitions);
         let loses_no_definition = before.as_ref().is_some_and(|led| {
-            let has_all = led.awaited_metadata().is_some_and(|part| part.confirmed >= part.changed);
+            let has_all = led
+                .awaited_metadata()
+                .is_some_and(|part| part.confirmed >= part.changed);
             has_all && led.options.standby && led.peer.uuid == self.group.peer.uuid
         });
         let followed = before.filter(|before| before.is_followed());
-        let has_new_settings =
-            followed.as_ref().map_or(!group.rule.settings.is_empty(), |before| before.rule.settings != group.rule.settings);
+        let has_new_settings = followed
+            .as_ref()
+            .map_or(!group.rule.settings.is_empty(), |before| {
+                before.rule.settings != group.rule.settings
+            });
         if self.moves_members {
             state.move_members(&self.group);
         }
@@ -92,15 +108,31 @@ impl PutGroup {
             None => follow(state, group)?,
         }
         let members = member_names(state, name)?;
-        let undisturbed = if state.feature_level >= feature_level::UNDISTURBED_MEMBERS { followed } else { None };
-        let restarts = |member: &&String| undisturbed.as_ref().is_none_or(|before| self.restarts(before, &state.replications[*member]));
+        let undisturbed = if state.feature_level >= feature_level::UNDISTURBED_MEMBERS {
+            followed
+        } else {
+            None
+        };
+        let restarts = |member: &&String| {
+            undisturbed
+                .as_ref()
+                .is_none_or(|before| self.restarts(before, &state.replications[*member]))
+        };
         let restarted: Vec<String> = members.iter().filter(restarts).cloned().collect();
         raise_epochs(state, &restarted);
         for member in &members {
             if has_new_settings {
-                overrides::apply_now(state, facts, member, &self.group.rule.settings, overrides::is_about_placement)?;
+                overrides::apply_now(
+                    state,
+                    facts,
+                    member,
+                    &self.group.rule.settings,
+                    overrides::is_about_placement,
+                )?;
             }
-            let Some(entry) = state.replications.get_mut(member).map(Arc::make_mut) else { continue };
+            let Some(entry) = state.replications.get_mut(member).map(Arc::make_mut) else {
+                continue;
+            };
             if self.group.rule.roles.is_some() {
                 entry.roles.clone_from(&self.group.rule.roles);
             }
@@ -129,14 +161,16 @@ impl PutGroup {
         Ok(())
     }
 
-    /// Whether the tasks of a member have to start again when this definition replaces `before`. A running delta resync is lost then.
+    /// Whether the tasks of a member have to start again when this definition replaces `before`. A
+    /// running delta resync is lost then.
     fn restarts(&self, before: &Group, member: &ReplicationEntry) -> bool {
         let rule = &self.group.rule;
         let options = &self.group.options;
         let compares_own_settings = !member.is_in_group() || before.may_hold_back();
         !before.has_members_of(&self.group)
             || before.options.apply_delay != options.apply_delay
-            // A task checks for room before it opens its stream, over which it could join without receiving anything.
+            // A task checks for room before it opens its stream, over which it could join without
+            // receiving anything.
             || (options.synchronous && !before.options.synchronous)
             || (rule.roles.is_some() && rule.roles != member.roles)
             || (compares_own_settings && before.rule.settings != rule.settings)
@@ -144,24 +178,44 @@ impl PutGroup {
 }
 
 impl ClusterState {
-    /// Gives the members of the stored group the connection of its new definition, if that still covers them.
+    /// Gives the members of the stored group the connection of its new definition, if that still
+    /// covers them.
     ///
-    /// Each keeps the UUIDs of its leader index and cluster. So if the connection leads to another cluster, the group compares their
-    /// histories, as it does when the address of a connection has changed.
+    /// Each keeps the UUIDs of its leader index and cluster. So if the connection leads to another
+    /// cluster, the group compares their histories, as it does when the address of a connection has
+    /// changed.
     pub fn move_members(&mut self, wanted: &Group) {
-        let Some(before) = self.groups.get(&wanted.name) else { return };
+        let Some(before) = self.groups.get(&wanted.name) else {
+            return;
+        };
         let alias = &wanted.rule.leader_alias;
-        for (name, entry) in self.replications.iter_mut().filter(|(name, entry)| before.would_start(name, entry)) {
-            let moved = ReplicationEntry { leader_alias: alias.clone(), ..ReplicationEntry::clone(entry) };
+        for (name, entry) in self
+            .replications
+            .iter_mut()
+            .filter(|(name, entry)| before.would_start(name, entry))
+        {
+            let moved = ReplicationEntry {
+                leader_alias: alias.clone(),
+                ..ReplicationEntry::clone(entry)
+            };
             // The follower of a server in `rest` mode has a history of its own.
             if moved.has_own_history() || !wanted.would_start(name, &moved) {
                 continue;
             }
 
-            if let Some(index) = self.indices.get_mut(name).filter(|index| moved.follows(index)).map(Arc::make_mut) {
-                Arc::make_mut(&mut index.settings).set(LEADER_INDEX.key, format!("{alias}:{}", moved.leader_index));
+            if let Some(index) = self
+                .indices
+                .get_mut(name)
+                .filter(|index| moved.follows(index))
+                .map(Arc::make_mut)
+            {
+                Arc::make_mut(&mut index.settings)
+                    .set(LEADER_INDEX.key, format!("{alias}:{}", moved.leader_index));
                 index.settings_version += 1;
-                if let IndexOrigin::Leader { alias: copied_from, .. } = &mut index.origin {
+                if let IndexOrigin::Leader {
+                    alias: copied_from, ..
+                } = &mut index.origin
+                {
                     copied_from.clone_from(alias);
                 }
             }
@@ -170,12 +224,15 @@ impl ClusterState {
     }
 }
 
-/// Stores a group that this cluster starts to follow. It replaces any group of that name that this cluster led.
+/// Stores a group that this cluster starts to follow. It replaces any group of that name that this
+/// cluster led.
 fn follow(state: &mut ClusterState, mut group: Group) -> Result<()> {
     let before = state.groups.get(&group.name);
     group.side = Side::Follower;
     group.epoch = before.map_or(0, |before| before.epoch) + 1;
-    group.points = before.map(|before| before.points.clone()).unwrap_or_default();
+    group.points = before
+        .map(|before| before.points.clone())
+        .unwrap_or_default();
     group.points.clear();
     group.reason.clear();
     group.pause_cause = None;
@@ -196,14 +253,18 @@ fn follow(state: &mut ClusterState, mut group: Group) -> Result<()> {
 fn change(state: &mut ClusterState, before: &Group, wanted: Group) -> Result<()> {
     before.check_change(&wanted)?;
     let mut group = Group {
-        rule: Arc::new(FollowRule { paused: before.is_paused(), ..FollowRule::clone(&wanted.rule) }),
+        rule: Arc::new(FollowRule {
+            paused: before.is_paused(),
+            ..FollowRule::clone(&wanted.rule)
+        }),
         options: wanted.options,
         peer: wanted.peer,
         promotions: wanted.promotions,
         epoch: before.epoch + 1,
         ..before.clone()
     };
-    // Consistent points from another leader cluster do not apply. Those taken without a delay have no metadata, so they cannot be released.
+    // Consistent points from another leader cluster do not apply. Those taken without a delay have
+    // no metadata, so they cannot be released.
     if group.peer.uuid != before.peer.uuid || (group.is_delayed() && !before.may_hold_back()) {
         group.points.clear();
     }
@@ -215,17 +276,24 @@ fn change(state: &mut ClusterState, before: &Group, wanted: Group) -> Result<()>
     insert(state, group)
 }
 
-/// Makes the followers that no group takes the metadata for any more copy their own, as single indices do.
+/// Makes the followers that no group takes the metadata for any more copy their own, as single
+/// indices do.
 fn release_former_members(state: &mut ClusterState) {
     let groups = &state.groups;
     for (name, entry) in &mut state.replications {
-        if entry.is_in_group() && !groups.values().any(|group| group.takes_metadata() && group.would_start(name, entry)) {
+        if entry.is_in_group()
+            && !groups
+                .values()
+                .any(|group| group.takes_metadata() && group.would_start(name, entry))
+        {
             let entry = Arc::make_mut(entry);
-            (entry.taken, entry.taken_over, entry.epoch) = (None, Default::default(), entry.epoch + 1);
+            (entry.taken, entry.taken_over, entry.epoch) =
+                (None, Default::default(), entry.epoch + 1);
             // A single follower of a closed index is paused, until it is resumed.
             if state.kept_open.remove(&entry.follower_uuid) {
                 entry.state = ReplicationState::Paused;
-                "the leader index was closed when this index left its group".clone_into(&mut entry.reason);
+                "the leader index was closed when this index left its group"
+                    .clone_into(&mut entry.reason);
                 entry.pause_cause = PauseCause::Requested.stored_at(state.feature_level);
             }
         }
@@ -239,7 +307,9 @@ impl DeleteGroup {
         if group.is_followed() {
             let members = member_names(state, &self.group)?;
             raise_epochs(state, &members);
-            let position = state.leader_positions.remove(&Group::rule_name(&self.group));
+            let position = state
+                .leader_positions
+                .remove(&Group::rule_name(&self.group));
             set_positions(state, &members, position.as_ref());
         }
         remove(state, &self.group);
@@ -251,19 +321,35 @@ impl DeleteGroup {
 impl AdoptGroup {
     pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
         let mut group = state.adopted(&self.group)?;
-        let is_synchronous_with = |before: &Arc<Group>| before.options.synchronous && before.peer.uuid == group.peer.uuid;
-        if !state.groups.get(&group.name).is_some_and(is_synchronous_with) {
-            let confirms = self.group.metadata_serial > 0 && state.feature_level >= feature_level::GROUP_METADATA;
+        let is_synchronous_with =
+            |before: &Arc<Group>| before.options.synchronous && before.peer.uuid == group.peer.uuid;
+        if !state
+            .groups
+            .get(&group.name)
+            .is_some_and(is_synchronous_with)
+        {
+            let confirms = self.group.metadata_serial > 0
+                && state.feature_level >= feature_level::GROUP_METADATA;
             group.confirmed = confirms.then(|| MetadataPart::joining(state.version));
         }
         group.metadata_serial = 0;
-        insert(state, Group { epoch: group.epoch + 1, ..group })
+        insert(
+            state,
+            Group {
+                epoch: group.epoch + 1,
+                ..group
+            },
+        )
     }
 }
 
 impl WithdrawGroup {
     pub(super) fn apply(&self, state: &mut ClusterState) -> Result<()> {
-        if state.groups.get(&self.group).is_some_and(|group| !group.is_followed() && group.peer.uuid == self.follower) {
+        if state
+            .groups
+            .get(&self.group)
+            .is_some_and(|group| !group.is_followed() && group.peer.uuid == self.follower)
+        {
             state.leads.refuse_while_on(&self.group, "be deleted")?;
             remove(state, &self.group);
         }
@@ -273,12 +359,20 @@ impl WithdrawGroup {
 
 /// Removes a group. If this cluster has led it, its indices stop waiting for its follower.
 fn remove(state: &mut ClusterState, name: &str) {
-    let Some(group) = state.groups.get(name).cloned() else { return };
-    let members: Vec<IndexUuid> = state.members_of(&group).into_iter().map(|index| index.uuid.clone()).collect();
+    let Some(group) = state.groups.get(name).cloned() else {
+        return;
+    };
+    let members: Vec<IndexUuid> = state
+        .members_of(&group)
+        .into_iter()
+        .map(|index| index.uuid.clone())
+        .collect();
     state.groups.remove(name);
     state.suspect_overrides.remove(name);
-    // A wait that has outlived the option `synchronous` is that of a follower which has not answered, and may have been promoted.
-    let keeps_waits = !group.options.synchronous && state.feature_level >= feature_level::FENCE_GUARD;
+    // A wait that has outlived the option `synchronous` is that of a follower which has not
+    // answered, and may have been promoted.
+    let keeps_waits =
+        !group.options.synchronous && state.feature_level >= feature_level::FENCE_GUARD;
     if !group.is_followed() && !keeps_waits {
         synchronous::release(state, &members, &group.peer.uuid);
     }

@@ -1,4 +1,5 @@
-//! The commands of replication groups. Each changes all indices of a group atomically, so a crash cannot leave a group half changed.
+//! The commands of replication groups. Each changes all indices of a group atomically, so a crash
+//! cannot leave a group half changed.
 
 mod checks;
 mod confirm;
@@ -83,9 +84,9 @@ impl GroupCommand {
             GroupCommand::SetAloneAfter(command) => command.apply(&mut changed),
             GroupCommand::Pause(command) => command.apply(&mut changed, facts),
             GroupCommand::Resume(command) => command.apply(&mut changed, facts),
-            GroupCommand::Promote(command) => {
-                command.apply(&mut changed, facts).map(|()| super::promotions::record_group(state, &mut changed, facts, command))
-            }
+            GroupCommand::Promote(command) => command
+                .apply(&mut changed, facts)
+                .map(|()| super::promotions::record_group(state, &mut changed, facts, command)),
             GroupCommand::RemovePair(command) => command.apply(&mut changed, facts),
             GroupCommand::NoteStandby(command) => command.apply(&mut changed),
             GroupCommand::NotePoint(command) => command.apply(&mut changed),
@@ -97,8 +98,14 @@ impl GroupCommand {
                 Ok(())
             }
             GroupCommand::KeepOpen(indices) => {
-                let is_closed = |uuid: &&IndexUuid| state.live_index(uuid).is_some_and(|index| index.state == IndexState::Close);
-                changed.kept_open.extend(indices.iter().filter(is_closed).cloned());
+                let is_closed = |uuid: &&IndexUuid| {
+                    state
+                        .live_index(uuid)
+                        .is_some_and(|index| index.state == IndexState::Close)
+                };
+                changed
+                    .kept_open
+                    .extend(indices.iter().filter(is_closed).cloned());
                 Ok(())
             }
         }?;
@@ -109,12 +116,18 @@ impl GroupCommand {
 
 /// The error for a command that was planned under an older epoch of its group.
 pub(super) fn stale(group: &str) -> Error {
-    Error::IllegalState { reason: format!("{} was changed meanwhile", named_group(group)) }
+    Error::IllegalState {
+        reason: format!("{} was changed meanwhile", named_group(group)),
+    }
 }
 
 /// Returns the names of the members of a followed group.
 fn member_names(state: &ClusterState, group: &str) -> Result<Vec<String>> {
-    Ok(state.followers_of(state.followed_group(group)?).into_iter().map(|(name, _)| name.clone()).collect())
+    Ok(state
+        .followers_of(state.followed_group(group)?)
+        .into_iter()
+        .map(|(name, _)| name.clone())
+        .collect())
 }
 
 /// Raises the epochs of replications, which restarts their tasks.

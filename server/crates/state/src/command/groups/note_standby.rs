@@ -6,7 +6,8 @@ use crate::groups::PromotedStandby;
 use serde::{Deserialize, Serialize};
 use tandem_common::Result;
 
-/// Stores the outcome of a question to the standby, and ends the hold on writes that began with the start of the cluster.
+/// Stores the outcome of a question to the standby, and ends the hold on writes that began with the
+/// start of the cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NoteStandby {
     /// The group.
@@ -26,12 +27,18 @@ impl NoteStandby {
         // A question from before a restart must not end the hold that the restart has begun.
         let is_current = state.incarnations.current().id == self.incarnation;
         let group = state.group_mut(&self.group)?;
-        if !is_current || group.is_followed() || group.peer.uuid != self.standby || group.promotions != self.promotions {
+        if !is_current
+            || group.is_followed()
+            || group.peer.uuid != self.standby
+            || group.promotions != self.promotions
+        {
             return Err(stale(&self.group));
         }
 
         group.must_ask_standby = false;
-        if !group.is_replaced() || matches!(self.promoted, Some(PromotedStandby::Successor(Some(_)))) {
+        if !group.is_replaced()
+            || matches!(self.promoted, Some(PromotedStandby::Successor(Some(_))))
+        {
             group.promoted_standby = self.promoted;
         }
         Ok(())

@@ -17,7 +17,8 @@ use tandem_common::{IndexUuid, PrimaryTerm, Result};
 pub enum RemovePair {
     /// Stores the record of the removal, or drops that of one which is given up.
     Record(Option<Arc<PairRemoval>>),
-    /// Drops the group. A standby becomes a read-only copy in the same step, so it never acts as a second leader.
+    /// Drops the group. A standby becomes a read-only copy in the same step, so it never acts as a
+    /// second leader.
     Detach {
         /// On a standby: the highest op term of each member.
         op_terms: BTreeMap<IndexUuid, PrimaryTerm>,
@@ -50,18 +51,29 @@ impl RemovePair {
     }
 }
 
-fn detach(state: &mut ClusterState, facts: &mut Facts, op_terms: &BTreeMap<IndexUuid, PrimaryTerm>) -> Result<()> {
-    let Some(group) = state.standby_group().cloned() else { return Ok(()) };
+fn detach(
+    state: &mut ClusterState,
+    facts: &mut Facts,
+    op_terms: &BTreeMap<IndexUuid, PrimaryTerm>,
+) -> Result<()> {
+    let Some(group) = state.standby_group().cloned() else {
+        return Ok(());
+    };
     // A failover may have swapped the roles since the removal was planned.
-    if !state.pair_removal.as_ref().is_some_and(|removal| removal.peer.uuid == group.peer.uuid && removal.is_standby == group.is_followed())
-    {
+    if !state.pair_removal.as_ref().is_some_and(|removal| {
+        removal.peer.uuid == group.peer.uuid && removal.is_standby == group.is_followed()
+    }) {
         return Err(stale(&group.name));
     }
     if group.is_followed() {
         stop_following(state, facts, &group, op_terms)?;
         make_read_only(state);
     }
-    DeleteGroup { group: group.name.clone(), release: None }.apply(state)?;
+    DeleteGroup {
+        group: group.name.clone(),
+        release: None,
+    }
+    .apply(state)?;
     state.last_readiness.remove(&Group::rule_name(&group.name));
     let drills = Arc::make_mut(&mut state.drills);
     drills.schedules.remove(&group.name);
@@ -69,14 +81,35 @@ fn detach(state: &mut ClusterState, facts: &mut Facts, op_terms: &BTreeMap<Index
     Ok(())
 }
 
-/// Makes the members regular indices without a lifecycle policy. No promotion is recorded, because they take no writes.
-fn stop_following(state: &mut ClusterState, facts: &mut Facts, group: &Group, op_terms: &BTreeMap<IndexUuid, PrimaryTerm>) -> Result<()> {
+/// Makes the members regular indices without a lifecycle policy. No promotion is recorded, because
+/// they take no writes.
+fn stop_following(
+    state: &mut ClusterState,
+    facts: &mut Facts,
+    group: &Group,
+    op_terms: &BTreeMap<IndexUuid, PrimaryTerm>,
+) -> Result<()> {
     let mut indices = Vec::new();
-    for index in state.members_of(group).into_iter().filter(|index| state.can_be_promoted(index)) {
-        let highest_op_term = *op_terms.get(&index.uuid).ok_or_else(|| stale(&group.name))?;
-        indices.push(OpenedIndex { uuid: index.uuid.clone(), highest_op_term });
+    for index in state
+        .members_of(group)
+        .into_iter()
+        .filter(|index| state.can_be_promoted(index))
+    {
+        let highest_op_term = *op_terms
+            .get(&index.uuid)
+            .ok_or_else(|| stale(&group.name))?;
+        indices.push(OpenedIndex {
+            uuid: index.uuid.clone(),
+            highest_op_term,
+        });
     }
-    let promotion = PromoteGroup { group: group.name.clone(), epoch: group.epoch, indices, whole: true, ..PromoteGroup::default() };
+    let promotion = PromoteGroup {
+        group: group.name.clone(),
+        epoch: group.epoch,
+        indices,
+        whole: true,
+        ..PromoteGroup::default()
+    };
     promotion.apply(state, facts)?;
     for OpenedIndex { uuid, .. } in promotion.indices {
         synchronous::forget_index(state, &uuid);
@@ -87,7 +120,8 @@ fn stop_following(state: &mut ClusterState, facts: &mut Facts, group: &Group, op
     Ok(())
 }
 
-/// Blocks clients, and keeps this cluster out of the repositories that it has taken from its leader.
+/// Blocks clients, and keeps this cluster out of the repositories that it has taken from its
+/// leader.
 fn make_read_only(state: &mut ClusterState) {
     state.persistent.set(CLUSTER_READ_ONLY.key, "true");
     state.transient.remove(CLUSTER_READ_ONLY.key);
@@ -97,7 +131,11 @@ fn make_read_only(state: &mut ClusterState) {
     for policy in snapshots.policies.values_mut() {
         Arc::make_mut(policy).enabled_millis = None;
     }
-    for repository in snapshots.repositories.values_mut().filter(|repository| repository.kind != "url") {
+    for repository in snapshots
+        .repositories
+        .values_mut()
+        .filter(|repository| repository.kind != "url")
+    {
         Arc::make_mut(repository).settings.set("readonly", "true");
     }
 }
@@ -105,9 +143,15 @@ fn make_read_only(state: &mut ClusterState) {
 /// Drops what only a rejoin of the other cluster, or its next report, would use.
 fn forget_peer(state: &mut ClusterState, removal: &PairRemoval) {
     let operations = Arc::make_mut(&mut state.operations);
-    operations.definitions.retain(|(cluster, definition)| *cluster != removal.peer.name || !definition.group.options.standby);
+    operations.definitions.retain(|(cluster, definition)| {
+        *cluster != removal.peer.name || !definition.group.options.standby
+    });
     if !removal.keeps_link {
-        Arc::make_mut(&mut state.promotions).splits.retain(|_, split| split.peer.uuid != removal.peer.uuid);
-        state.last_readiness.retain(|alias, _| !removal.peer_aliases.contains(alias));
+        Arc::make_mut(&mut state.promotions)
+            .splits
+            .retain(|_, split| split.peer.uuid != removal.peer.uuid);
+        state
+            .last_readiness
+            .retain(|alias, _| !removal.peer_aliases.contains(alias));
     }
 }

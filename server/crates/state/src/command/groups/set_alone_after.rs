@@ -23,7 +23,8 @@ impl SetAloneAfter {
         let version = state.version;
         let group = state.group_mut(&self.group)?;
         group.options.alone_after = group.options.alone_after.or_later(self.alone_after);
-        // This answers the follower's poll, and its next confirmation then says that it has the value.
+        // This answers the follower's poll, and its next confirmation then says that it has the
+        // value.
         if let Some(part) = &mut group.confirmed {
             part.changed = version + 1;
         }

@@ -38,17 +38,27 @@ impl IngestCommand {
         match self {
             IngestCommand::Put { id, definition } => {
                 state.awaited_pipelines.remove(id);
-                // Log shippers store their pipelines at every start. Keeping the same `Arc` preserves the compiled pipeline and its
-                // statistics.
-                if state.ingest_pipelines.get(id).is_none_or(|known| **known != *definition) {
-                    state.ingest_pipelines.insert(id.clone(), Arc::new(definition.clone()));
+                // Log shippers store their pipelines at every start. Keeping the same `Arc`
+                // preserves the compiled pipeline and its statistics.
+                if state
+                    .ingest_pipelines
+                    .get(id)
+                    .is_none_or(|known| **known != *definition)
+                {
+                    state
+                        .ingest_pipelines
+                        .insert(id.clone(), Arc::new(definition.clone()));
                 }
             }
             IngestCommand::Delete { pattern: wanted } => {
                 let before = state.ingest_pipelines.len();
-                state.ingest_pipelines.retain(|id, _| !pattern::matches(wanted, id));
+                state
+                    .ingest_pipelines
+                    .retain(|id, _| !pattern::matches(wanted, id));
                 if state.ingest_pipelines.len() == before && wanted != "*" {
-                    return Err(Error::ResourceNotFound { reason: format!("pipeline [{wanted}] is missing") });
+                    return Err(Error::ResourceNotFound {
+                        reason: format!("pipeline [{wanted}] is missing"),
+                    });
                 }
             }
         }
@@ -56,16 +66,30 @@ impl IngestCommand {
     }
 }
 
-/// Records the pipelines that indices and templates refer to when an upgrade enables ingest pipelines. Earlier releases stored those
-/// settings but ignored them, and the upgrade must not make writes to those indices fail.
+/// Records the pipelines that indices and templates refer to when an upgrade enables ingest
+/// pipelines. Earlier releases stored those settings but ignored them, and the upgrade must not
+/// make writes to those indices fail.
 pub(super) fn await_named_pipelines(state: &mut ClusterState) {
     let templates = &state.templates;
     let of_indices = state.indices.values().map(|index| &*index.settings);
-    let of_components = templates.components.values().filter_map(|component| component.template.settings.as_ref());
-    let of_composable = templates.composable.values().filter_map(|composable| composable.template.as_ref()?.settings.as_ref());
+    let of_components = templates
+        .components
+        .values()
+        .filter_map(|component| component.template.settings.as_ref());
+    let of_composable = templates
+        .composable
+        .values()
+        .filter_map(|composable| composable.template.as_ref()?.settings.as_ref());
     let of_legacy = templates.legacy.values().map(|legacy| &legacy.settings);
-    for settings in of_indices.chain(of_components).chain(of_composable).chain(of_legacy) {
-        for id in [DEFAULT_PIPELINE.text(settings), FINAL_PIPELINE.text(settings)] {
+    for settings in of_indices
+        .chain(of_components)
+        .chain(of_composable)
+        .chain(of_legacy)
+    {
+        for id in [
+            DEFAULT_PIPELINE.text(settings),
+            FINAL_PIPELINE.text(settings),
+        ] {
             if id != DEFAULT_PIPELINE.default && !state.ingest_pipelines.contains_key(id) {
                 state.awaited_pipelines.insert(id.to_owned());
             }
@@ -85,15 +109,26 @@ mod tests {
         let mut index = create("a", 1, 0);
         index.settings.set(DEFAULT_PIPELINE.key, "of-index");
         let mut state = cluster_with(&[joined_as("n1", 1), Command::CreateIndex(index)]);
-        let legacy = Arc::make_mut(&mut state.templates).legacy.entry("t".to_owned()).or_default();
-        Arc::make_mut(legacy).settings.set(FINAL_PIPELINE.key, "of-template");
+        let legacy = Arc::make_mut(&mut state.templates)
+            .legacy
+            .entry("t".to_owned())
+            .or_default();
+        Arc::make_mut(legacy)
+            .settings
+            .set(FINAL_PIPELINE.key, "of-template");
         joined_as("n1", 2).apply(&mut state, &mut facts()).unwrap();
         assert!(state.awaited_pipelines.is_empty());
 
         state.feature_level = 3;
         joined_as("n1", 3).apply(&mut state, &mut facts()).unwrap();
-        assert_eq!(Vec::from_iter(&state.awaited_pipelines), ["of-index", "of-template"]);
-        let put = IngestCommand::Put { id: "of-index".to_owned(), definition: json!({"processors": []}) };
+        assert_eq!(
+            Vec::from_iter(&state.awaited_pipelines),
+            ["of-index", "of-template"]
+        );
+        let put = IngestCommand::Put {
+            id: "of-index".to_owned(),
+            definition: json!({"processors": []}),
+        };
         put.apply(&mut state, &mut facts()).unwrap();
         assert_eq!(Vec::from_iter(&state.awaited_pipelines), ["of-template"]);
     }

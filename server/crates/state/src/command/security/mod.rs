@@ -23,7 +23,8 @@ pub enum SecurityCommand {
         /// The changes.
         changes: Vec<Change>,
     },
-    /// Replaces a password hash with another hash of the same password, unless the password has changed meanwhile.
+    /// Replaces a password hash with another hash of the same password, unless the password has
+    /// changed meanwhile.
     Rehash {
         /// The user name.
         user: String,
@@ -59,15 +60,30 @@ impl SecurityCommand {
     }
 
     fn apply_to(&self, slot: &mut Option<Arc<SecurityDocument>>) -> Result<()> {
-        let missing = || Error::named("security_exception", 503, "OpenSearch Security not initialized.");
+        let missing = || {
+            Error::named(
+                "security_exception",
+                503,
+                "OpenSearch Security not initialized.",
+            )
+        };
         match self {
             SecurityCommand::Initialize(first) => {
-                slot.get_or_insert_with(|| Arc::new(SecurityDocument { version: 1, ..(**first).clone() }));
+                slot.get_or_insert_with(|| {
+                    Arc::new(SecurityDocument {
+                        version: 1,
+                        ..(**first).clone()
+                    })
+                });
             }
             SecurityCommand::Change { version, changes } => {
                 let document = slot.as_mut().ok_or_else(missing)?;
                 if document.version != *version {
-                    return Err(Error::named(CONCURRENT_CHANGE, 409, "the security configuration was changed concurrently"));
+                    return Err(Error::named(
+                        CONCURRENT_CHANGE,
+                        409,
+                        "the security configuration was changed concurrently",
+                    ));
                 }
                 let document = Arc::make_mut(document);
                 changes.iter().for_each(|change| change.apply(document));
@@ -75,9 +91,16 @@ impl SecurityCommand {
             }
             SecurityCommand::Rehash { user, old, new } => {
                 let document = slot.as_mut().ok_or_else(missing)?;
-                if document.users.get(user).is_some_and(|user| user.hash == *old) {
+                if document
+                    .users
+                    .get(user)
+                    .is_some_and(|user| user.hash == *old)
+                {
                     let document = Arc::make_mut(document);
-                    document.users.entry(user.clone()).and_modify(|user| user.hash.clone_from(new));
+                    document
+                        .users
+                        .entry(user.clone())
+                        .and_modify(|user| user.hash.clone_from(new));
                     document.version += 1;
                 }
             }
@@ -99,15 +122,26 @@ mod tests {
     use crate::security::InternalUser;
 
     fn with_users(users: &[(&str, &str)]) -> SecurityDocument {
-        let user = |hash: &str| InternalUser { hash: hash.to_owned(), ..InternalUser::default() };
-        SecurityDocument { users: users.iter().map(|(name, hash)| ((*name).to_owned(), user(hash))).collect(), ..Default::default() }
+        let user = |hash: &str| InternalUser {
+            hash: hash.to_owned(),
+            ..InternalUser::default()
+        };
+        SecurityDocument {
+            users: users
+                .iter()
+                .map(|(name, hash)| ((*name).to_owned(), user(hash)))
+                .collect(),
+            ..Default::default()
+        }
     }
 
     #[test]
     fn the_first_document_stays() {
         let mut slot = None;
         for name in ["first", "second"] {
-            SecurityCommand::Initialize(Box::new(with_users(&[(name, "h")]))).apply_to(&mut slot).unwrap();
+            SecurityCommand::Initialize(Box::new(with_users(&[(name, "h")])))
+                .apply_to(&mut slot)
+                .unwrap();
         }
         assert_eq!(slot.unwrap().users, with_users(&[("first", "h")]).users);
     }
@@ -117,8 +151,17 @@ mod tests {
         let old = with_users(&[("a", "1"), ("b", "1"), ("c", "1")]);
         let new = with_users(&[("a", "1"), ("b", "2"), ("d", "1")]);
         let changes = old.changes_to(&new);
-        assert_eq!(changes.iter().map(|change| change.operation(&old)).collect::<Vec<_>>(), ["UPDATE", "CREATE", "DELETE"]);
-        let command = SecurityCommand::Change { version: 0, changes };
+        assert_eq!(
+            changes
+                .iter()
+                .map(|change| change.operation(&old))
+                .collect::<Vec<_>>(),
+            ["UPDATE", "CREATE", "DELETE"]
+        );
+        let command = SecurityCommand::Change {
+            version: 0,
+            changes,
+        };
         let mut slot = Some(Arc::new(old));
         command.apply_to(&mut slot).unwrap();
         assert_eq!(command.apply_to(&mut slot).unwrap_err().status(), 409);
@@ -128,7 +171,11 @@ mod tests {
     #[test]
     fn a_late_rehash_does_not_bring_an_old_password_back() {
         let mut slot = Some(Arc::new(with_users(&[("a", "changed")])));
-        let rehash = |old: &str| SecurityCommand::Rehash { user: "a".into(), old: old.into(), new: "secret".into() };
+        let rehash = |old: &str| SecurityCommand::Rehash {
+            user: "a".into(),
+            old: old.into(),
+            new: "secret".into(),
+        };
         for (old, expected) in [("before", "changed"), ("changed", "secret")] {
             rehash(old).apply_to(&mut slot).unwrap();
             assert_eq!(slot.as_ref().unwrap().users["a"].hash, expected);

@@ -53,33 +53,59 @@ pub struct WholeCluster {
 }
 
 impl FromArchive {
-    /// Stores the definitions, before the indices are created. On error the state is partly changed, so it must be a copy.
+    /// Stores the definitions, before the indices are created. On error the state is partly
+    /// changed, so it must be a copy.
     pub(super) fn prepare(&self, state: &mut ClusterState) -> Result<()> {
         let Some(cluster) = &self.cluster else {
-            let restore = |change: &Change| RestoreDefinition { definition: change.clone(), overwrite: true, if_digest: None };
+            let restore = |change: &Change| RestoreDefinition {
+                definition: change.clone(),
+                overwrite: true,
+                if_digest: None,
+            };
             return self.definitions.iter().try_for_each(|change| {
-                if change.kind == Kind::AnalysisFile.name() { change.apply(state) } else { restore(change).apply(state) }
+                if change.kind == Kind::AnalysisFile.name() {
+                    change.apply(state)
+                } else {
+                    restore(change).apply(state)
+                }
             });
         };
         if let Some(content) = state.first_content() {
-            return Err(Error::illegal_argument(format!("a whole cluster is restored only on empty nodes, and this one has {content}")));
+            return Err(Error::illegal_argument(format!(
+                "a whole cluster is restored only on empty nodes, and this one has {content}"
+            )));
         }
         // They are not validated again: the original has done that, and worked with them.
-        self.definitions.iter().try_for_each(|change| change.apply(state))?;
+        self.definitions
+            .iter()
+            .try_for_each(|change| change.apply(state))?;
         if let Some(document) = &mut state.security {
             let document = Arc::make_mut(document);
             free_own_administrator(document);
             document.version += 1;
         }
-        let Snapshots { repositories, archive_restores: restores, .. } = Arc::make_mut(&mut state.snapshots);
-        for (name, repository) in repositories.iter_mut().filter(|(_, repository)| repository.kind != "url") {
-            if !repository.settings.text(READONLY).is_some_and(|text| parse_bool(text).unwrap_or(false)) {
+        let Snapshots {
+            repositories,
+            archive_restores: restores,
+            ..
+        } = Arc::make_mut(&mut state.snapshots);
+        for (name, repository) in repositories
+            .iter_mut()
+            .filter(|(_, repository)| repository.kind != "url")
+        {
+            if !repository
+                .settings
+                .text(READONLY)
+                .is_some_and(|text| parse_bool(text).unwrap_or(false))
+            {
                 Arc::make_mut(repository).settings.set(READONLY, "true");
                 restores.read_only.insert(name.clone());
             }
         }
         let connections = cluster.settings.iter().filter(|(key, _)| is_of_peers(key));
-        restores.connections = connections.map(|(key, value)| (key.to_owned(), value.clone())).collect();
+        restores.connections = connections
+            .map(|(key, value)| (key.to_owned(), value.clone()))
+            .collect();
         restores.off = Switch::ALL.into();
         restores.restored_from = Some(self.point.clone());
         restores.was_encrypted = self.key.is_some();
@@ -89,16 +115,35 @@ impl FromArchive {
     /// Records the restore, once its indices are created.
     pub(super) fn record(&self, restore: &StartRestore, state: &mut ClusterState, facts: &Facts) {
         for (name, managed) in self.cluster.iter().flat_map(|cluster| &cluster.managed) {
-            let Some(index) = state.indices.get(name) else { continue };
+            let Some(index) = state.indices.get(name) else {
+                continue;
+            };
             let lifecycle = Arc::make_mut(&mut state.lifecycle);
             lifecycle.count_on_from(Some(managed.revision));
-            lifecycle.managed.insert(index.uuid.clone(), Arc::clone(managed));
+            lifecycle
+                .managed
+                .insert(index.uuid.clone(), Arc::clone(managed));
         }
-        let closed = self.closed.iter().filter_map(|name| state.indices.get(name)).map(|index| index.uuid.clone()).collect();
-        let Snapshots { restores: running, archive_restores: restores, .. } = Arc::make_mut(&mut state.snapshots);
-        let indices = running.get(&restore.id).map(|started| started.indices.clone()).unwrap_or_default();
+        let closed = self
+            .closed
+            .iter()
+            .filter_map(|name| state.indices.get(name))
+            .map(|index| index.uuid.clone())
+            .collect();
+        let Snapshots {
+            restores: running,
+            archive_restores: restores,
+            ..
+        } = Arc::make_mut(&mut state.snapshots);
+        let indices = running
+            .get(&restore.id)
+            .map(|started| started.indices.clone())
+            .unwrap_or_default();
         if restores.latest.len() >= LATEST_MAX
-            && let Some(oldest) = restores.latest.iter().position(|earlier| !running.contains_key(&earlier.id))
+            && let Some(oldest) = restores
+                .latest
+                .iter()
+                .position(|earlier| !running.contains_key(&earlier.id))
         {
             restores.latest.remove(oldest);
         }
@@ -117,15 +162,32 @@ impl FromArchive {
     }
 }
 
-/// Takes an index that has just become whole out of its restore, if that is one from an archive. The restore may go on for hours, in which
-/// a user or a policy can close or delete this index like any other.
-pub(in crate::command) fn release_whole_index(state: &mut ClusterState, id: &str, index: &IndexUuid) {
+/// Takes an index that has just become whole out of its restore, if that is one from an archive.
+/// The restore may go on for hours, in which a user or a policy can close or delete this index like
+/// any other.
+pub(in crate::command) fn release_whole_index(
+    state: &mut ClusterState,
+    id: &str,
+    index: &IndexUuid,
+) {
     if state.feature_level < feature_level::ORDERED_RESTORE {
         return;
     }
-    let Some(place) = state.snapshots.archive_restores.latest.iter().position(|restore| restore.id == id) else { return };
+    let Some(place) = state
+        .snapshots
+        .archive_restores
+        .latest
+        .iter()
+        .position(|restore| restore.id == id)
+    else {
+        return;
+    };
 
-    let Snapshots { restores: running, archive_restores: restores, .. } = Arc::make_mut(&mut state.snapshots);
+    let Snapshots {
+        restores: running,
+        archive_restores: restores,
+        ..
+    } = Arc::make_mut(&mut state.snapshots);
     if let Some(restore) = running.get_mut(id) {
         restore.indices.remove(index);
     }
@@ -140,23 +202,42 @@ pub(in crate::command) fn release_whole_index(state: &mut ClusterState, id: &str
 
 /// Finishes a restore that has just ended, if it is one from an archive.
 pub(super) fn finish(state: &mut ClusterState, facts: &mut Facts, id: &str, failed_shards: u32) {
-    let Some(place) = state.snapshots.archive_restores.latest.iter().position(|restore| restore.id == id) else { return };
+    let Some(place) = state
+        .snapshots
+        .archive_restores
+        .latest
+        .iter()
+        .position(|restore| restore.id == id)
+    else {
+        return;
+    };
     let restore = &mut Arc::make_mut(&mut state.snapshots).archive_restores.latest[place];
     if failed_shards == 0 {
         restore.complete();
     }
     let closed: Vec<IndexUuid> = std::mem::take(&mut restore.closed);
     for uuid in closed {
-        if state.index_by_uuid(&uuid).is_some_and(|index| index.all_shards_have_started()) {
+        if state
+            .index_by_uuid(&uuid)
+            .is_some_and(|index| index.all_shards_have_started())
+        {
             // An index that cannot be closed, as while a snapshot copies it, stays open and whole.
-            let _ = SetIndexState { uuids: vec![uuid], state: IndexState::Close }.apply(state, facts);
+            let _ = SetIndexState {
+                uuids: vec![uuid],
+                state: IndexState::Close,
+            }
+            .apply(state, facts);
         }
     }
 }
 
 /// Turns on what a restore of the whole cluster has left off.
 pub(super) fn turn_on(state: &mut ClusterState, switches: &BTreeSet<Switch>) {
-    let Snapshots { repositories, archive_restores: restores, .. } = Arc::make_mut(&mut state.snapshots);
+    let Snapshots {
+        repositories,
+        archive_restores: restores,
+        ..
+    } = Arc::make_mut(&mut state.snapshots);
     restores.off.retain(|switch| !switches.contains(switch));
     if switches.contains(&Switch::Repositories) {
         for name in std::mem::take(&mut restores.read_only) {

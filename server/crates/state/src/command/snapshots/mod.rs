@@ -1,7 +1,8 @@
 //! Changes repositories, and the snapshots, deletions and restores in progress.
 //!
-//! Whether a snapshot succeeds is decided here: [`SnapshotCommand::Succeed`] and [`SnapshotCommand::Stop`] exclude each other. So a deposed
-//! cluster manager cannot remove a snapshot that was reported as successful.
+//! Whether a snapshot succeeds is decided here: [`SnapshotCommand::Succeed`] and
+//! [`SnapshotCommand::Stop`] exclude each other. So a deposed cluster manager cannot remove a
+//! snapshot that was reported as successful.
 
 mod from_archive;
 mod global_state;
@@ -19,7 +20,10 @@ pub use restore::{StartRestore, restore_failures};
 
 use super::Facts;
 use crate::archive_restores::Switch;
-use crate::snapshots::{Deletion, FailedSnapshot, Outcome, RepositoryMetadata, RunningSnapshot, ShardOutcome, Snapshots, Stop};
+use crate::snapshots::{
+    Deletion, FailedSnapshot, Outcome, RepositoryMetadata, RunningSnapshot, ShardOutcome,
+    Snapshots, Stop,
+};
 use crate::{ClusterState, archive_place};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -70,7 +74,8 @@ pub enum SnapshotCommand {
     EndRestore(String),
     /// Changes the policy of snapshot management with this name.
     Policy(String, PolicyCommand),
-    /// Records that a node has found snapshots in the repository of this name, at this location. Needs feature level 11.
+    /// Records that a node has found snapshots in the repository of this name, at this location.
+    /// Needs feature level 11.
     NoteUsedFolder(String, String),
     /// Turns on what a restore of the whole cluster has left off. Needs feature level 11.
     TurnOn(BTreeSet<Switch>),
@@ -87,22 +92,29 @@ impl SnapshotCommand {
             Self::FinishShard { .. } | Self::Stop(..) => "update snapshot state".to_owned(),
             Self::Succeed(_) | Self::Discard(_) => "remove snapshot metadata".to_owned(),
             Self::StartDeletion(..) | Self::EndDeletion(..) => "delete snapshot".to_owned(),
-            Self::StartRestore(_) | Self::EndRestore(_) | Self::TurnOn(_) => "restore_snapshot".to_owned(),
+            Self::StartRestore(_) | Self::EndRestore(_) | Self::TurnOn(_) => {
+                "restore_snapshot".to_owned()
+            }
             Self::Policy(name, _) => format!("snapshot_management [{name}]"),
         }
     }
 
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         let mut snapshots = Snapshots::clone(&state.snapshots);
-        let ended_millis = (state.feature_level >= feature_level::EXPIRING_OUTCOMES).then_some(facts.at_millis);
+        let ended_millis =
+            (state.feature_level >= feature_level::EXPIRING_OUTCOMES).then_some(facts.at_millis);
         match self {
             Self::PutRepository(name, metadata) => {
                 archive_place::check_change(state, name, metadata)?;
                 put_repository(&mut snapshots, name, metadata)?;
             }
             Self::DeleteRepositories(names) => {
-                names.iter().try_for_each(|name| state.archive.check_unregistering(name))?;
-                names.iter().try_for_each(|name| remove_repository(&mut snapshots, name))?;
+                names
+                    .iter()
+                    .try_for_each(|name| state.archive.check_unregistering(name))?;
+                names
+                    .iter()
+                    .try_for_each(|name| remove_repository(&mut snapshots, name))?;
                 names.iter().for_each(|name| snapshots.forget_folder(name));
             }
             Self::NoteUsedFolder(name, location) => {
@@ -111,33 +123,76 @@ impl SnapshotCommand {
                 }
             }
             Self::Start(snapshot) => start(state, &mut snapshots, snapshot)?,
-            Self::FinishShard { snapshot, index, shard, outcome } => {
+            Self::FinishShard {
+                snapshot,
+                index,
+                shard,
+                outcome,
+            } => {
                 finish_shard(running(&mut snapshots, snapshot)?, index, *shard, outcome);
             }
             Self::Stop(uuid, reason) => {
-                running(&mut snapshots, uuid)?.stopped.get_or_insert_with(|| Stop::Failed(reason.clone()));
+                running(&mut snapshots, uuid)?
+                    .stopped
+                    .get_or_insert_with(|| Stop::Failed(reason.clone()));
             }
             Self::Succeed(uuid) => {
-                let succeeded = snapshots.running.remove(uuid).filter(|snapshot| snapshot.stopped.is_none());
+                let succeeded = snapshots
+                    .running
+                    .remove(uuid)
+                    .filter(|snapshot| snapshot.stopped.is_none());
                 let succeeded = succeeded.ok_or_else(|| not_running(uuid))?;
                 if state.feature_level >= feature_level::USED_FOLDERS {
                     note_used_folder(&mut snapshots, &succeeded.repository);
                 }
-                note(&mut snapshots, Outcome { id: uuid.clone(), error: None, failed_shards: 0, ended_millis });
+                note(
+                    &mut snapshots,
+                    Outcome {
+                        id: uuid.clone(),
+                        error: None,
+                        failed_shards: 0,
+                        ended_millis,
+                    },
+                );
             }
             Self::Discard(uuid) => discard(&mut snapshots, uuid, facts, ended_millis)?,
-            Self::StartDeletion(id, deletion) => start_deletion(state, &mut snapshots, id, deletion)?,
+            Self::StartDeletion(id, deletion) => {
+                start_deletion(state, &mut snapshots, id, deletion)?
+            }
             Self::EndDeletion(id, error) => {
-                snapshots.deletions.remove(id).ok_or_else(|| not_running(id))?;
-                note(&mut snapshots, Outcome { id: id.clone(), error: error.clone(), failed_shards: 0, ended_millis });
+                snapshots
+                    .deletions
+                    .remove(id)
+                    .ok_or_else(|| not_running(id))?;
+                note(
+                    &mut snapshots,
+                    Outcome {
+                        id: id.clone(),
+                        error: error.clone(),
+                        failed_shards: 0,
+                        ended_millis,
+                    },
+                );
             }
             Self::Policy(name, command) => command.apply(&mut snapshots, name, state.version)?,
             Self::StartRestore(restore) => return restore.apply(state, facts),
             Self::EndRestore(id) => {
-                let restore = snapshots.restores.remove(id).ok_or_else(|| not_running(id))?;
-                let failed_shards = restore_failures(state, &restore).ok_or_else(|| not_running(id))?;
+                let restore = snapshots
+                    .restores
+                    .remove(id)
+                    .ok_or_else(|| not_running(id))?;
+                let failed_shards =
+                    restore_failures(state, &restore).ok_or_else(|| not_running(id))?;
                 let error = replaced::failure(state, &restore);
-                note(&mut snapshots, Outcome { id: id.clone(), error, failed_shards, ended_millis });
+                note(
+                    &mut snapshots,
+                    Outcome {
+                        id: id.clone(),
+                        error,
+                        failed_shards,
+                        ended_millis,
+                    },
+                );
                 state.snapshots = Arc::new(snapshots);
                 state.forget_unused_restore_keys();
                 for uuid in restore.indices.keys() {
@@ -156,67 +211,121 @@ impl SnapshotCommand {
     }
 }
 
-fn put_repository(snapshots: &mut Snapshots, name: &str, metadata: &RepositoryMetadata) -> Result<()> {
-    if snapshots.repositories.get(name).is_some_and(|present| **present != *metadata) {
+fn put_repository(
+    snapshots: &mut Snapshots,
+    name: &str,
+    metadata: &RepositoryMetadata,
+) -> Result<()> {
+    if snapshots
+        .repositories
+        .get(name)
+        .is_some_and(|present| **present != *metadata)
+    {
         remove_repository(snapshots, name)?;
     }
-    snapshots.repositories.insert(name.to_owned(), Arc::new(metadata.clone()));
+    snapshots
+        .repositories
+        .insert(name.to_owned(), Arc::new(metadata.clone()));
     Ok(())
 }
 
 fn note_used_folder(snapshots: &mut Snapshots, name: &str) {
-    if let Some(location) = snapshots.repositories.get(name).and_then(|metadata| metadata.folder()).map(str::to_owned) {
+    if let Some(location) = snapshots
+        .repositories
+        .get(name)
+        .and_then(|metadata| metadata.folder())
+        .map(str::to_owned)
+    {
         snapshots.used_folders.insert(name.to_owned(), location);
     }
 }
 
 fn remove_repository(snapshots: &mut Snapshots, name: &str) -> Result<()> {
     if snapshots.is_in_use(name) {
-        return Err(Error::IllegalState { reason: "trying to modify or unregister repository that is currently used".into() });
+        return Err(Error::IllegalState {
+            reason: "trying to modify or unregister repository that is currently used".into(),
+        });
     }
     snapshots.repositories.remove(name);
     snapshots.failed.retain(|failed| failed.repository != name);
     Ok(())
 }
 
-fn start(state: &ClusterState, snapshots: &mut Snapshots, snapshot: &RunningSnapshot) -> Result<()> {
+fn start(
+    state: &ClusterState,
+    snapshots: &mut Snapshots,
+    snapshot: &RunningSnapshot,
+) -> Result<()> {
     let repository = &snapshot.repository;
     let name = &snapshot.header.name;
     snapshots.repository(repository)?;
-    if snapshots.running_in(repository).any(|other| other.header.name == *name) {
-        let reason = format!("[{repository}:{name}] Invalid snapshot name [{name}], snapshot with the same name is already in-progress");
+    if snapshots
+        .running_in(repository)
+        .any(|other| other.header.name == *name)
+    {
+        let reason = format!(
+            "[{repository}:{name}] Invalid snapshot name [{name}], snapshot with the same name is already in-progress"
+        );
         return Err(Error::named("invalid_snapshot_name_exception", 400, reason));
     }
     check_limit(state, &format!("{repository}:{name}"))?;
     match &snapshot.clone_of {
         Some(source) if is_being_deleted(snapshots, source) => {
-            return Err(concurrent(&format!("{repository}:{name}"), "cannot clone from snapshot that is being deleted"));
+            return Err(concurrent(
+                &format!("{repository}:{name}"),
+                "cannot clone from snapshot that is being deleted",
+            ));
         }
         Some(_) => {}
         None => {
-            if let Some((name, _)) = snapshot.indices.iter().find(|(_, index)| state.index_by_uuid(&index.uuid).is_none()) {
-                return Err(Error::IndexNotFound { index: name.clone() });
+            if let Some((name, _)) = snapshot
+                .indices
+                .iter()
+                .find(|(_, index)| state.index_by_uuid(&index.uuid).is_none())
+            {
+                return Err(Error::IndexNotFound {
+                    index: name.clone(),
+                });
             }
         }
     }
-    snapshots.failed.retain(|failed| failed.repository != *repository || failed.header.name != *name);
-    snapshots.running.insert(snapshot.header.uuid.clone(), Arc::new(snapshot.clone()));
+    snapshots
+        .failed
+        .retain(|failed| failed.repository != *repository || failed.header.name != *name);
+    snapshots
+        .running
+        .insert(snapshot.header.uuid.clone(), Arc::new(snapshot.clone()));
     Ok(())
 }
 
 fn finish_shard(snapshot: &mut RunningSnapshot, index: &str, shard: u32, outcome: &ShardOutcome) {
-    let slot = snapshot.indices.get_mut(index).and_then(|index| Arc::make_mut(index).shards.get_mut(shard as usize));
-    let Some(slot) = slot.filter(|slot| slot.is_none()) else { return };
+    let slot = snapshot
+        .indices
+        .get_mut(index)
+        .and_then(|index| Arc::make_mut(index).shards.get_mut(shard as usize));
+    let Some(slot) = slot.filter(|slot| slot.is_none()) else {
+        return;
+    };
     *slot = Some(outcome.clone());
     if let ShardOutcome::Failed { reason, .. } = outcome
         && !snapshot.partial
     {
-        snapshot.stopped.get_or_insert_with(|| Stop::Failed(format!("shard [{index}][{shard}] failed: {reason}")));
+        snapshot.stopped.get_or_insert_with(|| {
+            Stop::Failed(format!("shard [{index}][{shard}] failed: {reason}"))
+        });
     }
 }
 
-fn discard(snapshots: &mut Snapshots, uuid: &str, facts: &Facts, ended_millis: Option<i64>) -> Result<()> {
-    let snapshot = snapshots.running.remove(uuid).ok_or_else(|| not_running(uuid))?;
+fn discard(
+    snapshots: &mut Snapshots,
+    uuid: &str,
+    facts: &Facts,
+    ended_millis: Option<i64>,
+) -> Result<()> {
+    let snapshot = snapshots
+        .running
+        .remove(uuid)
+        .ok_or_else(|| not_running(uuid))?;
     let reason = match snapshot.stopped.as_ref().ok_or_else(|| not_running(uuid))? {
         Stop::Aborted => "Snapshot was aborted by deletion".to_owned(),
         Stop::Failed(reason) => {
@@ -234,28 +343,64 @@ fn discard(snapshots: &mut Snapshots, uuid: &str, facts: &Facts, ended_millis: O
             reason.clone()
         }
     };
-    note(snapshots, Outcome { id: uuid.to_owned(), error: Some(reason), failed_shards: 0, ended_millis });
+    note(
+        snapshots,
+        Outcome {
+            id: uuid.to_owned(),
+            error: Some(reason),
+            failed_shards: 0,
+            ended_millis,
+        },
+    );
     Ok(())
 }
 
-fn start_deletion(state: &ClusterState, snapshots: &mut Snapshots, id: &str, deletion: &Deletion) -> Result<()> {
+fn start_deletion(
+    state: &ClusterState,
+    snapshots: &mut Snapshots,
+    id: &str,
+    deletion: &Deletion,
+) -> Result<()> {
     let repository = &deletion.repository;
     snapshots.repository(repository)?;
-    if snapshots.restores.values().any(|restore| deletion.snapshots.contains(&restore.snapshot)) {
-        return Err(concurrent(repository, "cannot delete snapshot during a restore in progress"));
+    if snapshots
+        .restores
+        .values()
+        .any(|restore| deletion.snapshots.contains(&restore.snapshot))
+    {
+        return Err(concurrent(
+            repository,
+            "cannot delete snapshot during a restore in progress",
+        ));
     }
-    let mut sources = snapshots.running.values().filter_map(|snapshot| snapshot.clone_of.as_ref());
+    let mut sources = snapshots
+        .running
+        .values()
+        .filter_map(|snapshot| snapshot.clone_of.as_ref());
     if sources.any(|source| deletion.snapshots.contains(source)) {
-        return Err(concurrent(repository, "cannot delete snapshot while it is being cloned"));
+        return Err(concurrent(
+            repository,
+            "cannot delete snapshot while it is being cloned",
+        ));
     }
     // An abort is always allowed: it is how an operator gets below the limit.
-    if !deletion.snapshots.iter().any(|uuid| snapshots.running.contains_key(uuid)) {
+    if !deletion
+        .snapshots
+        .iter()
+        .any(|uuid| snapshots.running.contains_key(uuid))
+    {
         check_limit(state, repository)?;
     }
-    for (_, snapshot) in snapshots.running.iter_mut().filter(|(uuid, _)| deletion.snapshots.contains(*uuid)) {
+    for (_, snapshot) in snapshots
+        .running
+        .iter_mut()
+        .filter(|(uuid, _)| deletion.snapshots.contains(*uuid))
+    {
         Arc::make_mut(snapshot).stopped = Some(Stop::Aborted);
     }
-    snapshots.failed.retain(|failed| !deletion.snapshots.contains(&failed.header.uuid));
+    snapshots
+        .failed
+        .retain(|failed| !deletion.snapshots.contains(&failed.header.uuid));
     snapshots.deletions.insert(id.to_owned(), deletion.clone());
     Ok(())
 }
@@ -274,17 +419,26 @@ fn check_limit(state: &ClusterState, subject: &str) -> Result<()> {
 }
 
 fn is_being_deleted(snapshots: &Snapshots, uuid: &str) -> bool {
-    snapshots.deletions.values().any(|deletion| deletion.snapshots.contains(uuid))
+    snapshots
+        .deletions
+        .values()
+        .any(|deletion| deletion.snapshots.contains(uuid))
 }
 
 fn running<'a>(snapshots: &'a mut Snapshots, uuid: &str) -> Result<&'a mut RunningSnapshot> {
-    snapshots.running.get_mut(uuid).map(Arc::make_mut).ok_or_else(|| not_running(uuid))
+    snapshots
+        .running
+        .get_mut(uuid)
+        .map(Arc::make_mut)
+        .ok_or_else(|| not_running(uuid))
 }
 
 fn note(snapshots: &mut Snapshots, outcome: Outcome) {
     if let Some(now) = outcome.ended_millis {
         // Those from before the upgrade age from now on.
-        snapshots.outcomes.retain_mut(|earlier| now.saturating_sub(*earlier.ended_millis.get_or_insert(now)) < OUTCOME_LIFETIME_MILLIS);
+        snapshots.outcomes.retain_mut(|earlier| {
+            now.saturating_sub(*earlier.ended_millis.get_or_insert(now)) < OUTCOME_LIFETIME_MILLIS
+        });
     }
     if snapshots.outcomes.len() >= OUTCOMES_MAX {
         snapshots.outcomes.pop_front();
@@ -293,9 +447,15 @@ fn note(snapshots: &mut Snapshots, outcome: Outcome) {
 }
 
 fn not_running(id: &str) -> Error {
-    Error::IllegalState { reason: format!("the snapshot operation [{id}] is not in the expected state") }
+    Error::IllegalState {
+        reason: format!("the snapshot operation [{id}] is not in the expected state"),
+    }
 }
 
 fn concurrent(subject: &str, detail: &str) -> Error {
-    Error::named("concurrent_snapshot_execution_exception", 503, format!("[{subject}] {detail}"))
+    Error::named(
+        "concurrent_snapshot_execution_exception",
+        503,
+        format!("[{subject}] {detail}"),
+    )
 }

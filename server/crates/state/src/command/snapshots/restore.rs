@@ -1,4 +1,5 @@
-//! Starts a restore: creates or replaces the indices, whose primaries then recover from the repository like any new shard.
+//! Starts a restore: creates or replaces the indices, whose primaries then recover from the
+//! repository like any new shard.
 
 use super::{FromArchive, GlobalState, concurrent, is_being_deleted, replaced};
 use crate::allocation::deciders::attempts_max;
@@ -10,7 +11,10 @@ use crate::command::{DeleteIndex, replicas};
 use crate::facts::Facts;
 use crate::recovery_order::{IndexUsage, RecoveryRank, RestoreWave, recovery_order};
 use crate::snapshots::{RESTORED_HISTORY_PREFIX, Restore};
-use crate::{AllocationAttempt, ClusterState, IndexMetadata, IndexRouting, IndexState, Unassigned, UnassignedReason};
+use crate::{
+    AllocationAttempt, ClusterState, IndexMetadata, IndexRouting, IndexState, Unassigned,
+    UnassignedReason,
+};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -28,12 +32,13 @@ pub struct StartRestore {
     pub snapshot: String,
     /// The UUID of the snapshot.
     pub snapshot_uuid: String,
-    /// The indices under their new names and UUIDs. The primary term of each shard is the highest that the snapshot has seen.
+    /// The indices under their new names and UUIDs. The primary term of each shard is the highest
+    /// that the snapshot has seen.
     pub indices: Vec<IndexMetadata>,
     /// Whether a closed index that is replaced keeps its aliases.
     pub keep_aliases: bool,
-    /// The closed indices whose last writes the archive lacks. They are deleted instead of replaced, which keeps them for the archive.
-    /// Set only from feature level 14 on.
+    /// The closed indices whose last writes the archive lacks. They are deleted instead of
+    /// replaced, which keeps them for the archive. Set only from feature level 14 on.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub unarchived: BTreeSet<IndexUuid>,
     /// The global state, if it is restored too.
@@ -47,21 +52,33 @@ pub struct StartRestore {
 }
 
 impl StartRestore {
-    /// Returns the names of the indices in the order in which they are restored into `state`, each with its rank.
+    /// Returns the names of the indices in the order in which they are restored into `state`, each
+    /// with its rank.
     pub fn order(&self, state: &ClusterState) -> Vec<(String, RecoveryRank)> {
         // An index that was closed is restored as an open one, and closed at the end.
         let mut originals = self.indices.clone();
         for index in &mut originals {
-            if self.archive.as_ref().is_some_and(|archive| archive.closed.contains(&index.name)) {
+            if self
+                .archive
+                .as_ref()
+                .is_some_and(|archive| archive.closed.contains(&index.name))
+            {
                 index.state = IndexState::Close;
             }
         }
 
         let mut order: Vec<(String, RecoveryRank)> = Vec::new();
-        for (index, mut rank) in recovery_order(&originals, state.indices.values().map(Arc::as_ref)) {
+        for (index, mut rank) in recovery_order(&originals, state.indices.values().map(Arc::as_ref))
+        {
             if self.archive.is_some() {
-                let is_first = order.first().is_none_or(|(_, first)| rank.usage == first.usage && rank.usage < IndexUsage::Open);
-                rank.wave = Some(if is_first { RestoreWave::First } else { RestoreWave::Rest });
+                let is_first = order.first().is_none_or(|(_, first)| {
+                    rank.usage == first.usage && rank.usage < IndexUsage::Open
+                });
+                rank.wave = Some(if is_first {
+                    RestoreWave::First
+                } else {
+                    RestoreWave::Rest
+                });
             }
             order.push((index.name.clone(), rank));
         }
@@ -72,7 +89,10 @@ impl StartRestore {
         state.snapshots.repository(&self.repository)?;
         if is_being_deleted(&state.snapshots, &self.snapshot_uuid) {
             let subject = format!("{}:{}", self.repository, self.snapshot);
-            return Err(concurrent(&subject, "cannot restore a snapshot while a snapshot deletion is in-progress"));
+            return Err(concurrent(
+                &subject,
+                "cannot restore a snapshot while a snapshot deletion is in-progress",
+            ));
         }
         let mut changed = state.clone();
         if let Some(global_state) = &self.global_state {
@@ -81,19 +101,45 @@ impl StartRestore {
         if let Some(archive) = &self.archive {
             archive.prepare(&mut changed)?;
         }
-        let mut restore =
-            Restore { repository: self.repository.clone(), snapshot: self.snapshot_uuid.clone(), indices: Default::default() };
+        let mut restore = Restore {
+            repository: self.repository.clone(),
+            snapshot: self.snapshot_uuid.clone(),
+            indices: Default::default(),
+        };
         let is_ordered = state.feature_level >= feature_level::ORDERED_RESTORE;
-        let ranks: BTreeMap<String, RecoveryRank> = if is_ordered { self.order(state).into_iter().collect() } else { BTreeMap::new() };
+        let ranks: BTreeMap<String, RecoveryRank> = if is_ordered {
+            self.order(state).into_iter().collect()
+        } else {
+            BTreeMap::new()
+        };
         for index in &self.indices {
-            let index = self.insert(&mut changed, index.clone(), ranks.get(&index.name).copied(), facts)?;
-            crate::command::synchronous::index_filled(&mut changed, state, &index.name, true, facts);
-            restore.indices.insert(index.uuid.clone(), index.number_of_shards());
+            let index = self.insert(
+                &mut changed,
+                index.clone(),
+                ranks.get(&index.name).copied(),
+                facts,
+            )?;
+            crate::command::synchronous::index_filled(
+                &mut changed,
+                state,
+                &index.name,
+                true,
+                facts,
+            );
+            restore
+                .indices
+                .insert(index.uuid.clone(), index.number_of_shards());
         }
-        self.indices.iter().try_for_each(|index| self.check_names(&changed, &index.name))?;
-        Arc::make_mut(&mut changed.snapshots).restores.insert(self.id.clone(), restore);
+        self.indices
+            .iter()
+            .try_for_each(|index| self.check_names(&changed, &index.name))?;
+        Arc::make_mut(&mut changed.snapshots)
+            .restores
+            .insert(self.id.clone(), restore);
         if let Some(key) = &self.key {
-            Arc::make_mut(&mut changed.snapshots).restore_keys.insert(self.id.clone(), key.clone());
+            Arc::make_mut(&mut changed.snapshots)
+                .restore_keys
+                .insert(self.id.clone(), key.clone());
         }
         if let Some(archive) = &self.archive {
             archive.record(self, &mut changed, facts);
@@ -118,7 +164,8 @@ impl StartRestore {
         let token_rule = index.mapping.token_rule().at_level(state.feature_level);
         if token_rule != index.mapping.token_rule() {
             // Older nodes do not read the rule. The restore was refused if it matters.
-            index.mapping = Arc::new(Arc::unwrap_or_clone(index.mapping).with_token_rule(token_rule));
+            index.mapping =
+                Arc::new(Arc::unwrap_or_clone(index.mapping).with_token_rule(token_rule));
         }
         self.delete_unarchived(state, &mut index, facts)?;
         if let Some(closed) = state.indices.get(&index.name).cloned() {
@@ -137,7 +184,8 @@ impl StartRestore {
         }
         replicas::expand(&mut index, &replicas::DataNodes::of(state));
         state.check_shards_limit(index.copies_configured())?;
-        let routing = IndexRouting::unassigned(&index, &Unassigned::new(reason, facts.at_millis), rank);
+        let routing =
+            IndexRouting::unassigned(&index, &Unassigned::new(reason, facts.at_millis), rank);
         let index = Arc::new(index);
         state.routing.insert(index.uuid.clone(), Arc::new(routing));
         state.indices.insert(index.name.clone(), Arc::clone(&index));
@@ -145,23 +193,44 @@ impl StartRestore {
         Ok(index)
     }
 
-    /// Deletes the closed index with the name of `index`, if it is among the [unarchived](Self::unarchived) ones.
-    fn delete_unarchived(&self, state: &mut ClusterState, index: &mut IndexMetadata, facts: &mut Facts) -> Result<()> {
-        let Some(closed) = state.indices.get(&index.name).filter(|closed| self.unarchived.contains(&closed.uuid)).cloned() else {
+    /// Deletes the closed index with the name of `index`, if it is among the
+    /// [unarchived](Self::unarchived) ones.
+    fn delete_unarchived(
+        &self,
+        state: &mut ClusterState,
+        index: &mut IndexMetadata,
+        facts: &mut Facts,
+    ) -> Result<()> {
+        let Some(closed) = state
+            .indices
+            .get(&index.name)
+            .filter(|closed| self.unarchived.contains(&closed.uuid))
+            .cloned()
+        else {
             return Ok(());
         };
         self.check_replaceable(state, &closed, index)?;
-        let Some(deleted) = DeletedIndex::before_deletion(state, &closed) else { return Ok(()) };
+        let Some(deleted) = DeletedIndex::before_deletion(state, &closed) else {
+            return Ok(());
+        };
 
         if self.keep_aliases {
             index.aliases.clone_from(&closed.aliases);
         }
         keep_strict(state, &closed, index);
-        DeleteIndex { uuids: vec![closed.uuid.clone()] }.remove(state)?;
+        DeleteIndex {
+            uuids: vec![closed.uuid.clone()],
+        }
+        .remove(state)?;
         deleted.keep(state, facts)
     }
 
-    fn check_replaceable(&self, state: &ClusterState, present: &IndexMetadata, index: &IndexMetadata) -> Result<()> {
+    fn check_replaceable(
+        &self,
+        state: &ClusterState,
+        present: &IndexMetadata,
+        index: &IndexMetadata,
+    ) -> Result<()> {
         let name = &index.name;
         if present.state == IndexState::Open {
             return Err(self.refusal(&format!(
@@ -174,16 +243,25 @@ impl StartRestore {
             let there = index.shards.len();
             return Err(self.refusal(&format!("cannot restore index [{name}] with [{here}] shards from a snapshot with [{there}] shards")));
         }
-        if state.replications.get(name).is_some_and(|entry| entry.follows(present)) {
-            return Err(self.refusal(&format!("cannot restore index [{name}] while it is a follower. Stop its replication first")));
+        if state
+            .replications
+            .get(name)
+            .is_some_and(|entry| entry.follows(present))
+        {
+            return Err(self.refusal(&format!(
+                "cannot restore index [{name}] while it is a follower. Stop its replication first"
+            )));
         }
         if state.snapshots.is_snapshotting(&present.uuid) {
-            return Err(self.refusal(&format!("cannot restore index [{name}] while it is being snapshotted")));
+            return Err(self.refusal(&format!(
+                "cannot restore index [{name}] while it is being snapshotted"
+            )));
         }
         Ok(())
     }
 
-    /// Gives `index` the UUID of the closed index that it replaces, and raises its versions and terms to follow that index's.
+    /// Gives `index` the UUID of the closed index that it replaces, and raises its versions and
+    /// terms to follow that index's.
     fn inherit_from_closed(&self, closed: &IndexMetadata, index: &mut IndexMetadata) {
         index.uuid = closed.uuid.clone();
         Arc::make_mut(&mut index.settings).set(INDEX_UUID.key, closed.uuid.as_str());
@@ -197,10 +275,14 @@ impl StartRestore {
         }
     }
 
-    /// Checks that the names of a restored index, its aliases and its data stream do not conflict with existing names.
+    /// Checks that the names of a restored index, its aliases and its data stream do not conflict
+    /// with existing names.
     fn check_names(&self, state: &ClusterState, name: &str) -> Result<()> {
         let index = state.index(name)?;
-        let invalid = |detail: &str| Error::InvalidIndexName { name: name.to_owned(), detail: detail.to_owned() };
+        let invalid = |detail: &str| Error::InvalidIndexName {
+            name: name.to_owned(),
+            detail: detail.to_owned(),
+        };
         if !state.alias(name).is_empty() {
             return Err(invalid("already exists as alias"));
         }
@@ -208,42 +290,85 @@ impl StartRestore {
         if state.data_streams.contains_key(name) {
             return Err(invalid("already exists as data stream"));
         }
-        if let Some(stream) = index.backed_stream().filter(|stream| state.indices.contains_key(*stream) || !state.alias(stream).is_empty())
+        if let Some(stream) = index
+            .backed_stream()
+            .filter(|stream| state.indices.contains_key(*stream) || !state.alias(stream).is_empty())
         {
-            return Err(self.refusal(&format!("cannot restore data stream [{stream}] because an index or alias has the same name")));
+            return Err(self.refusal(&format!(
+                "cannot restore data stream [{stream}] because an index or alias has the same name"
+            )));
         }
         for (alias, metadata) in &index.aliases {
             if state.indices.contains_key(alias) || state.data_streams.contains_key(alias) {
                 return Err(self.refusal(&format!("cannot restore alias [{alias}] because an index or data stream has the same name")));
             }
-            let writes = |other: &&Arc<IndexMetadata>| other.aliases.get(alias).is_some_and(|found| found.is_write_index == Some(true));
-            if metadata.is_write_index == Some(true) && state.indices.values().filter(writes).count() > 1 {
-                let names: Vec<&str> = state.indices.values().filter(writes).map(|other| other.name.as_str()).collect();
-                return Err(Error::IllegalState { reason: format!("alias [{alias}] has more than one write index [{}]", names.join(",")) });
+            let writes = |other: &&Arc<IndexMetadata>| {
+                other
+                    .aliases
+                    .get(alias)
+                    .is_some_and(|found| found.is_write_index == Some(true))
+            };
+            if metadata.is_write_index == Some(true)
+                && state.indices.values().filter(writes).count() > 1
+            {
+                let names: Vec<&str> = state
+                    .indices
+                    .values()
+                    .filter(writes)
+                    .map(|other| other.name.as_str())
+                    .collect();
+                return Err(Error::IllegalState {
+                    reason: format!(
+                        "alias [{alias}] has more than one write index [{}]",
+                        names.join(",")
+                    ),
+                });
             }
         }
         Ok(())
     }
 
     fn refusal(&self, detail: &str) -> Error {
-        Error::named("snapshot_restore_exception", 500, format!("[{}:{}/{}] {detail}", self.repository, self.snapshot, self.snapshot_uuid))
+        Error::named(
+            "snapshot_restore_exception",
+            500,
+            format!(
+                "[{}:{}/{}] {detail}",
+                self.repository, self.snapshot, self.snapshot_uuid
+            ),
+        )
     }
 }
 
-/// Returns how many shards of a restore have failed; `None` while any is still recovering. A shard has failed if its index was deleted, if
-/// no node accepts it, or if it has exhausted its retries.
+/// Returns how many shards of a restore have failed; `None` while any is still recovering. A shard
+/// has failed if its index was deleted, if no node accepts it, or if it has exhausted its retries.
 pub fn restore_failures(state: &ClusterState, restore: &Restore) -> Option<u32> {
     let mut failed = 0;
     for (uuid, shards) in &restore.indices {
-        let is_kept_as_deleted = state.retired.get(uuid).is_some_and(|retired| retired.expires);
-        let is_deleted = is_kept_as_deleted && state.feature_level >= feature_level::KEPT_UNTIL_RESTORED;
-        let present = if is_deleted { None } else { state.index_by_uuid(uuid) };
+        let is_kept_as_deleted = state
+            .retired
+            .get(uuid)
+            .is_some_and(|retired| retired.expires);
+        let is_deleted =
+            is_kept_as_deleted && state.feature_level >= feature_level::KEPT_UNTIL_RESTORED;
+        let present = if is_deleted {
+            None
+        } else {
+            state.index_by_uuid(uuid)
+        };
         let Some(index) = present else {
             failed += shards;
             continue;
         };
-        for (number, _) in (0u32..).zip(&index.shards).filter(|(_, shard)| shard.in_sync.is_empty()) {
-            let why = state.primary(uuid, number).filter(|primary| !primary.is_assigned())?.unassigned.as_ref()?;
+        for (number, _) in (0u32..)
+            .zip(&index.shards)
+            .filter(|(_, shard)| shard.in_sync.is_empty())
+        {
+            let why = state
+                .primary(uuid, number)
+                .filter(|primary| !primary.is_assigned())?
+                .unassigned
+                .as_ref()?;
             // A node that has left may come back and take the shard.
             let awaits_node = why.reason == UnassignedReason::NodeLeft;
             let refused = why.last_attempt == AllocationAttempt::Refused && !awaits_node;
@@ -256,10 +381,16 @@ pub fn restore_failures(state: &ClusterState, restore: &Restore) -> Option<u32> 
     Some(failed)
 }
 
-/// Keeps `index` strict if the closed index that it replaces is, because nothing shows here that its follower was not promoted.
+/// Keeps `index` strict if the closed index that it replaces is, because nothing shows here that
+/// its follower was not promoted.
 pub(super) fn keep_strict(state: &ClusterState, closed: &IndexMetadata, index: &mut IndexMetadata) {
-    let is_strict = state.synchronous.parts_of(&closed.uuid).any(|(follower, _)| state.alone_after(closed, follower).is_none())
-        || state.group_of_leader(closed).is_some_and(|group| state.is_fenced(group, closed));
+    let is_strict = state
+        .synchronous
+        .parts_of(&closed.uuid)
+        .any(|(follower, _)| state.alone_after(closed, follower).is_none())
+        || state
+            .group_of_leader(closed)
+            .is_some_and(|group| state.is_fenced(group, closed));
     if is_strict && state.feature_level >= feature_level::REPLACEMENTS {
         let settings = Arc::make_mut(&mut index.settings);
         match closed.settings.get(ALONE_AFTER.key) {

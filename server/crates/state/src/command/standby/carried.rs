@@ -1,5 +1,6 @@
-//! Tells which commands change a definition that a standby takes from its leader. The standby refuses them, and the leader of a
-//! synchronous group acknowledges them when the standby has the result.
+//! Tells which commands change a definition that a standby takes from its leader. The standby
+//! refuses them, and the leader of a synchronous group acknowledges them when the standby has the
+//! result.
 
 use crate::command::archive::ArchiveCommand;
 use crate::command::lifecycle::LifecycleCommand;
@@ -18,28 +19,51 @@ use tandem_common::wording::named_group;
 use tandem_common::{Error, IndexUuid, Result, feature_level};
 
 impl Command {
-    /// Names the carried definitions that the command changes. `None` if there are none, or no group has the option `standby`.
+    /// Names the carried definitions that the command changes. `None` if there are none, or no
+    /// group has the option `standby`.
     pub fn carried_definitions(&self, state: &ClusterState) -> Option<String> {
         let group = state.standby_group()?;
         let named = |what: &str| Some(what.to_owned());
         match self {
             Command::PutTemplate(_) | Command::DeleteTemplates(_) => named("templates"),
             Command::PutScript(_) | Command::DeleteScript(_) => named("stored scripts"),
-            Command::PutSearchPipeline(_) | Command::DeleteSearchPipelines(_) => named("search pipelines"),
+            Command::PutSearchPipeline(_) | Command::DeleteSearchPipelines(_) => {
+                named("search pipelines")
+            }
             Command::Ingest(_) => named("ingest pipelines"),
             Command::Workload(_) => named("workload groups"),
             Command::Channel(_) => named("notification channels"),
-            Command::Archive(command) if matches!(**command, ArchiveCommand::Start(_) | ArchiveCommand::Stop) => named("the archive"),
-            Command::RestoreDefinition(command) => Some(format!("{} [{}]", command.definition.kind, command.definition.name)),
-            Command::CreateIndex(index) if holds_saved_objects(&index.name) => named("saved objects"),
+            Command::Archive(command)
+                if matches!(**command, ArchiveCommand::Start(_) | ArchiveCommand::Stop) =>
+            {
+                named("the archive")
+            }
+            Command::RestoreDefinition(command) => Some(format!(
+                "{} [{}]",
+                command.definition.kind, command.definition.name
+            )),
+            Command::CreateIndex(index) if holds_saved_objects(&index.name) => {
+                named("saved objects")
+            }
             Command::UpdateClusterSettings(command) => in_settings(state, command),
             Command::Security(command) => in_security(state, group, command),
             Command::Lifecycle(command) => in_lifecycle(state, group, command),
             Command::Snapshot(command) => match &**command {
-                SnapshotCommand::PutRepository(..) | SnapshotCommand::DeleteRepositories(_) => named("repositories"),
-                SnapshotCommand::Policy(name, PolicyCommand::Put(..) | PolicyCommand::Delete) => Some(format!("snapshot policy [{name}]")),
-                SnapshotCommand::StartRestore(restore) if restore.global_state.is_some() => named("the global state"),
-                SnapshotCommand::StartRestore(restore) if restore.archive.as_ref().is_some_and(|from| !from.definitions.is_empty()) => {
+                SnapshotCommand::PutRepository(..) | SnapshotCommand::DeleteRepositories(_) => {
+                    named("repositories")
+                }
+                SnapshotCommand::Policy(name, PolicyCommand::Put(..) | PolicyCommand::Delete) => {
+                    Some(format!("snapshot policy [{name}]"))
+                }
+                SnapshotCommand::StartRestore(restore) if restore.global_state.is_some() => {
+                    named("the global state")
+                }
+                SnapshotCommand::StartRestore(restore)
+                    if restore
+                        .archive
+                        .as_ref()
+                        .is_some_and(|from| !from.definitions.is_empty()) =>
+                {
                     named("definitions")
                 }
                 _ => None,
@@ -50,9 +74,13 @@ impl Command {
 
     /// Refuses a command that a group with the option `standby` rules out.
     pub(in crate::command) fn check_standby(&self, state: &ClusterState) -> Result<()> {
-        let Some(group) = state.standby_group() else { return Ok(()) };
+        let Some(group) = state.standby_group() else {
+            return Ok(());
+        };
         // The leader needs them too: it may become the standby without a person.
-        let roles = state.candidacy(&group.name).and_then(|candidacy| candidacy.record().terms.roles.as_ref());
+        let roles = state
+            .candidacy(&group.name)
+            .and_then(|candidacy| candidacy.record().terms.roles.as_ref());
         let is_needed = |change: &&Change| match change {
             Change::User(name, None) => name == OWN_ADMINISTRATOR,
             Change::Role(name, None) => roles.is_some_and(|roles| roles.follower == *name),
@@ -71,10 +99,18 @@ impl Command {
         if !group.is_followed() {
             return Ok(());
         }
-        self.carried_definitions(state).map_or(Ok(()), |what| state.refuse_on_standby(&what))?;
-        // The leader may create an index of that name at any time. This one would then be retired, with the writes that it has taken.
-        let is_covered = |index: &&CreateIndex| state.feature_level >= feature_level::STANDBY_PATTERN && group.would_cover(state, index);
-        self.created_index().filter(is_covered).map_or(Ok(()), |index| state.refuse_on_standby(&format!("index [{}]", index.name)))
+        self.carried_definitions(state)
+            .map_or(Ok(()), |what| state.refuse_on_standby(&what))?;
+        // The leader may create an index of that name at any time. This one would then be retired,
+        // with the writes that it has taken.
+        let is_covered = |index: &&CreateIndex| {
+            state.feature_level >= feature_level::STANDBY_PATTERN && group.would_cover(state, index)
+        };
+        self.created_index()
+            .filter(is_covered)
+            .map_or(Ok(()), |index| {
+                state.refuse_on_standby(&format!("index [{}]", index.name))
+            })
     }
 
     /// Returns the regular index that the command creates, unless it is restored.
@@ -92,14 +128,24 @@ impl Command {
     }
 
     /// Returns the indices that the command deletes, except followers and retired ones.
-    pub(in crate::command) fn deleted_indices<'a>(&self, state: &'a ClusterState) -> Vec<&'a Arc<IndexMetadata>> {
+    pub(in crate::command) fn deleted_indices<'a>(
+        &self,
+        state: &'a ClusterState,
+    ) -> Vec<&'a Arc<IndexMetadata>> {
         let mut found: Vec<&'a Arc<IndexMetadata>> = Vec::new();
         match self {
-            Command::DeleteIndex(command) => found.extend(command.uuids.iter().filter_map(|uuid| state.index_by_uuid(uuid))),
-            Command::UpdateAliases(command) => found.extend(command.changes.iter().filter_map(|change| match change {
-                AliasChange::RemoveIndex { uuid } => state.index_by_uuid(uuid),
-                AliasChange::Add { .. } | AliasChange::Remove { .. } => None,
-            })),
+            Command::DeleteIndex(command) => found.extend(
+                command
+                    .uuids
+                    .iter()
+                    .filter_map(|uuid| state.index_by_uuid(uuid)),
+            ),
+            Command::UpdateAliases(command) => {
+                found.extend(command.changes.iter().filter_map(|change| match change {
+                    AliasChange::RemoveIndex { uuid } => state.index_by_uuid(uuid),
+                    AliasChange::Add { .. } | AliasChange::Remove { .. } => None,
+                }))
+            }
             Command::Stream(command) => {
                 if let StreamCommand::Delete { names } = &**command {
                     let streams = names.iter().filter_map(|name| state.data_streams.get(name));
@@ -116,10 +162,15 @@ impl Command {
 impl Group {
     /// Whether a new index of this cluster has a name that a member could need.
     pub fn would_cover(&self, state: &ClusterState, index: &CreateIndex) -> bool {
-        let is_hidden = INDEX_HIDDEN.get(&index.settings) && split_backing_name(&index.name).is_none();
+        let is_hidden =
+            INDEX_HIDDEN.get(&index.settings) && split_backing_name(&index.name).is_none();
         !is_hidden
             && !state.is_drill_name(&index.name)
-            && Group { rule: Arc::new(self.local_rule()), ..Group::default() }.covers_name(&index.name)
+            && Group {
+                rule: Arc::new(self.local_rule()),
+                ..Group::default()
+            }
+            .covers_name(&index.name)
     }
 }
 
@@ -127,13 +178,19 @@ fn in_settings(state: &ClusterState, command: &UpdateClusterSettings) -> Option<
     // A key with a wildcard removes settings that the command does not name.
     let mut after = state.persistent.clone();
     after.apply(&command.persistent);
-    let mut keys = after.iter().chain(state.persistent.iter()).map(|(key, _)| key);
-    let key =
-        keys.find(|key| is_carried_setting(key) && (after.get(key) != state.persistent.get(key) || is_awaited(state, command, key)))?;
+    let mut keys = after
+        .iter()
+        .chain(state.persistent.iter())
+        .map(|(key, _)| key);
+    let key = keys.find(|key| {
+        is_carried_setting(key)
+            && (after.get(key) != state.persistent.get(key) || is_awaited(state, command, key))
+    })?;
     Some(format!("persistent setting [{key}]"))
 }
 
-/// Whether a leader sets a key again. The first request may have timed out before the standby had the value.
+/// Whether a leader sets a key again. The first request may have timed out before the standby had
+/// the value.
 fn is_awaited(state: &ClusterState, command: &UpdateClusterSettings, key: &str) -> bool {
     state.followed_standby_group().is_none() && command.persistent.get(key).is_some()
 }
@@ -141,31 +198,51 @@ fn is_awaited(state: &ClusterState, command: &UpdateClusterSettings, key: &str) 
 fn in_security(state: &ClusterState, group: &Group, command: &SecurityCommand) -> Option<String> {
     let changes = match command {
         SecurityCommand::Initialize(_) => return None,
-        SecurityCommand::Rehash { user, .. } => return (user != OWN_ADMINISTRATOR).then(|| format!("internalusers [{user}]")),
+        SecurityCommand::Rehash { user, .. } => {
+            return (user != OWN_ADMINISTRATOR).then(|| format!("internalusers [{user}]"));
+        }
         SecurityCommand::Change { changes, .. } => changes,
     };
-    let own = if group.is_followed() { OwnEntries::of(state) } else { OwnEntries::default() };
+    let own = if group.is_followed() {
+        OwnEntries::of(state)
+    } else {
+        OwnEntries::default()
+    };
     let is_carried = |change: &&Change| match change {
         Change::User(name, _) | Change::FormerUser(name, _) => name != OWN_ADMINISTRATOR,
         Change::Role(name, _) => !own.roles.contains(name),
         Change::ActionGroup(name, _) => !own.action_groups.contains(name),
-        Change::RoleMapping(..) | Change::ApiToken(..) | Change::Tenant(..) | Change::Config(_) => true,
+        Change::RoleMapping(..) | Change::ApiToken(..) | Change::Tenant(..) | Change::Config(_) => {
+            true
+        }
         Change::NodesDn(..) | Change::Audit(_) => false,
     };
-    changes.iter().find(is_carried).map(Change::target).map(|(kind, name)| format!("{kind} [{name}]"))
+    changes
+        .iter()
+        .find(is_carried)
+        .map(Change::target)
+        .map(|(kind, name)| format!("{kind} [{name}]"))
 }
 
 fn in_lifecycle(state: &ClusterState, group: &Group, command: &LifecycleCommand) -> Option<String> {
     let indices: &[IndexUuid] = match command {
-        LifecycleCommand::PutPolicy { id, .. } | LifecycleCommand::DeletePolicy(id) => return Some(format!("policy [{id}]")),
-        LifecycleCommand::Attach { indices, .. } | LifecycleCommand::Detach(indices) | LifecycleCommand::ChangePolicy(indices, _) => {
-            indices
+        LifecycleCommand::PutPolicy { id, .. } | LifecycleCommand::DeletePolicy(id) => {
+            return Some(format!("policy [{id}]"));
         }
-        LifecycleCommand::Advance { index, .. } | LifecycleCommand::Continue { index, .. } => std::slice::from_ref(index),
+        LifecycleCommand::Attach { indices, .. }
+        | LifecycleCommand::Detach(indices)
+        | LifecycleCommand::ChangePolicy(indices, _) => indices,
+        LifecycleCommand::Advance { index, .. } | LifecycleCommand::Continue { index, .. } => {
+            std::slice::from_ref(index)
+        }
         LifecycleCommand::Backdate(ages) => &Vec::from_iter(ages.keys().cloned()),
         LifecycleCommand::DeletingFollowerOf(_) => return None,
     };
     let mut indices = indices.iter().filter_map(|uuid| state.index_by_uuid(uuid));
-    let member = indices.find(|index| state.group_of(index).is_some_and(|found| found.name == group.name))?;
+    let member = indices.find(|index| {
+        state
+            .group_of(index)
+            .is_some_and(|found| found.name == group.name)
+    })?;
     Some(format!("the policy of index [{}]", member.name))
 }

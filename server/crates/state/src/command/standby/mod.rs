@@ -7,7 +7,8 @@ mod undone;
 
 pub use deleted::RestoreDefinition;
 pub(super) use deleted::{
-    alias_removals, definitions_before, keep_deleted, keep_given_up, keep_replaced, note_removed_aliases, note_superseded, purge,
+    alias_removals, definitions_before, keep_deleted, keep_given_up, keep_replaced,
+    note_removed_aliases, note_superseded, purge,
 };
 pub(super) use take::{free_own_administrator, take};
 pub(super) use undone::{keep_lost_deletion, keep_notes, notes_of};

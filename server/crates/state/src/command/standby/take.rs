@@ -1,4 +1,5 @@
-//! Gives a standby the definitions of its leader. They are not validated again: the leader has done that, and works with them.
+//! Gives a standby the definitions of its leader. They are not validated again: the leader has done
+//! that, and works with them.
 
 use crate::ClusterState;
 use crate::command::Facts;
@@ -9,23 +10,39 @@ use crate::standby::{OWN_ADMINISTRATOR, OwnEntries};
 use std::sync::Arc;
 use tandem_common::{Result, feature_level, planted};
 
-/// The built-in roles with which the own administrator may do everything, whatever the leader's role mappings say.
+/// The built-in roles with which the own administrator may do everything, whatever the leader's
+/// role mappings say.
 const ADMINISTRATOR_ROLES: [&str; 2] = ["all_access", "security_rest_api_full_access"];
 
-/// Applies the changes, after those of the indices. On error the state is partly changed, so it must be a copy. `is_first` says that
-/// the definitions of this cluster are not earlier versions of the leader's, so those that are replaced are kept like deleted ones.
-pub(in crate::command) fn take(state: &mut ClusterState, facts: &mut Facts, group: &str, changes: &[Change], is_first: bool) -> Result<()> {
+/// Applies the changes, after those of the indices. On error the state is partly changed, so it
+/// must be a copy. `is_first` says that the definitions of this cluster are not earlier versions of
+/// the leader's, so those that are replaced are kept like deleted ones.
+pub(in crate::command) fn take(
+    state: &mut ClusterState,
+    facts: &mut Facts,
+    group: &str,
+    changes: &[Change],
+    is_first: bool,
+) -> Result<()> {
     if changes.is_empty() {
         return Ok(());
     }
-    let followed = state.followed_standby_group().filter(|followed| followed.name == group).ok_or_else(|| stale(group))?;
+    let followed = state
+        .followed_standby_group()
+        .filter(|followed| followed.name == group)
+        .ok_or_else(|| stale(group))?;
     state.check_standby_consent(&followed.peer)?;
     let own = OwnEntries::of(state);
     let security_before = state.security.as_ref().map(|document| document.version);
-    let may_delete =
-        state.feature_level >= feature_level::KEPT_DELETIONS && changes.iter().any(|change| change.kind != Kind::Member.name());
+    let may_delete = state.feature_level >= feature_level::KEPT_DELETIONS
+        && changes
+            .iter()
+            .any(|change| change.kind != Kind::Member.name());
     let before = may_delete.then(|| Definitions::of_cluster(state));
-    for change in changes.iter().filter(|change| !own.keeps(&change.kind, &change.name)) {
+    for change in changes
+        .iter()
+        .filter(|change| !own.keeps(&change.kind, &change.name))
+    {
         planted!(StandbyKeepsDeleted, {
             if change.text.is_none() {
                 continue;
@@ -33,7 +50,11 @@ pub(in crate::command) fn take(state: &mut ClusterState, facts: &mut Facts, grou
         });
         change.apply(state)?;
     }
-    if let Some(document) = state.security.as_mut().filter(|document| Some(document.version) != security_before) {
+    if let Some(document) = state
+        .security
+        .as_mut()
+        .filter(|document| Some(document.version) != security_before)
+    {
         free_own_administrator(Arc::make_mut(document));
     }
     if let Some(before) = before {

@@ -1,4 +1,5 @@
-//! Creates and deletes data streams, rolls over data streams and aliases, and creates the targets of resizes.
+//! Creates and deletes data streams, rolls over data streams and aliases, and creates the targets
+//! of resizes.
 
 mod resize;
 mod rollover;
@@ -41,8 +42,13 @@ impl StreamCommand {
         match self {
             StreamCommand::Create { name, .. } => format!("create-data-stream [{name}]"),
             StreamCommand::Delete { names } => format!("remove-data-stream [{}]", names.join(",")),
-            StreamCommand::Rollover(command) => format!("rollover_index of [{}] to target [{}]", command.target, command.index.name),
-            StreamCommand::Resize(command) => format!("create-index [{}], cause [resize]", command.index.name),
+            StreamCommand::Rollover(command) => format!(
+                "rollover_index of [{}] to target [{}]",
+                command.target, command.index.name
+            ),
+            StreamCommand::Resize(command) => {
+                format!("create-index [{}], cause [resize]", command.index.name)
+            }
         }
     }
 
@@ -51,7 +57,10 @@ impl StreamCommand {
             StreamCommand::Create { name, index } => create(name, index, state, facts),
             StreamCommand::Delete { names } => {
                 let streams = names.iter().filter_map(|name| state.data_streams.get(name));
-                let uuids = streams.flat_map(|stream| state.backing_indices(stream)).map(|index| index.uuid.clone()).collect();
+                let uuids = streams
+                    .flat_map(|stream| state.backing_indices(stream))
+                    .map(|index| index.uuid.clone())
+                    .collect();
                 DeleteIndex { uuids }.remove(state)
             }
             StreamCommand::Rollover(command) => command.apply(state, facts),
@@ -60,9 +69,16 @@ impl StreamCommand {
     }
 }
 
-fn create(name: &str, index: &CreateIndex, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
+fn create(
+    name: &str,
+    index: &CreateIndex,
+    state: &mut ClusterState,
+    facts: &mut Facts,
+) -> Result<()> {
     if state.data_streams.contains_key(name) {
-        return Err(Error::AlreadyExists { reason: format!("data_stream [{name}] already exists") });
+        return Err(Error::AlreadyExists {
+            reason: format!("data_stream [{name}] already exists"),
+        });
     }
     if index_names::exists(state, name) || index.aliases.contains_key(name) {
         return Err(index_names::name_clash(name));

@@ -1,4 +1,5 @@
-//! Rollover. One change creates the new index and makes it the write index, so a writer always finds exactly one write index.
+//! Rollover. One change creates the new index and makes it the write index, so a writer always
+//! finds exactly one write index.
 
 use crate::command::{AliasChange, CreateIndex, Facts, UpdateAliases};
 use crate::streams::RolloverInfo;
@@ -27,30 +28,56 @@ impl Rollover {
         index_names::refuse_taken(state, &self.index.name)?;
         let old = Arc::clone(index_names::write_index(state, &self.target)?);
         if old.uuid != self.old {
-            return Err(Error::illegal_argument(format!("the write index of [{}] has changed to [{}] meanwhile", self.target, old.name)));
+            return Err(Error::illegal_argument(format!(
+                "the write index of [{}] has changed to [{}] meanwhile",
+                self.target, old.name
+            )));
         }
         let mut changed = state.clone();
         self.index.apply(&mut changed, facts)?;
         match old.aliases.get(&self.target) {
-            Some(alias) => UpdateAliases { changes: self.alias_changes(&old, alias) }.apply(&mut changed)?,
+            Some(alias) => UpdateAliases {
+                changes: self.alias_changes(&old, alias),
+            }
+            .apply(&mut changed)?,
             None => changed.adopt_backing_index(&self.index.name),
         }
         if let Some(old) = changed.indices.get_mut(&old.name) {
-            let info = RolloverInfo { time: facts.at_millis, met_conditions: self.met_conditions.clone() };
-            Arc::make_mut(old).rollover_info.insert(self.target.clone(), info);
+            let info = RolloverInfo {
+                time: facts.at_millis,
+                met_conditions: self.met_conditions.clone(),
+            };
+            Arc::make_mut(old)
+                .rollover_info
+                .insert(self.target.clone(), info);
         }
         *state = changed;
         Ok(())
     }
 
-    /// An alias with `is_write_index: true` stays on the old index for reads. Any other alias moves to the new index.
+    /// An alias with `is_write_index: true` stays on the old index for reads. Any other alias moves
+    /// to the new index.
     fn alias_changes(&self, old: &IndexMetadata, metadata: &AliasMetadata) -> Vec<AliasChange> {
         let uuid = old.uuid.clone();
         let alias = self.target.clone();
         let of_old = match metadata.is_write_index {
-            Some(true) => AliasChange::Add { uuid, alias, metadata: AliasMetadata { is_write_index: Some(false), ..metadata.clone() } },
+            Some(true) => AliasChange::Add {
+                uuid,
+                alias,
+                metadata: AliasMetadata {
+                    is_write_index: Some(false),
+                    ..metadata.clone()
+                },
+            },
             _ => AliasChange::Remove { uuid, alias },
         };
-        vec![of_old, AliasChange::Add { uuid: self.index.uuid.clone(), alias: self.target.clone(), metadata: metadata.clone() }]
+        vec![
+            of_old,
+            AliasChange::Add {
+                uuid: self.index.uuid.clone(),
+                alias: self.target.clone(),
+                metadata: metadata.clone(),
+            },
+        ]
     }
 }

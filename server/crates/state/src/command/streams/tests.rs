@@ -12,13 +12,19 @@ use tandem_common::{AllocationId, IndexUuid, PrimaryTerm, Settings};
 use tandem_mapping::{Mapping, MappingRules};
 
 fn cluster() -> ClusterState {
-    ClusterState { feature_level: FEATURE_LEVEL, ..cluster_with(&[joined_as("n1", 1)]) }
+    ClusterState {
+        feature_level: FEATURE_LEVEL,
+        ..cluster_with(&[joined_as("n1", 1)])
+    }
 }
 
 fn backing(generation: u64) -> CreateIndex {
     let body = json!({"_data_stream_timestamp": {"enabled": true}});
     let mapping = Mapping::parse(&body, &MappingRules::from_settings(&Settings::new())).unwrap();
-    CreateIndex { mapping, ..create(&backing_index_name("logs", generation), 1, 0) }
+    CreateIndex {
+        mapping,
+        ..create(&backing_index_name("logs", generation), 1, 0)
+    }
 }
 
 fn apply(state: &mut ClusterState, command: StreamCommand) -> Result<()> {
@@ -26,27 +32,69 @@ fn apply(state: &mut ClusterState, command: StreamCommand) -> Result<()> {
 }
 
 fn rollover(target: &str, old: &CreateIndex, index: CreateIndex) -> StreamCommand {
-    StreamCommand::Rollover(Box::new(Rollover { target: target.into(), old: old.uuid.clone(), index, met_conditions: BTreeMap::new() }))
+    StreamCommand::Rollover(Box::new(Rollover {
+        target: target.into(),
+        old: old.uuid.clone(),
+        index,
+        met_conditions: BTreeMap::new(),
+    }))
 }
 
 fn delete(state: &mut ClusterState, indices: &[&CreateIndex]) -> Result<()> {
-    DeleteIndex { uuids: indices.iter().map(|index| index.uuid.clone()).collect() }.apply(state)
+    DeleteIndex {
+        uuids: indices.iter().map(|index| index.uuid.clone()).collect(),
+    }
+    .apply(state)
 }
 
 #[test]
 fn a_stream_keeps_its_write_index_and_its_template_until_it_is_deleted() {
     let mut state = cluster();
-    let data_stream = Some(DataStreamTemplate { timestamp_field: "@timestamp".into() });
-    let template = NewTemplate::Composable(IndexTemplate { index_patterns: vec!["logs*".into()], data_stream, ..IndexTemplate::default() });
-    Command::PutTemplate(PutTemplate { name: "t".into(), create: true, template }).apply(&mut state, &mut facts()).unwrap();
-    apply(&mut state, StreamCommand::Create { name: "logs".into(), index: Box::new(backing(1)) }).unwrap();
+    let data_stream = Some(DataStreamTemplate {
+        timestamp_field: "@timestamp".into(),
+    });
+    let template = NewTemplate::Composable(IndexTemplate {
+        index_patterns: vec!["logs*".into()],
+        data_stream,
+        ..IndexTemplate::default()
+    });
+    Command::PutTemplate(PutTemplate {
+        name: "t".into(),
+        create: true,
+        template,
+    })
+    .apply(&mut state, &mut facts())
+    .unwrap();
+    apply(
+        &mut state,
+        StreamCommand::Create {
+            name: "logs".into(),
+            index: Box::new(backing(1)),
+        },
+    )
+    .unwrap();
     apply(&mut state, rollover("logs", &backing(1), backing(2))).unwrap();
     assert!(delete(&mut state, &[&backing(2)]).is_err());
     delete(&mut state, &[&backing(1)]).unwrap();
-    assert_eq!((&state.data_streams["logs"].indices, state.data_streams["logs"].generation), (&vec![backing(2).name], 2));
-    let delete_template = Command::DeleteTemplates(DeleteTemplates { kind: TemplateKind::Composable, pattern: "t".into() });
+    assert_eq!(
+        (
+            &state.data_streams["logs"].indices,
+            state.data_streams["logs"].generation
+        ),
+        (&vec![backing(2).name], 2)
+    );
+    let delete_template = Command::DeleteTemplates(DeleteTemplates {
+        kind: TemplateKind::Composable,
+        pattern: "t".into(),
+    });
     assert!(delete_template.apply(&mut state, &mut facts()).is_err());
-    apply(&mut state, StreamCommand::Delete { names: vec!["logs".into()] }).unwrap();
+    apply(
+        &mut state,
+        StreamCommand::Delete {
+            names: vec!["logs".into()],
+        },
+    )
+    .unwrap();
     assert!(state.data_streams.is_empty() && state.indices.is_empty());
     delete_template.apply(&mut state, &mut facts()).unwrap();
 }
@@ -54,11 +102,23 @@ fn a_stream_keeps_its_write_index_and_its_template_until_it_is_deleted() {
 #[test]
 fn followers_of_backing_indices_make_up_a_stream_in_any_order() {
     let mut state = cluster();
-    let origin = IndexOrigin::Leader { alias: "a".into(), index: "i".into(), uuid: IndexUuid("u".into()) };
+    let origin = IndexOrigin::Leader {
+        alias: "a".into(),
+        index: "i".into(),
+        uuid: IndexUuid("u".into()),
+    };
     for generation in [3, 2] {
-        CreateIndex { origin: origin.clone(), ..backing(generation) }.apply(&mut state, &mut facts()).unwrap();
+        CreateIndex {
+            origin: origin.clone(),
+            ..backing(generation)
+        }
+        .apply(&mut state, &mut facts())
+        .unwrap();
     }
-    assert_eq!(index_names::write_index(&state, "logs").unwrap().name, backing(3).name);
+    assert_eq!(
+        index_names::write_index(&state, "logs").unwrap().name,
+        backing(3).name
+    );
     delete(&mut state, &[&backing(3)]).unwrap();
     assert_eq!(state.data_streams["logs"].generation, 2);
     delete(&mut state, &[&backing(2)]).unwrap();
@@ -68,13 +128,18 @@ fn followers_of_backing_indices_make_up_a_stream_in_any_order() {
 #[test]
 fn a_stale_rollover_changes_nothing() {
     let mut state = cluster();
-    let first = CreateIndex { aliases: [("w".to_owned(), AliasMetadata::default())].into(), ..create("a", 1, 0) };
+    let first = CreateIndex {
+        aliases: [("w".to_owned(), AliasMetadata::default())].into(),
+        ..create("a", 1, 0)
+    };
     first.apply(&mut state, &mut facts()).unwrap();
     apply(&mut state, rollover("w", &first, create("b", 1, 0))).unwrap();
     let before = state.clone();
     assert!(apply(&mut state, rollover("w", &first, create("c", 1, 0))).is_err());
     assert_eq!(state, before);
-    assert!(state.indices["a"].aliases.is_empty() && state.indices["a"].rollover_info.contains_key("w"));
+    assert!(
+        state.indices["a"].aliases.is_empty() && state.indices["a"].rollover_info.contains_key("w")
+    );
 }
 
 #[test]
@@ -83,9 +148,20 @@ fn the_source_of_a_resize_is_kept_until_the_target_has_started() {
     let mut source = create("a", 1, 0);
     source.settings.set("index.blocks.write", "true");
     source.apply(&mut state, &mut facts()).unwrap();
-    let target = CreateIndex { origin: IndexOrigin::Resize { index: "a".into(), uuid: source.uuid.clone() }, ..create("b", 2, 0) };
-    let resize = StreamCommand::Resize(Box::new(Resize { index: target.clone() }));
-    assert!(apply(&mut state, resize.clone()).is_err(), "the source has not started");
+    let target = CreateIndex {
+        origin: IndexOrigin::Resize {
+            index: "a".into(),
+            uuid: source.uuid.clone(),
+        },
+        ..create("b", 2, 0)
+    };
+    let resize = StreamCommand::Resize(Box::new(Resize {
+        index: target.clone(),
+    }));
+    assert!(
+        apply(&mut state, resize.clone()).is_err(),
+        "the source has not started"
+    );
     let shard = &mut Arc::make_mut(state.indices.get_mut("a").unwrap()).shards[0];
     (shard.primary_term, shard.in_sync) = (PrimaryTerm(7), [AllocationId("x".into())].into());
     apply(&mut state, resize).unwrap();

@@ -5,16 +5,41 @@ use crate::command::Command;
 use tandem_common::settings::catalogue::MAY_HOLD_WRITES;
 
 fn run(state: &mut ClusterState, command: SynchronousCommand) {
-    Command::Synchronous(Box::new(command)).apply(state, &mut facts()).unwrap();
+    Command::Synchronous(Box::new(command))
+        .apply(state, &mut facts())
+        .unwrap();
 }
 
 fn part(state: &ClusterState, index: &str) -> Option<FollowerPart> {
-    state.synchronous.parts_of(&state.indices[index].uuid).next().map(|(_, part)| part.clone())
+    state
+        .synchronous
+        .parts_of(&state.indices[index].uuid)
+        .next()
+        .map(|(_, part)| part.clone())
 }
 
-fn set(state: &mut ClusterState, index: &str, epoch: Option<u64>, next: Option<PartState>) -> Option<PartState> {
-    let next = next.map(|next| (next, FollowerIndex { cluster_uuid: "w".into(), ..FollowerIndex::default() }));
-    let change = SetFollowerPart { index: state.indices[index].uuid.clone(), cluster: "w".into(), epoch, next, release: None };
+fn set(
+    state: &mut ClusterState,
+    index: &str,
+    epoch: Option<u64>,
+    next: Option<PartState>,
+) -> Option<PartState> {
+    let next = next.map(|next| {
+        (
+            next,
+            FollowerIndex {
+                cluster_uuid: "w".into(),
+                ..FollowerIndex::default()
+            },
+        )
+    });
+    let change = SetFollowerPart {
+        index: state.indices[index].uuid.clone(),
+        cluster: "w".into(),
+        epoch,
+        next,
+        release: None,
+    };
     run(state, SynchronousCommand::SetFollowerParts(vec![change]));
     part(state, index).map(|part| part.state)
 }
@@ -22,13 +47,26 @@ fn set(state: &mut ClusterState, index: &str, epoch: Option<u64>, next: Option<P
 fn with_rule(commands: &[Command]) -> ClusterState {
     let mut state = cluster_with(commands);
     state.persistent.set(MAY_HOLD_WRITES.key, "west");
-    let rule = FollowRule { name: "r".into(), pattern: "shop-*".into(), ..FollowRule::default() };
-    run(&mut state, SynchronousCommand::PutRule(Box::new(SynchronousRule { cluster_uuid: "w".into(), cluster_name: "west".into(), rule })));
+    let rule = FollowRule {
+        name: "r".into(),
+        pattern: "shop-*".into(),
+        ..FollowRule::default()
+    };
+    run(
+        &mut state,
+        SynchronousCommand::PutRule(Box::new(SynchronousRule {
+            cluster_uuid: "w".into(),
+            cluster_name: "west".into(),
+            rule,
+        })),
+    );
     state
 }
 
 fn created(state: &mut ClusterState, name: &str) -> Option<PartState> {
-    Command::CreateIndex(create(name, 1, 0)).apply(state, &mut facts()).unwrap();
+    Command::CreateIndex(create(name, 1, 0))
+        .apply(state, &mut facts())
+        .unwrap();
     part(state, name).map(|part| part.state)
 }
 

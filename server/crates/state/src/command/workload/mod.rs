@@ -1,4 +1,5 @@
-//! Creates, changes and deletes workload groups. The submitter has checked each value; the sums over all groups are checked here.
+//! Creates, changes and deletes workload groups. The submitter has checked each value; the sums
+//! over all groups are checked here.
 
 use super::Facts;
 use crate::ClusterState;
@@ -11,7 +12,8 @@ use tandem_common::{Error, Result};
 /// The limit on the number of groups.
 const GROUPS_MAX: usize = 100;
 
-/// The tolerance for floating-point error: decimal shares that add up to 1 may slightly exceed it as `f64`.
+/// The tolerance for floating-point error: decimal shares that add up to 1 may slightly exceed it
+/// as `f64`.
 const ROUNDING: f64 = 1e-9;
 
 /// Changes workload groups.
@@ -47,19 +49,41 @@ impl WorkloadCommand {
     }
 
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
-        let missing = |name: &str| Error::ResourceNotFound { reason: format!("No WorkloadGroup exists with the provided name: {name}") };
+        let missing = |name: &str| Error::ResourceNotFound {
+            reason: format!("No WorkloadGroup exists with the provided name: {name}"),
+        };
         match self {
             WorkloadCommand::Create { name, group } => {
                 if state.workload_groups.contains_key(name) {
-                    return Err(Error::illegal_argument(format!("WorkloadGroup with name {name} already exists. Not creating a new one.")));
+                    return Err(Error::illegal_argument(format!(
+                        "WorkloadGroup with name {name} already exists. Not creating a new one."
+                    )));
                 }
                 if state.workload_groups.len() >= GROUPS_MAX {
-                    return Err(Error::illegal_argument(format!("Can't create more than {GROUPS_MAX} WorkloadGroups in the system.")));
+                    return Err(Error::illegal_argument(format!(
+                        "Can't create more than {GROUPS_MAX} WorkloadGroups in the system."
+                    )));
                 }
-                put(state, name, WorkloadGroup { updated_at: facts.at_millis, ..group.clone() })
+                put(
+                    state,
+                    name,
+                    WorkloadGroup {
+                        updated_at: facts.at_millis,
+                        ..group.clone()
+                    },
+                )
             }
-            WorkloadCommand::Update { name, resiliency_mode, resource_limits } => {
-                let mut group = WorkloadGroup::clone(state.workload_groups.get(name).ok_or_else(|| missing(name))?);
+            WorkloadCommand::Update {
+                name,
+                resiliency_mode,
+                resource_limits,
+            } => {
+                let mut group = WorkloadGroup::clone(
+                    state
+                        .workload_groups
+                        .get(name)
+                        .ok_or_else(|| missing(name))?,
+                );
                 if let Some(mode) = resiliency_mode {
                     group.resiliency_mode.clone_from(mode);
                 }
@@ -68,7 +92,10 @@ impl WorkloadCommand {
                 put(state, name, group)
             }
             WorkloadCommand::Delete { name } => {
-                state.workload_groups.remove(name).ok_or_else(|| missing(name))?;
+                state
+                    .workload_groups
+                    .remove(name)
+                    .ok_or_else(|| missing(name))?;
                 Ok(())
             }
         }
@@ -78,12 +105,21 @@ impl WorkloadCommand {
 /// Stores a group, unless the shares of a resource would then add up to more than 1.
 fn put(state: &mut ClusterState, name: &str, group: WorkloadGroup) -> Result<()> {
     for (resource, share) in &group.resource_limits {
-        let others = state.workload_groups.iter().filter(|(other, _)| *other != name);
-        let taken: f64 = others.filter_map(|(_, other)| other.resource_limits.get(resource)).sum();
+        let others = state
+            .workload_groups
+            .iter()
+            .filter(|(other, _)| *other != name);
+        let taken: f64 = others
+            .filter_map(|(_, other)| other.resource_limits.get(resource))
+            .sum();
         if taken + share > 1.0 + ROUNDING {
-            return Err(Error::illegal_argument(format!("Total resource allocation for {resource} will go above the max limit of 1.0.")));
+            return Err(Error::illegal_argument(format!(
+                "Total resource allocation for {resource} will go above the max limit of 1.0."
+            )));
         }
     }
-    state.workload_groups.insert(name.to_owned(), Arc::new(group));
+    state
+        .workload_groups
+        .insert(name.to_owned(), Arc::new(group));
     Ok(())
 }

@@ -72,11 +72,14 @@ impl World {
         match fault {
             Fault::Isolate(duration) => {
                 for other in 0..4 {
-                    (self.cut_until[at][other], self.cut_until[other][at]) = (time + duration, time + duration);
+                    (self.cut_until[at][other], self.cut_until[other][at]) =
+                        (time + duration, time + duration);
                 }
             }
             Fault::Fade(duration) => {
-                self.slow_until.iter_mut().for_each(|from| from[at] = time + 4_000);
+                self.slow_until
+                    .iter_mut()
+                    .for_each(|from| from[at] = time + 4_000);
                 self.post(4_000, at, Event::Fault(Fault::Isolate(duration)));
             }
             Fault::CutOneWay(duration) => {
@@ -86,8 +89,14 @@ impl World {
             Fault::Restart(duration) => {
                 let ticket = self.below(u64::MAX);
                 let cluster = &mut self.clusters[at];
-                (cluster.voter, cluster.contender, cluster.term) = (Voter::new(ticket), Contender::default(), cluster.term + 1);
-                (cluster.is_busy, cluster.fenced, cluster.down_until, cluster.asleep_until) = (false, 0, time + duration, 0);
+                (cluster.voter, cluster.contender, cluster.term) =
+                    (Voter::new(ticket), Contender::default(), cluster.term + 1);
+                (
+                    cluster.is_busy,
+                    cluster.fenced,
+                    cluster.down_until,
+                    cluster.asleep_until,
+                ) = (false, 0, time + duration, 0);
                 cluster.compared = None;
                 // Otherwise only the cluster manager has changed.
                 if duration > 0 {
@@ -95,10 +104,24 @@ impl World {
                 }
             }
             // A leader from before failover was enforced asks nobody.
-            Fault::Copy if self.candidacy(at).is_some_and(|candidacy| candidacy.is_holder() && candidacy.needs_no_grants()) => {}
+            Fault::Copy
+                if self.candidacy(at).is_some_and(|candidacy| {
+                    candidacy.is_holder() && candidacy.needs_no_grants()
+                }) => {}
             Fault::Copy => {
-                let Cluster { leads, presence, follows, has, .. } = &self.clusters[at];
-                self.copy = Some(Disk { leads: leads.clone(), presence: presence.clone(), follows: *follows, has: *has });
+                let Cluster {
+                    leads,
+                    presence,
+                    follows,
+                    has,
+                    ..
+                } = &self.clusters[at];
+                self.copy = Some(Disk {
+                    leads: leads.clone(),
+                    presence: presence.clone(),
+                    follows: *follows,
+                    has: *has,
+                });
             }
             Fault::PutBack => self.put_back(at),
             Fault::Sleep(duration) => self.clusters[at].asleep_until = time + duration,
@@ -109,7 +132,11 @@ impl World {
             }
             Fault::Configure => {
                 let witness = 2 + self.below(2) as usize;
-                let mode = if self.below(4) == 0 { Mode::Observe } else { Mode::Automatic };
+                let mode = if self.below(4) == 0 {
+                    Mode::Observe
+                } else {
+                    Mode::Automatic
+                };
                 self.commit(at, &Change::Want(terms(witness, mode)));
             }
         }
@@ -123,10 +150,25 @@ impl World {
     }
 
     fn put_back(&mut self, at: usize) {
-        let is_leader = self.candidacy(at).is_some_and(|candidacy| candidacy.is_holder() || !self.clusters[at].follows);
-        let Some(Disk { leads, presence, follows, has }) = self.copy.take().filter(|_| !is_leader) else { return };
+        let is_leader = self
+            .candidacy(at)
+            .is_some_and(|candidacy| candidacy.is_holder() || !self.clusters[at].follows);
+        let Some(Disk {
+            leads,
+            presence,
+            follows,
+            has,
+        }) = self.copy.take().filter(|_| !is_leader)
+        else {
+            return;
+        };
         let cluster = &mut self.clusters[at];
-        (cluster.leads, cluster.presence, cluster.follows, cluster.has) = (leads, presence, follows, has);
+        (
+            cluster.leads,
+            cluster.presence,
+            cluster.follows,
+            cluster.has,
+        ) = (leads, presence, follows, has);
         (cluster.held, cluster.disks_since) = (None, cluster.term + 1);
         self.inject(at, Fault::Restart(1));
         let incarnations = Arc::make_mut(&mut self.clusters[at].presence.incarnations);

@@ -1,6 +1,8 @@
 //! The simulated clusters, and the events that drive them.
 
-use super::super::{Contender, Decision, Held, Reply, Request, Situation, Step, Voter, may_acknowledge, may_serve};
+use super::super::{
+    Contender, Decision, Held, Reply, Request, Situation, Step, Voter, may_acknowledge, may_serve,
+};
 use super::faults::{Disk, Fault};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -35,7 +37,8 @@ pub(super) struct Cluster {
     pub(super) is_complete: bool,
     /// How many of the acknowledged writes it has.
     pub(super) has: u64,
-    /// The in-memory state of the cluster manager, and a term that changes whenever that state is lost.
+    /// The in-memory state of the cluster manager, and a term that changes whenever that state is
+    /// lost.
     pub(super) voter: Voter,
     pub(super) contender: Contender,
     pub(super) term: u64,
@@ -106,7 +109,10 @@ pub(super) fn terms(witness: usize, mode: Mode) -> Terms {
 }
 
 fn peer(cluster: usize) -> Peer {
-    Peer { uuid: NAMES[cluster].into(), name: String::new() }
+    Peer {
+        uuid: NAMES[cluster].into(),
+        name: String::new(),
+    }
 }
 
 impl World {
@@ -147,7 +153,13 @@ impl World {
             outcome: Outcome::default(),
         };
         (0..NAMES.len()).for_each(|at| world.begin_incarnation(at));
-        let record = Arc::new(Record::first(GROUP.into(), GROUP.into(), peer(0), peer(1), terms(2, Mode::Automatic)));
+        let record = Arc::new(Record::first(
+            GROUP.into(),
+            GROUP.into(),
+            peer(0),
+            peer(1),
+            terms(2, Mode::Automatic),
+        ));
         for at in 0..2 {
             world.commit(at, &Change::Join(Arc::clone(&record)));
             world.post(at as u64 * TICK / 2, at, Event::Tick);
@@ -163,8 +175,13 @@ impl World {
         self.run_until(FAULTS_END, |_| false)?;
         self.heal();
         let writes = self.outcome.writes;
-        if !self.run_until(FAULTS_END + 90_000, |world| world.outcome.writes > writes + 2)? {
-            return Err(format!("nobody leads after all has healed: {:?}", [&self.clusters[0].leads, &self.clusters[1].leads]));
+        if !self.run_until(FAULTS_END + 90_000, |world| {
+            world.outcome.writes > writes + 2
+        })? {
+            return Err(format!(
+                "nobody leads after all has healed: {:?}",
+                [&self.clusters[0].leads, &self.clusters[1].leads]
+            ));
         }
         Ok(self.outcome)
     }
@@ -183,7 +200,8 @@ impl World {
         while let Some(next) = self.events.first_entry().filter(|next| next.key().0 <= end) {
             let ((time, _), (at, event)) = next.remove_entry();
             self.time = time;
-            self.handle(at, event).map_err(|violation| format!("at {time} ms {violation}"))?;
+            self.handle(at, event)
+                .map_err(|violation| format!("at {time} ms {violation}"))?;
             if is_done(self) {
                 return Ok(true);
             }
@@ -207,22 +225,61 @@ impl World {
                     return self.begin_write(at);
                 }
             }
-            Event::Arrive { from, term, request, sent, deadline } if is_down => {
-                self.post(deadline.saturating_sub(self.time), from, Event::Hear { term, request, reply: None, sent });
+            Event::Arrive {
+                from,
+                term,
+                request,
+                sent,
+                deadline,
+            } if is_down => {
+                self.post(
+                    deadline.saturating_sub(self.time),
+                    from,
+                    Event::Hear {
+                        term,
+                        request,
+                        reply: None,
+                        sent,
+                    },
+                );
             }
             Event::Acknowledge if !is_down => return self.acknowledge(at),
             _ if is_down => {}
             Event::Acknowledge => {}
             event if self.time < asleep_until => self.post(asleep_until - self.time, at, event),
-            Event::Arrive { from, term, request, sent, deadline } => {
+            Event::Arrive {
+                from,
+                term,
+                request,
+                sent,
+                deadline,
+            } => {
                 let reply = self.vote(at, from, &request)?;
-                let delay = self.delay(at, from).filter(|delay| self.time + delay <= deadline);
-                let hear = Event::Hear { term, request, reply: delay.map(|_| reply), sent };
-                self.post(delay.unwrap_or(deadline.saturating_sub(self.time)), from, hear);
+                let delay = self
+                    .delay(at, from)
+                    .filter(|delay| self.time + delay <= deadline);
+                let hear = Event::Hear {
+                    term,
+                    request,
+                    reply: delay.map(|_| reply),
+                    sent,
+                };
+                self.post(
+                    delay.unwrap_or(deadline.saturating_sub(self.time)),
+                    from,
+                    hear,
+                );
             }
-            Event::Hear { term, request, reply, sent } if term == self.clusters[at].term => {
+            Event::Hear {
+                term,
+                request,
+                reply,
+                sent,
+            } if term == self.clusters[at].term => {
                 let now = self.now(at);
-                self.clusters[at].contender.hear(&request, reply.as_ref(), sent, now);
+                self.clusters[at]
+                    .contender
+                    .hear(&request, reply.as_ref(), sent, now);
                 self.poll(at);
             }
             Event::Hear { .. } => {}
@@ -236,7 +293,13 @@ impl World {
         let now = self.now(at);
         let time = self.time;
         let cluster = &mut self.clusters[at];
-        let Some(candidacy) = cluster.leads.candidacy(NAMES[at], GROUP).filter(|_| time >= cluster.asleep_until) else { return };
+        let Some(candidacy) = cluster
+            .leads
+            .candidacy(NAMES[at], GROUP)
+            .filter(|_| time >= cluster.asleep_until)
+        else {
+            return;
+        };
         cluster.voter.observe(candidacy.record(), now);
         cluster.contender.introduce(Some(cluster.presence.clone()));
         let situation = Situation {
@@ -244,7 +307,9 @@ impl World {
             is_fit: true,
             is_complete: cluster.is_complete,
             lag: None,
-            is_free: cluster.voter.is_free_for(candidacy.me, candidacy.record(), now),
+            is_free: cluster
+                .voter
+                .is_free_for(candidacy.me, candidacy.record(), now),
             fenced: cluster.fenced,
             is_copy: cluster.contender.is_copy(candidacy),
             hears_other: cluster.voter.has_heard(candidacy.vote, candidacy.other()),
@@ -252,8 +317,13 @@ impl World {
             ..Situation::default()
         };
         if let Ok(epoch) = candidacy.open_epoch() {
-            let unasked = candidacy.needs_no_grants().then(|| Held { epoch, until: now + candidacy.record().terms.lease });
-            cluster.held = cluster.held.max(unasked.or_else(|| cluster.contender.lease(candidacy.record())));
+            let unasked = candidacy.needs_no_grants().then(|| Held {
+                epoch,
+                until: now + candidacy.record().terms.lease,
+            });
+            cluster.held = cluster
+                .held
+                .max(unasked.or_else(|| cluster.contender.lease(candidacy.record())));
         }
         let term = cluster.term;
         let steps = cluster.contender.poll(candidacy, &situation, now);
@@ -263,7 +333,11 @@ impl World {
                 _ if self.clusters[at].is_busy => {}
                 step => {
                     self.clusters[at].is_busy = true;
-                    let longest = if self.loss_percent > 0 && self.below(8) == 0 { 2_000 } else { 50 };
+                    let longest = if self.loss_percent > 0 && self.below(8) == 0 {
+                        2_000
+                    } else {
+                        50
+                    };
                     let delay = self.below(longest);
                     self.post(delay, at, Event::Finish { term, step });
                 }
@@ -274,8 +348,27 @@ impl World {
     fn send(&mut self, from: usize, term: u64, request: Request, sent: Instant) {
         let to = NAMES.iter().position(|name| *name == request.to).unwrap();
         match self.delay(from, to) {
-            Some(delay) => self.post(delay, to, Event::Arrive { from, term, request, sent, deadline: self.time + LEASE / 2 }),
-            None => self.post(LEASE / 2, from, Event::Hear { term, request, reply: None, sent }),
+            Some(delay) => self.post(
+                delay,
+                to,
+                Event::Arrive {
+                    from,
+                    term,
+                    request,
+                    sent,
+                    deadline: self.time + LEASE / 2,
+                },
+            ),
+            None => self.post(
+                LEASE / 2,
+                from,
+                Event::Hear {
+                    term,
+                    request,
+                    reply: None,
+                    sent,
+                },
+            ),
         }
     }
 
@@ -283,7 +376,14 @@ impl World {
         let now = self.now(at);
         for _ in 0..8 {
             let cluster = &mut self.clusters[at];
-            match cluster.voter.decide(cluster.leads.votes.get(GROUP), Some(&cluster.presence), NAMES[from], request, now, now) {
+            match cluster.voter.decide(
+                cluster.leads.votes.get(GROUP),
+                Some(&cluster.presence),
+                NAMES[from],
+                request,
+                now,
+                now,
+            ) {
                 Decision::Reply(reply) => return Ok(reply),
                 Decision::Store(change) => self.commit(at, &change),
             }
@@ -293,31 +393,44 @@ impl World {
 
     fn finish(&mut self, at: usize, term: u64, step: Step) {
         let is_level = self.is_followed(at) && self.clusters[1 - at].has >= self.clusters[at].has;
-        let level_under =
-            self.candidacy(at).filter(|candidacy| is_level && candidacy.is_settled()).map(|candidacy| candidacy.record().version());
+        let level_under = self
+            .candidacy(at)
+            .filter(|candidacy| is_level && candidacy.is_settled())
+            .map(|candidacy| candidacy.record().version());
         let cluster = &mut self.clusters[at];
         cluster.is_busy &= term != cluster.term;
         match step {
             Step::Commit(change) => self.commit(at, &change),
             Step::Compare => cluster.compared = level_under,
             Step::Fence(fence) => cluster.fenced = fence,
-            Step::Promote if cluster.follows => (cluster.follows, cluster.is_complete) = (false, false),
-            Step::Rejoin if !cluster.follows => (cluster.follows, cluster.is_complete) = (true, false),
+            Step::Promote if cluster.follows => {
+                (cluster.follows, cluster.is_complete) = (false, false)
+            }
+            Step::Rejoin if !cluster.follows => {
+                (cluster.follows, cluster.is_complete) = (true, false)
+            }
             _ => {}
         }
         self.poll(at);
     }
 
-    /// Applies a change as its command would. A rejected change is only stale, not a safety violation.
+    /// Applies a change as its command would. A rejected change is only stale, not a safety
+    /// violation.
     pub(super) fn commit(&mut self, at: usize, change: &Change) {
         let cluster = &mut self.clusters[at];
-        let in_sync = cluster.leads.record(GROUP).map_or(0, |record| record.in_sync.len());
-        if !matches!(change, Change::Propose(_, record) if record.in_sync.len() > in_sync && !cluster.is_complete) {
-            cluster.presence.version += u64::from(cluster.leads.apply(NAMES[at], GROUP, change).is_ok());
+        let in_sync = cluster
+            .leads
+            .record(GROUP)
+            .map_or(0, |record| record.in_sync.len());
+        if !matches!(change, Change::Propose(_, record) if record.in_sync.len() > in_sync && !cluster.is_complete)
+        {
+            cluster.presence.version +=
+                u64::from(cluster.leads.apply(NAMES[at], GROUP, change).is_ok());
         }
     }
 
-    /// Simulates replication: a follower catches up and becomes complete, or a leader stops waiting for it.
+    /// Simulates replication: a follower catches up and becomes complete, or a leader stops waiting
+    /// for it.
     fn replicate(&mut self, at: usize) {
         let other = 1 - at;
         if self.is_followed(at) && self.below(4) == 0 {
@@ -332,15 +445,23 @@ impl World {
     fn is_followed(&self, at: usize) -> bool {
         let other = 1 - at;
         let time = self.time;
-        let is_linked = time >= self.cut_until[at][other] && time >= self.cut_until[other][at] && time >= self.clusters[other].down_until;
-        let counts = self.candidacy(at).is_some_and(|candidacy| candidacy.counts(self.clusters[other].presence.mark().id));
+        let is_linked = time >= self.cut_until[at][other]
+            && time >= self.cut_until[other][at]
+            && time >= self.clusters[other].down_until;
+        let counts = self
+            .candidacy(at)
+            .is_some_and(|candidacy| candidacy.counts(self.clusters[other].presence.mark().id));
         is_linked && counts && self.clusters[other].follows && !self.clusters[at].follows
     }
 
     fn begin_write(&mut self, at: usize) -> Result<(), String> {
         if self.serves(at) {
             self.require_only_leader(at)?;
-            let longest = if self.loss_percent > 0 && self.below(4) == 0 { 4_000 } else { 50 };
+            let longest = if self.loss_percent > 0 && self.below(4) == 0 {
+                4_000
+            } else {
+                50
+            };
             let wait = self.below(longest);
             self.post(wait, at, Event::Acknowledge);
         }
@@ -350,17 +471,24 @@ impl World {
     fn acknowledge(&mut self, at: usize) -> Result<(), String> {
         let cluster = &self.clusters[at];
         let is_complete = cluster.is_complete;
-        let passes =
-            self.candidacy(at).is_some_and(|candidacy| may_acknowledge(candidacy, cluster.held, self.now(at), is_complete).is_ok());
+        let passes = self.candidacy(at).is_some_and(|candidacy| {
+            may_acknowledge(candidacy, cluster.held, self.now(at), is_complete).is_ok()
+        });
         if !passes || cluster.follows || (is_complete && !self.is_followed(at)) {
             return Ok(());
         }
         if !self.serves(at) {
-            return Err(format!("{} acknowledges a write without the lead", NAMES[at]));
+            return Err(format!(
+                "{} acknowledges a write without the lead",
+                NAMES[at]
+            ));
         }
         self.require_only_leader(at)?;
         if cluster.has != self.outcome.writes {
-            return Err(format!("{} leads with {} of {} acknowledged writes", NAMES[at], cluster.has, self.outcome.writes));
+            return Err(format!(
+                "{} leads with {} of {} acknowledged writes",
+                NAMES[at], cluster.has, self.outcome.writes
+            ));
         }
         self.outcome.writes += 1;
         self.outcome.successions += u64::from(std::mem::replace(&mut self.last_writer, at) != at);
@@ -372,11 +500,21 @@ impl World {
     }
 
     fn require_only_leader(&self, at: usize) -> Result<(), String> {
-        if self.serves(1 - at) { Err(format!("{} takes writes while {} holds the lead", NAMES[at], NAMES[1 - at])) } else { Ok(()) }
+        if self.serves(1 - at) {
+            Err(format!(
+                "{} takes writes while {} holds the lead",
+                NAMES[at],
+                NAMES[1 - at]
+            ))
+        } else {
+            Ok(())
+        }
     }
 
     fn serves(&self, at: usize) -> bool {
-        self.candidacy(at).is_some_and(|candidacy| may_serve(candidacy, self.clusters[at].held, self.now(at)).is_ok())
+        self.candidacy(at).is_some_and(|candidacy| {
+            may_serve(candidacy, self.clusters[at].held, self.now(at)).is_ok()
+        })
     }
 
     pub(super) fn candidacy(&self, at: usize) -> Option<Candidacy<'_>> {
@@ -395,12 +533,17 @@ impl World {
         if self.time < self.cut_until[from][to] || self.below(100) < self.loss_percent {
             return None;
         }
-        Some(if self.time < self.slow_until[from][to] { 500 + self.below(3_000) } else { 1 + self.below(60) })
+        Some(if self.time < self.slow_until[from][to] {
+            500 + self.below(3_000)
+        } else {
+            1 + self.below(60)
+        })
     }
 
     pub(super) fn post(&mut self, after: u64, at: usize, event: Event) {
         self.posted += 1;
-        self.events.insert((self.time + after, self.posted), (at, event));
+        self.events
+            .insert((self.time + after, self.posted), (at, event));
     }
 
     pub(super) fn below(&mut self, bound: u64) -> u64 {

@@ -1,4 +1,5 @@
-//! The preflight check of the leader's archive. The crate of the archive builds on this one, so it hands the preflight check in.
+//! The preflight check of the leader's archive. The crate of the archive builds on this one, so it
+//! hands the preflight check in.
 
 use std::pin::Pin;
 use std::sync::OnceLock;
@@ -14,7 +15,8 @@ pub enum Leader {
 }
 
 /// Returns why a standby could not go on with its leader's archive.
-pub type ArchivePreflight = fn(CcrServices, Leader) -> Pin<Box<dyn Future<Output = Option<String>> + Send>>;
+pub type ArchivePreflight =
+    fn(CcrServices, Leader) -> Pin<Box<dyn Future<Output = Option<String>> + Send>>;
 
 #[derive(Default)]
 struct Registered(OnceLock<ArchivePreflight>);

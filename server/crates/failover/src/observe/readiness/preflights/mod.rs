@@ -1,8 +1,9 @@
-//! Readiness tries: a follower cluster runs [preflight checks](tandem_action::preflight checks) of its leader's work, and reports those that fail here and not
-//! on the leader.
+//! Readiness tries: a follower cluster runs [preflight checks](tandem_action::preflight checks) of
+//! its leader's work, and reports those that fail here and not on the leader.
 //!
-//! `plan` chooses the preflight checks, `compare` runs them on both clusters, `leader` is the other side of that, and `rounds` repeats it on the
-//! cluster manager. Only readiness reads the result: no promotion waits for it.
+//! `plan` chooses the preflight checks, `compare` runs them on both clusters, `leader` is the other
+//! side of that, and `rounds` repeats it on the cluster manager. Only readiness reads the result:
+//! no promotion waits for it.
 
 mod archive;
 mod compare;
@@ -23,7 +24,8 @@ use tandem_following::{CcrServices, roles};
 use tandem_security::access;
 use tandem_state::groups::Group;
 
-/// Returns the result of the preflight checks of a group or, without one, of the followers over `alias` that are in none.
+/// Returns the result of the preflight checks of a group or, without one, of the followers over
+/// `alias` that are in none.
 #[tandem_common::boxed]
 pub(super) async fn last_result(
     services: &CcrServices,
@@ -34,11 +36,18 @@ pub(super) async fn last_result(
     leader_answers: bool,
 ) -> Result<Preflights> {
     let want = match source {
-        Source::Leader(_) | Source::Poll(..) if leader_answers && matches!(context.subject, Subject::Node) => Want::Current,
+        Source::Leader(_) | Source::Poll(..)
+            if leader_answers && matches!(context.subject, Subject::Node) =>
+        {
+            Want::Current
+        }
         Source::Leader(_) if leader_answers => Want::Recent,
         Source::Leader(_) | Source::Poll(..) | Source::LastHeard(_) => Want::Last,
     };
-    let scope = Scope { alias: alias.to_owned(), group: group.map(|group| group.name.clone()) };
+    let scope = Scope {
+        alias: alias.to_owned(),
+        group: group.map(|group| group.name.clone()),
+    };
     let mut preflights = rounds::result(services, scope, want).await?;
     if !access::is_unlimited(&services.access, context) {
         preflights.withhold(&roles::shown(services, context));

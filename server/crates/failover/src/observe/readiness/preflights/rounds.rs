@@ -1,7 +1,9 @@
-//! The cluster manager runs all preflight checks in rounds, and keeps the last round in memory. Other nodes ask it for the result.
+//! The cluster manager runs all preflight checks in rounds, and keeps the last round in memory.
+//! Other nodes ask it for the result.
 //!
-//! A round begins when something that the preflight checks depend on has changed, and at a fixed pace for what no cluster state shows: files, stores
-//! and the leader. A pause in proportion to its duration follows, so that a large cluster spends only a part of one thread on it.
+//! A round begins when something that the preflight checks depend on has changed, and at a fixed
+//! pace for what no cluster state shows: files, stores and the leader. A pause in proportion to its
+//! duration follows, so that a large cluster spends only a part of one thread on it.
 
 use super::Preflights;
 use super::compare::{self, Heard};
@@ -80,8 +82,18 @@ impl Round {
                 && preflights.leader_error.is_none()
                 && preflights.archive_problem.is_none()
         };
-        let interval = if self.results.values().all(|(preflights, _)| has_passed(preflights)) { INTERVAL } else { FAILING_INTERVAL };
-        self.age() >= self.took + interval || wanted_from.is_some_and(|from| from > self.began) || !self.covers(state)
+        let interval = if self
+            .results
+            .values()
+            .all(|(preflights, _)| has_passed(preflights))
+        {
+            INTERVAL
+        } else {
+            FAILING_INTERVAL
+        };
+        self.age() >= self.took + interval
+            || wanted_from.is_some_and(|from| from > self.began)
+            || !self.covers(state)
     }
 }
 
@@ -100,9 +112,19 @@ tandem_action::requests! {
 /// There is none, or the cluster manager does not answer.
 #[tandem_common::boxed]
 pub(super) async fn result(services: &CcrServices, scope: Scope, want: Want) -> Result<Preflights> {
-    let context = Context::with_timeout(Subject::Node, ACTION, if want == Want::Last { ANSWER_LIMIT } else { ANSWER_LIMIT + WAIT_MAX });
+    let context = Context::with_timeout(
+        Subject::Node,
+        ACTION,
+        if want == Want::Last {
+            ANSWER_LIMIT
+        } else {
+            ANSWER_LIMIT + WAIT_MAX
+        },
+    );
     let found = ask_manager(services, &context, GetPreflights(scope, want)).await?;
-    found.ok_or_else(|| Error::ResourceNotFound { reason: "the first ones have not ended yet".to_owned() })
+    found.ok_or_else(|| Error::ResourceNotFound {
+        reason: "the first ones have not ended yet".to_owned(),
+    })
 }
 
 #[tandem_common::boxed]
@@ -111,23 +133,39 @@ async fn result_here(services: &CcrServices, scope: &Scope, want: Want) -> Optio
     let state = services.cluster.state();
     let now = clock::now();
     let last = rounds.last.borrow().clone();
-    let wants_newer = want == Want::Recent && last.as_ref().is_some_and(|last| last.age() > RECENT.max(last.took * PAUSE_FACTOR));
+    let wants_newer = want == Want::Recent
+        && last
+            .as_ref()
+            .is_some_and(|last| last.age() > RECENT.max(last.took * PAUSE_FACTOR));
     // This also wakes the task of a node that has just been elected.
     if wants_newer || last.is_none() {
         rounds.wanted_from.send_replace(Some(now));
     }
     if want != Want::Last {
         let awaits_newer = wants_newer && last.is_some_and(|last| last.took < RECENT);
-        let is_wanted = |round: &Arc<Round>| round.covers(&state) && (!awaits_newer || round.began >= now);
+        let is_wanted =
+            |round: &Arc<Round>| round.covers(&state) && (!awaits_newer || round.began >= now);
         let mut ended = rounds.last.subscribe();
-        clock::timeout(WAIT_MAX, async { ended.wait_for(|round| round.as_ref().is_some_and(is_wanted)).await.is_ok() }).await;
+        clock::timeout(WAIT_MAX, async {
+            ended
+                .wait_for(|round| round.as_ref().is_some_and(is_wanted))
+                .await
+                .is_ok()
+        })
+        .await;
     }
     let round = rounds.last.borrow().clone()?;
     let (preflights, _) = round.results.get(scope)?;
-    Some(Preflights { tried_at_millis: round.began_millis, age: round.age(), is_outdated: !round.covers(&state), ..preflights.clone() })
+    Some(Preflights {
+        tried_at_millis: round.began_millis,
+        age: round.age(),
+        is_outdated: !round.covers(&state),
+        ..preflights.clone()
+    })
 }
 
-/// Starts the task that runs the rounds while this node is the cluster manager of a cluster that follows another.
+/// Starts the task that runs the rounds while this node is the cluster manager of a cluster that
+/// follows another.
 pub(crate) fn start(services: &CcrServices) {
     let services = services.clone();
     services.tasks.clone().spawn("trials", async move {
@@ -138,12 +176,16 @@ pub(crate) fn start(services: &CcrServices) {
             let state = Arc::clone(&states.borrow_and_update());
             let wanted_from: Option<Instant> = *wishes.borrow_and_update();
             let last = rounds.last.borrow().clone();
-            let follows = !state.replications.is_empty() || state.groups.values().any(|group| group.is_followed());
+            let follows = !state.replications.is_empty()
+                || state.groups.values().any(|group| group.is_followed());
             let is_on_duty = follows && services.cluster.is_manager();
             let mut pause = PAUSE_MIN;
             if !is_on_duty {
                 rounds.last.send_replace(None);
-            } else if last.as_ref().is_none_or(|last| last.is_over(&state, wanted_from)) {
+            } else if last
+                .as_ref()
+                .is_none_or(|last| last.is_over(&state, wanted_from))
+            {
                 let round = run(&services, state, last.as_deref()).await;
                 pause = (round.took * PAUSE_FACTOR).clamp(PAUSE_MIN, PAUSE_MAX);
                 rounds.last.send_replace(Some(Arc::new(round)));
@@ -168,12 +210,24 @@ async fn run(services: &CcrServices, state: Arc<ClusterState>, last: Option<&Rou
     let mut scopes = Vec::new();
     let mut runs = Vec::new();
     // A scope without a result is not ready.
-    for plan in plans.inspect_err(|error| log::warn!(%error, "the preflight checks could not be planned")).unwrap_or_default() {
-        let heard = last.and_then(|last| last.results.get(&plan.scope)).map(|(_, heard)| heard.clone()).unwrap_or_default();
+    for plan in plans
+        .inspect_err(|error| log::warn!(%error, "the preflight checks could not be planned"))
+        .unwrap_or_default()
+    {
+        let heard = last
+            .and_then(|last| last.results.get(&plan.scope))
+            .map(|(_, heard)| heard.clone())
+            .unwrap_or_default();
         scopes.push(plan.scope.clone());
         runs.push(compare::run(services, plan, heard));
     }
     let results = tandem_common::join_in_batches(AT_ONCE, runs).await;
     let took = clock::now().saturating_duration_since(began);
-    Round { state, began, began_millis, took, results: scopes.into_iter().zip(results).collect() }
+    Round {
+        state,
+        began,
+        began_millis,
+        took,
+        results: scopes.into_iter().zip(results).collect(),
+    }
 }
