@@ -174,7 +174,9 @@ pub(crate) async fn create_index(
                 .await
                 .unwrap_or(error));
         }
-        outcome => drop(outcome?),
+        outcome => {
+            outcome?;
+        }
     }
     let shards_acknowledged = create_index::wait_for_copies(services, context, &uuid, wanted).await;
     Ok(CreateIndexResponse {

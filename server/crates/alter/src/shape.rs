@@ -105,13 +105,17 @@ pub(crate) fn overlaid(old: Value, changes: &Map<String, Value>) -> Value {
     };
     for (key, change) in changes {
         match (mapping.get_mut(key), change) {
-            (_, Value::Null) => drop(mapping.remove(key)),
+            (_, Value::Null) => {
+                mapping.remove(key);
+            }
             (Some(Value::Object(fields)), Value::Object(changed)) if key == PROPERTIES => {
                 changed
                     .iter()
                     .for_each(|(name, field)| set_field(fields, name, field));
             }
-            _ => drop(mapping.insert(key.clone(), change.clone())),
+            _ => {
+                mapping.insert(key.clone(), change.clone());
+            }
         }
     }
     Value::Object(mapping)
@@ -132,11 +136,15 @@ fn set_field(fields: &mut Map<String, Value>, name: &str, field: &Value) {
         )
     };
     match (fields.get_mut(name), field) {
-        (_, Value::Null) => drop(fields.remove(name)),
+        (_, Value::Null) => {
+            fields.remove(name);
+        }
         (Some(old), Value::Object(changes)) if is_object(old) && is_object(field) => {
             *old = overlaid(old.take(), changes)
         }
-        _ => drop(fields.insert(name.to_owned(), field.clone())),
+        _ => {
+            fields.insert(name.to_owned(), field.clone());
+        }
     }
 }
 
@@ -185,7 +193,9 @@ pub(crate) fn parts(mapping: Value) -> BTreeMap<String, Value> {
             );
         }
         match path.strip_prefix('.') {
-            Some(path) => drop(parts.insert(format!("field [{path}]"), Value::Object(definition))),
+            Some(path) => {
+                parts.insert(format!("field [{path}]"), Value::Object(definition));
+            }
             None => parts.extend(
                 definition
                     .into_iter()

@@ -155,7 +155,9 @@ fn follower_index(
     for key in overrides::ROUTING {
         match leader_metadata.settings.get(key) {
             Some(value) => settings.insert(*key, value.clone()),
-            None => drop(settings.remove(key)),
+            None => {
+                settings.remove(key);
+            }
         }
     }
     settings.set(LEADER_INDEX.key, format!("{alias}:{leader}"));

@@ -24,7 +24,7 @@ pub mod search;
 mod service;
 pub mod simulate;
 mod template;
-pub mod trial;
+pub mod preflight;
 
 pub use document::{Document, Metadata};
 pub use execution::{Execution, Verdict};

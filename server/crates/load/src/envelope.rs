@@ -411,7 +411,9 @@ impl Records {
             (b'[' | b']', None) if has_envelope => {}
             (b'{', None) if has_envelope => self.open.push(String::new()),
             (_, None) => return record(text, 0, None, is_last),
-            (b'}', Some(_)) => drop(self.open.pop()),
+            (b'}', Some(_)) => {
+                self.open.pop();
+            }
             (_, Some(prefix)) => {
                 let Some((name, value)) = member(text) else {
                     return record(text, 0, None, is_last);

@@ -365,7 +365,9 @@ fn place(
                 (Some(NodeDefinition::Object(known)), NodeDefinition::Object(new)) => {
                     known.absorb(new, &join(parent, name), dotted)?
                 }
-                (_, node) => drop(into.insert(name.to_owned(), node)),
+                (_, node) => {
+                    into.insert(name.to_owned(), node);
+                }
             }
             Ok(())
         }

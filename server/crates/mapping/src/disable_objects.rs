@@ -89,7 +89,9 @@ pub(crate) fn place_flat(
                 .into_iter()
                 .map(|(inner, field)| (join(name, &inner), field)),
         ),
-        field @ NodeDefinition::Field(_) => drop(into.insert(name.to_owned(), field)),
+        field @ NodeDefinition::Field(_) => {
+            into.insert(name.to_owned(), field);
+        }
     }
     Ok(())
 }

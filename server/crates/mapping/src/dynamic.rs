@@ -399,9 +399,11 @@ fn ordered(template: &Value) -> Value {
             None => {}
             Some(value) if word == "match_pattern" && value == "simple" => {}
             Some(value) if word == "mapping" => {
-                drop(printed.insert(word.to_owned(), super::definition::sorted(value)))
+                printed.insert(word.to_owned(), super::definition::sorted(value));
             }
-            Some(value) => drop(printed.insert(word.to_owned(), value.clone())),
+            Some(value) => {
+                printed.insert(word.to_owned(), value.clone());
+            }
         }
     }
     json!({ name.as_str(): printed })

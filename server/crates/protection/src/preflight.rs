@@ -1,4 +1,4 @@
-//! The result of the preflight checks, which the REST API calls preflight checks.
+//! The result of the preflight checks, which the REST API calls `trials`.
 
 use crate::findings::{Findings, NAMED_MAX, with_rest};
 use crate::observations::AGE_MAX;

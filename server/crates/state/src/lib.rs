@@ -192,7 +192,7 @@ pub struct ClusterState {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub last_readiness: BTreeMap<String, Arc<last_readiness::LastReadiness>>,
     /// Drills, their reports and their schedules.
-    #[serde(default, skip_serializing_if = "rehearsals::Rehearsals::is_empty")]
+    #[serde(default, skip_serializing_if = "drills::Drills::is_empty")]
     #[serde(rename = "rehearsals")]
     pub drills: Arc<drills::Drills>,
     /// The pushes to other clusters, by index.

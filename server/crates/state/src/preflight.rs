@@ -1,4 +1,4 @@
-//! The kinds of preflight check, which the REST API calls preflight checks. They travel between
+//! The kinds of preflight check, which the REST API calls `trials`. They travel between
 //! nodes and clusters, so their names on the wire must not change.
 
 use crate::DiscoveryNode;

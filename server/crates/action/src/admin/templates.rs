@@ -213,7 +213,7 @@ pub fn prepare(
                 .insert(name.to_owned(), Arc::new(template)),
         ),
         NewTemplate::Legacy(template) => {
-            drop(templates.legacy.insert(name.to_owned(), Arc::new(template)))
+            templates.legacy.insert(name.to_owned(), Arc::new(template));
         }
     }
     Ok(command)

@@ -9,7 +9,7 @@ pub mod channels;
 pub mod events;
 mod message;
 mod outbox;
-pub(crate) mod trial;
+pub(crate) mod preflight;
 mod webhook;
 
 pub use message::Message;

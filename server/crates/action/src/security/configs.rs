@@ -305,7 +305,9 @@ pub async fn set_listener(
             .cloned()
             .unwrap_or_default();
         match &body {
-            Some(body) => drop(listeners.insert(own.clone(), body.clone())),
+            Some(body) => {
+                listeners.insert(own.clone(), body.clone());
+            }
             None => drop(
                 listeners
                     .remove(&own)

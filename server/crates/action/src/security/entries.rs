@@ -374,14 +374,22 @@ impl Kind {
     ) -> Result<(), Refusal> {
         match self {
             Kind::Users => users::delete(document, name, tokens)?,
-            Kind::Roles => drop(document.roles.remove(name)),
+            Kind::Roles => {
+                document.roles.remove(name);
+            }
             Kind::RoleMappings => {
                 document.role_mappings.remove(name);
                 document.note_saved_mapping(name, &[]);
             }
-            Kind::ActionGroups => drop(document.action_groups.remove(name)),
-            Kind::Tenants => drop(document.tenants.remove(name)),
-            Kind::NodesDn => drop(document.nodes_dn.remove(name)),
+            Kind::ActionGroups => {
+                document.action_groups.remove(name);
+            }
+            Kind::Tenants => {
+                document.tenants.remove(name);
+            }
+            Kind::NodesDn => {
+                document.nodes_dn.remove(name);
+            }
         }
         Ok(())
     }

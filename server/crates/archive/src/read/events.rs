@@ -141,7 +141,9 @@ async fn list(
         }
         for stretch in read {
             match stretch {
-                Ok((first, events)) => drop(stretches.insert(first, events)),
+                Ok((first, events)) => {
+                    stretches.insert(first, events);
+                }
                 Err(error @ Error::Corrupt { .. }) => found.problems.push(error.to_string()),
                 Err(error) => return Err(error),
             }

@@ -177,7 +177,9 @@ pub fn check_remotes(settings: &Settings) -> Result<()> {
     for (key, _, name, value) in remotes() {
         match (name, value) {
             ("mode", SettingValue::One(text)) if text.eq_ignore_ascii_case(REST_MODE) => {}
-            ("mode", SettingValue::One(text)) => drop(RemoteMode::named(text)?),
+            ("mode", SettingValue::One(text)) => {
+                RemoteMode::named(text)?;
+            }
             ("seeds" | "proxy_address", _) => addresses(settings, key)
                 .iter()
                 .try_for_each(|address| check_address(address))?,
@@ -193,7 +195,7 @@ pub fn check_remotes(settings: &Settings) -> Result<()> {
                 )));
             }
             ("tls.pemtrustedcas_content", SettingValue::One(text)) if !text.is_empty() => {
-                drop(read_certificates(text.as_bytes())?)
+                read_certificates(text.as_bytes())?;
             }
             ("tls.pemtrustedcas_content", SettingValue::List(_)) => {
                 return Err(Error::illegal_argument(format!(

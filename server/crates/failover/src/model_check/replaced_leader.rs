@@ -153,7 +153,9 @@ impl Scene {
                 elsewhere.promote(site, None)?;
                 self.clone = Some((site, Arc::new(elsewhere.sites[site].clone())));
             }
-            Event::DropClone => drop(self.clone.take()?),
+            Event::DropClone => {
+                self.clone.take()?;
+            }
         }
         Some(())
     }

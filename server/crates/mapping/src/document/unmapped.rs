@@ -127,7 +127,9 @@ impl Reader<'_> {
             });
             match (mapping, self.additions.get(&path)) {
                 (Some(mapping), Some(known)) => check_same_type(&path, known, &mapping)?,
-                (Some(mapping), None) => drop(self.additions.insert(path.clone(), mapping)),
+                (Some(mapping), None) => {
+                    self.additions.insert(path.clone(), mapping);
+                }
                 (None, Some(_)) => {}
                 (None, None) if context.dynamic == Dynamic::StrictAllowTemplates => {
                     return Err(self.strict_error(name, context));

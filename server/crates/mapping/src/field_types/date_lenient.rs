@@ -59,8 +59,12 @@ fn read_field(
     };
     match letter {
         b'M' | b'L' if count >= 3 => parts.month = Some(name(Names::Months, scanner)?),
-        b'E' => drop(name(Names::Weekdays, scanner)?),
-        b'G' => drop(name(Names::Eras, scanner)?),
+        b'E' => {
+            name(Names::Weekdays, scanner)?;
+        }
+        b'G' => {
+            name(Names::Eras, scanner)?;
+        }
         b'a' => parts.afternoon = Some(name(Names::HalfDays, scanner)? == 2),
         b'X' | b'Z' | b'z' => {
             parts.zone = Some(

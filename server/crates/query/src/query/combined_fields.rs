@@ -49,7 +49,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
                     .collect::<Result<_>>()?
             }
             "operator" | "minimum_should_match" | "zero_terms_query" => {
-                drop(options.take(key, value)?)
+                options.take(key, value)?;
             }
             _ if common.take_strictly(NAME, key, value)? => {}
             _ => {

@@ -54,7 +54,9 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
             "high_freq_operator" => cutoff.frequent.all_words = is_and_operator(value)?,
             "minimum_should_match" => cutoff.read_minimums(value)?,
             // This has no effect in OpenSearch either.
-            "disable_coord" => drop(flag(value)?),
+            "disable_coord" => {
+                flag(value)?;
+            }
             _ => return common.take(key, value),
         }
         Ok(true)

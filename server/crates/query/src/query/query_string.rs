@@ -115,10 +115,14 @@ pub(super) fn parse(body: &json::Node<'_>) -> Result<Query> {
             "allow_leading_wildcard" => query.allow_leading_wildcard = flag(value)?,
             "analyze_wildcard" => query.analyze_wildcard = flag(value)?,
             "rewrite" => query.rewrite = Rewrite::read(value)?,
-            "fuzzy_prefix_length" => drop(query.fuzzy.take("prefix_length", value)?),
-            "fuzzy_max_expansions" => drop(query.fuzzy.take("max_expansions", value)?),
+            "fuzzy_prefix_length" => {
+                query.fuzzy.take("prefix_length", value)?;
+            }
+            "fuzzy_max_expansions" => {
+                query.fuzzy.take("max_expansions", value)?;
+            }
             "fuzziness" | "fuzzy_transpositions" | "fuzzy_rewrite" => {
-                drop(query.fuzzy.take(key, value)?)
+                query.fuzzy.take(key, value)?;
             }
             "auto_generate_synonyms_phrase_query" => query.splits_synonym_phrases = !flag(value)?,
             _ if common.take(key, value)? => {}

@@ -79,9 +79,15 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
             "minimum_should_match" => {
                 query.minimum_should_match = Some(MinimumShouldMatch(shown(value)?))
             }
-            "fuzzy_prefix_length" => drop(query.fuzzy.take("prefix_length", value)?),
-            "fuzzy_max_expansions" => drop(query.fuzzy.take("max_expansions", value)?),
-            "fuzzy_transpositions" => drop(query.fuzzy.take(key, value)?),
+            "fuzzy_prefix_length" => {
+                query.fuzzy.take("prefix_length", value)?;
+            }
+            "fuzzy_max_expansions" => {
+                query.fuzzy.take("max_expansions", value)?;
+            }
+            "fuzzy_transpositions" => {
+                query.fuzzy.take(key, value)?;
+            }
             "analyze_wildcard" => query.analyze_wildcard = flag(value)?,
             "auto_generate_synonyms_phrase_query" => query.splits_synonym_phrases = !flag(value)?,
             _ if common.take(key, value)? => {}

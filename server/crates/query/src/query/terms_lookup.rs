@@ -33,7 +33,9 @@ impl TermsLookupQuery {
         for option in body.fields() {
             match option? {
                 // Stored fields are read from the source as well.
-                ("store", value) => drop(flag(value)?),
+                ("store", value) => {
+                    flag(value)?;
+                }
                 ("query", value) => {
                     Query::parse_at(value, depth + 1)
                         .map_err(|cause| failed_clause("terms_lookup", "query", value, cause))?;

@@ -278,8 +278,12 @@ impl SortSpec {
         );
         match &self.missing {
             Missing::Last => {}
-            Missing::First => drop(options.insert("missing".to_owned(), "_first".into())),
-            Missing::Value(value) => drop(options.insert("missing".to_owned(), value.clone())),
+            Missing::First => {
+                options.insert("missing".to_owned(), "_first".into());
+            }
+            Missing::Value(value) => {
+                options.insert("missing".to_owned(), value.clone());
+            }
         }
         if let Some(mode) = self.mode {
             options.insert("mode".to_owned(), format!("{mode:?}").to_lowercase().into());

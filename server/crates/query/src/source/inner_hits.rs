@@ -55,7 +55,9 @@ impl InnerHitsRequest {
             match key {
                 "name" => name = Some(string(value)?),
                 // As in OpenSearch, this is ignored in favour of the query's own `ignore_unmapped`.
-                "ignore_unmapped" => drop(value.flag()?),
+                "ignore_unmapped" => {
+                    value.flag()?;
+                }
                 "from" | "size" if integer(value)? < 0 => {
                     return Err(Error::illegal_argument(format!(
                         "illegal {key} value, at least 0 or higher"

@@ -158,7 +158,9 @@ impl SearchSource {
             "timeout" => self.timeout = units::parse_time(&text_of(value), "timeout")?,
             "terminate_after" => self.terminate_after = i64::from(integer(node)?),
             // As in OpenSearch, only the URL parameter of this name changes the response.
-            "include_named_queries_score" => drop(node.flag()?),
+            "include_named_queries_score" => {
+                node.flag()?;
+            }
             "verbose_pipeline" => self.verbose_pipeline = node.flag()?,
             "explain" => self.explain = node.flag()?,
             "profile" => self.profile = node.flag()?,

@@ -355,7 +355,9 @@ impl Wanted {
                     })?;
                     wanted.version = Some(version);
                 }
-                ("version_type", value) => drop(VersionType::parse(Some(&id_text(value)))?),
+                ("version_type", value) => {
+                    VersionType::parse(Some(&id_text(value)))?;
+                }
                 (other, _) => return unknown(other),
             }
         }

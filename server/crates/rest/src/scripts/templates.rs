@@ -115,7 +115,7 @@ impl TemplateRequest {
                     .ok_or_else(|| field.wrong_kind())?
             }
             "explain" | "profile" => {
-                drop(self.flags.insert(field.name.clone(), field.bool()?.into()))
+                self.flags.insert(field.name.clone(), field.bool()?.into());
             }
             _ => return Err(field.unknown()),
         }

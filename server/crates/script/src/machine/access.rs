@@ -58,7 +58,9 @@ impl Machine<'_> {
                 };
                 new = self.assigned(assignment, &old)?;
                 match &holder {
-                    Value::Map(map) => drop(map.insert(key, new.clone())?),
+                    Value::Map(map) => {
+                        map.insert(key, new.clone())?;
+                    }
                     _ => drop(
                         shortcut(&holder, key, "setter")
                             .and_then(|index| holder.row()?.set(index, new.clone()))?,
@@ -74,7 +76,9 @@ impl Machine<'_> {
                 };
                 new = self.assigned(assignment, &old)?;
                 match &holder {
-                    Value::Map(map) => drop(map.put(index, new.clone())?),
+                    Value::Map(map) => {
+                        map.put(index, new.clone())?;
+                    }
                     _ => drop(
                         position(&holder, &index)
                             .and_then(|(list, index)| list.set(index, new.clone()))?,

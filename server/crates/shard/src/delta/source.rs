@@ -249,7 +249,9 @@ impl IndexShard {
         };
         match self.add_lease(&lease, from, &request.lease_source).await {
             Err(Error::RetentionLeaseAlreadyExists { .. }) => {}
-            other => drop(other?),
+            other => {
+                other?;
+            }
         }
         let source = request.lease_source.clone();
         let pinned =

@@ -154,7 +154,7 @@ pub(super) fn set_state(index: &mut IndexMetadata, to: IndexState) {
             _ = Arc::make_mut(&mut index.settings).set(VERIFIED_BEFORE_CLOSE.key, "true")
         }
         IndexState::Open => {
-            drop(Arc::make_mut(&mut index.settings).remove(VERIFIED_BEFORE_CLOSE.key))
+            Arc::make_mut(&mut index.settings).remove(VERIFIED_BEFORE_CLOSE.key);
         }
     }
 }

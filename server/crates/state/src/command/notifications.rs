@@ -46,7 +46,7 @@ impl ChannelCommand {
                 )));
             }
             Self::Create(id, channel) => {
-                drop(channels.insert(id.clone(), Arc::new(channel.clone())))
+                channels.insert(id.clone(), Arc::new(channel.clone()));
             }
             Self::Update(id, channel) => {
                 let present = channels.get_mut(id).ok_or_else(|| not_found(id))?;

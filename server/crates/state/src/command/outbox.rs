@@ -30,7 +30,9 @@ impl OutboxCommand {
                     .unsent_events
                     .insert(id.clone(), Arc::new(event.clone())),
             ),
-            Self::Remove(id) => drop(state.unsent_events.remove(id)),
+            Self::Remove(id) => {
+                state.unsent_events.remove(id);
+            }
         }
         Ok(())
     }

@@ -60,7 +60,7 @@ impl PutTemplate {
                     .insert(name, Arc::new(template.clone())),
             ),
             NewTemplate::Legacy(template) => {
-                drop(templates.legacy.insert(name, Arc::new(template.clone())))
+                templates.legacy.insert(name, Arc::new(template.clone()));
             }
         }
         Ok(())

@@ -218,7 +218,9 @@ pub(super) const SETTINGS: Store = Store {
     write: |state, change| {
         match change.read()? {
             Some(value) => state.persistent.insert(&change.name, value),
-            None => drop(state.persistent.remove(&change.name)),
+            None => {
+                state.persistent.remove(&change.name);
+            }
         }
         Ok(())
     },

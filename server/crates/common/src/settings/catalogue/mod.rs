@@ -12,17 +12,20 @@ macro_rules! settings {
     (@effect $effect:ident) => { $crate::settings::Effect::$effect };
     (
         $list:ident in $scope:ident;
-        $(#[doc = $doc:literal] $name:ident: $value:ty = $key:literal, $default:literal, $kind:expr $(, $effect:ident)?;)*
+        $(
+            $(#[doc = $doc:literal])+
+            $name:ident: $value:ty = $key:literal, $default:literal, $kind:expr $(, $effect:ident)?;
+        )*
     ) => {
         $(
-            #[doc = $doc]
+            $(#[doc = $doc])+
             pub const $name: $crate::settings::Setting<$value> = $crate::settings::Setting::new(&$crate::settings::Definition {
                 key: $key,
                 default: $default,
                 scope: $crate::settings::SettingScope::$scope,
                 kind: $kind,
                 effect: settings!(@effect $($effect)?),
-                doc: $doc.trim_ascii(),
+                doc: concat!($($doc),+).trim_ascii(),
             });
         )*
         pub(super) const $list: &[$crate::settings::Definition] = &[$(*$name.definition()),*];

@@ -309,7 +309,9 @@ impl<'a> Differences<'a> {
                 name,
                 here,
             }),
-            Err(reason) => drop(self.unfollowed.insert(name, reason)),
+            Err(reason) => {
+                self.unfollowed.insert(name, reason);
+            }
         }
     }
 }

@@ -57,7 +57,9 @@ pub(crate) async fn check_with_copies(settings: Settings, there: &Definitions) -
     let mut incoming = BTreeMap::new();
     for path in analysis_files_of(&settings) {
         match there.get(Kind::AnalysisFile, path) {
-            Some(text) => drop(incoming.insert(path.to_owned(), Arc::clone(text))),
+            Some(text) => {
+                incoming.insert(path.to_owned(), Arc::clone(text));
+            }
             None if has_word_file(path) => return Ok(false),
             None => {
                 return Err(Error::illegal_argument(format!(

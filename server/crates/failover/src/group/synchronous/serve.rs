@@ -107,7 +107,9 @@ pub async fn answer_follower(
             delete_rule(&services.cluster, context, uuid, &rule).await?
         }
         Some(Change::GiveUp(true)) => give_up(services, context, &leader, &follower).await?,
-        Some(Change::GiveUp(false)) | None => drop(services.cluster.read_index(context).await?),
+        Some(Change::GiveUp(false)) | None => {
+            services.cluster.read_index(context).await?;
+        }
     }
     Ok(wire::ChangeSynchronousResponse {
         part: services

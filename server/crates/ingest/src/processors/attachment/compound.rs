@@ -143,7 +143,9 @@ fn word(document: &[u8], pieces: &[Piece], out: &mut Extracted) -> Result<()> {
                     .last_mut()
                     .into_iter()
                     .for_each(|is_instruction| *is_instruction = false),
-                '\u{15}' => drop(fields.pop()),
+                '\u{15}' => {
+                    fields.pop();
+                }
                 _ if fields.last() == Some(&true) => {}
                 '\r' | '\u{b}' | '\u{c}' => out.separate('\n'),
                 '\u{7}' | '\t' => out.separate('\t'),

@@ -38,7 +38,9 @@ pub(in crate::query) fn parse(body: &Node<'_>, _depth: usize) -> Result<Query> {
         match key {
             "query_tokens" if value.is_object() => tokens = Some(read_tokens(value)?),
             // Given tokens take precedence over a text.
-            "query_text" | "model_id" | "analyzer" | "max_token_score" => drop(text(value)?),
+            "query_text" | "model_id" | "analyzer" | "max_token_score" => {
+                text(value)?;
+            }
             _ if common.take(key, value)? => {}
             _ => return Err(unsupported(NAME, key, value)),
         }

@@ -49,7 +49,9 @@ pub(super) fn put_schedule(
                 .schedules
                 .insert(group.to_owned(), schedule.clone());
         }
-        None => drop(Arc::make_mut(&mut state.drills).schedules.remove(group)),
+        None => {
+            Arc::make_mut(&mut state.drills).schedules.remove(group);
+        }
     }
     Ok(())
 }

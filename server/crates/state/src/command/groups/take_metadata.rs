@@ -190,7 +190,7 @@ impl TakeMetadata {
                     members.push((taken, start.follower_index.clone()));
                 }
                 Err(error) => {
-                    drop(unfollowed.insert(start.follower_index.clone(), error.to_string()))
+                    unfollowed.insert(start.follower_index.clone(), error.to_string());
                 }
             }
         }

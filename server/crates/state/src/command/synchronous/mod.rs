@@ -85,7 +85,7 @@ impl SynchronousCommand {
                     .insert(key, SynchronousRule::clone(rule));
             }
             SynchronousCommand::DeleteRule(key) => {
-                drop(Arc::make_mut(&mut state.synchronous).rules.remove(key))
+                Arc::make_mut(&mut state.synchronous).rules.remove(key);
             }
             SynchronousCommand::Note(note) => note.apply(state)?,
             SynchronousCommand::FirstWrite(index) => {
