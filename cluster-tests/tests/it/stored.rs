@@ -3,6 +3,7 @@
 mod rewritten;
 
 use crate::portable_program;
+use crate::sign_in::who;
 use serde_json::{Value, json};
 use std::fs;
 use std::process::Command;
@@ -283,6 +284,45 @@ fn the_users_and_the_repository_of_the_fourth_format_are_read() {
         node.must(200, "GET", "/events/_count?q=tag:piped", None)["count"],
         2
     );
+}
+
+#[test]
+fn the_fourteenth_format_keeps_former_users_the_rules_of_a_copy_and_an_encrypted_snapshot() {
+    let folder = unpack(14);
+    let repository = folder.path().join("repository");
+    let mut node = TestNode::new(
+        portable_program(),
+        "secured",
+        "secured",
+        vec![format!("path.repo={}", repository.display())],
+    );
+    fs::rename(folder.path().join("secured"), node.data()).unwrap();
+    node.secure();
+    node.restart();
+    await_health(&node, "yellow");
+    let client = |name: &str| node.client_as(name, "a-password-for-the-Sample-14");
+
+    assert_eq!(
+        client("reader").must(200, "GET", "/copy/_count", None)["count"],
+        1
+    );
+    client("namesake").must(403, "GET", "/notes/_count", None);
+    node.must(
+        200,
+        "GET",
+        "/_plugins/_security/api/internalusers/disabled",
+        None,
+    );
+    assert_eq!(who(&client("disabled")), "401");
+
+    let rename = json!({"rename_pattern": "notes", "rename_replacement": "restored"});
+    node.must(
+        200,
+        "POST",
+        "/_snapshot/backups/first/_restore?wait_for_completion=true",
+        Some(&rename),
+    );
+    assert_eq!(node.must(200, "GET", "/restored/_count", None)["count"], 2);
 }
 
 #[test]

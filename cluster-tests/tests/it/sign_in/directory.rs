@@ -165,6 +165,19 @@ fn an_outage_does_not_lift_the_rules_that_a_group_may_give() {
     );
     assert_eq!(who(&node.client()), "admin");
 
+    let remote = json!({"index_patterns": ["west:*"], "allowed_actions": ["read"]});
+    node.must(
+        200,
+        "PUT",
+        &api("roles/shipping"),
+        Some(&json!({"index_permissions": [remote]})),
+    );
+    assert_eq!(
+        who(&shipper),
+        "503",
+        "a rule could concern an index of that cluster"
+    );
+
     is_down.store(false, Ordering::Relaxed);
     node.must(200, "DELETE", &api("cache"), None);
     assert_eq!(who(&ann), "ann");

@@ -47,7 +47,7 @@ fn get(client: &Client, target: &str) -> Response {
 }
 
 /// Returns the user name that a client signs in with, or else the status.
-fn who(client: &Client) -> String {
+pub(crate) fn who(client: &Client) -> String {
     let response = get(client, AUTHINFO);
     let name = serde_json::from_slice::<Value>(&response.body)
         .ok()

@@ -6,12 +6,15 @@ use crate::{repeats, shape, sink};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::Duration;
+use tandem_action::admin::token_rule;
 use tandem_action::admin::{dictionaries, vector_format};
 use tandem_action::ask::{STATS_TIMEOUT, ask};
+use tandem_action::monitor::follower_levels::followers_below;
 use tandem_action::read::probes;
 use tandem_action::security::caller::require_full_admin;
 use tandem_action::write::staged::{self, CopiedDocument};
 use tandem_api::alter::{AlterPlan, AlterRequest};
+use tandem_common::feature_level;
 use tandem_common::settings::catalogue::{
     DEFAULT_PIPELINE, DISK_THRESHOLD, FINAL_PIPELINE, NUMBER_OF_REPLICAS,
 };
@@ -64,6 +67,7 @@ pub(crate) async fn make(
     )
     .await?;
     vector_format::choose(&mut new);
+    token_rule::fit_followers(services, context, &mut new).await;
     let changes_matching = request.pipeline.is_some() || shape::changes_matching(old, &new);
     let options = AlterOptions {
         mappings: Value::Object(request.mappings.clone().unwrap_or_default()).to_string(),
@@ -115,7 +119,13 @@ pub(crate) async fn make(
             format!("the filter of alias [{alias}] may match other documents afterwards")
         }));
     }
-    repeats::record(&state, request, &mut new);
+    // An earlier release that takes over refuses every alter of an index with that setting.
+    if request.pipeline.is_some() {
+        let older = followers_below(services, context, feature_level::RECORDED_PIPELINES).await;
+        if older.is_empty() {
+            repeats::record(&state, request, &mut new);
+        }
+    }
     let progress = AlterProgress {
         mapping_version: old.mapping.version,
         documents: plan.documents,

@@ -13,6 +13,7 @@ use tandem_common::env::fs;
 const PEEK_BYTES: usize = 512;
 /// The programs that stand in a pipeline for the one command that they run.
 const WRAPPERS: [&str; 3] = ["sudo", "time", "timeout"];
+const SHELLS: [&str; 7] = ["ash", "bash", "dash", "fish", "ksh", "sh", "zsh"];
 
 /// Returns the first bytes of a pipe or a redirected file, and nothing for a terminal. Blocks until
 /// a pipe has data or is closed.
@@ -38,13 +39,13 @@ pub(crate) fn peek() -> io::Result<Vec<u8>> {
 pub(crate) enum Origin {
     /// It is a terminal, a file or a device.
     NoPipe,
-    /// It is the pipe of the calling script or loop, which other commands share.
-    SharedPipe,
+    /// It is the pipe of the calling script or loop, or of `ssh` or another program that starts
+    /// commands.
+    Inherited,
     /// It is the output of the running command before this one in a shell's pipeline.
     Producer,
-    /// It is a pipe for this command alone. Its producer has ended, or it is that of `ssh` or of
-    /// another program that starts commands.
-    OwnPipe,
+    /// It is the output of the command before this one in a shell's pipeline, which has ended.
+    EndedProducer,
 }
 
 /// Finds out where standard input comes from.
@@ -54,16 +55,11 @@ pub(crate) fn origin() -> Origin {
     };
 
     let mut shell = parent_id();
-    let is_wrapper = |name: Vec<u8>| {
-        WRAPPERS
-            .iter()
-            .any(|wrapper| wrapper.as_bytes() == name.trim_ascii_end())
-    };
-    if fs::read(&folder_of(shell).join("comm")).is_ok_and(is_wrapper) {
+    if runs_one_of(shell, &WRAPPERS) {
         shell = parent_of(&folder_of(shell)).unwrap_or(shell);
     }
     if pipe_of(&folder_of(shell), "fd/0").as_ref() == Some(&pipe) {
-        return Origin::SharedPipe;
+        return Origin::Inherited;
     }
 
     // The commands of a pipeline are the children of one shell.
@@ -73,7 +69,24 @@ pub(crate) fn origin() -> Origin {
             return Origin::Producer;
         }
     }
-    Origin::OwnPipe
+
+    if runs_one_of(shell, &SHELLS) {
+        Origin::EndedProducer
+    } else {
+        Origin::Inherited
+    }
+}
+
+fn runs_one_of(process_id: u32, programs: &[&str]) -> bool {
+    let program = folder_of(process_id)
+        .join("exe")
+        .read_link()
+        .unwrap_or_default();
+    let name = fs::read(&folder_of(process_id).join("comm")).unwrap_or_default();
+    // A script has its own name, and the program of another user's process cannot be read.
+    programs
+        .iter()
+        .any(|wanted| program.ends_with(wanted) || wanted.as_bytes() == name.trim_ascii_end())
 }
 
 fn folder_of(process_id: u32) -> PathBuf {

@@ -12,7 +12,7 @@ pub(super) fn check(facts: &Facts, report: &mut Report) {
             continue;
         }
         let message = format!(
-            "[{index}] keeps the tokens that [{}] made before release 0.11",
+            "[{index}] keeps the tokens that [{}] made in an earlier release",
             components.join(", ")
         );
         report.add(Severity::Warning, "old_tokens", message).advise(

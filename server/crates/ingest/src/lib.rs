@@ -18,13 +18,13 @@ mod document;
 mod execution;
 mod metric;
 mod pipeline;
+pub mod preflight;
 mod processors;
 pub mod reports;
 pub mod search;
 mod service;
 pub mod simulate;
 mod template;
-pub mod preflight;
 
 pub use document::{Document, Metadata};
 pub use execution::{Execution, Verdict};

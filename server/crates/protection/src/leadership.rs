@@ -1,6 +1,7 @@
 //! Whether this cluster leads a group.
 
 use crate::observations::NodeLease;
+use tandem_common::wording::named_group;
 use tandem_state::ClusterState;
 use tandem_state::groups::Group;
 use tandem_state::lead::{Blocked, Candidacy};
@@ -81,7 +82,7 @@ pub fn refusal(
     } else if group.is_followed() {
         Some((
             Leadership::Following,
-            format!("replication group [{name}] is led by cluster [{peer}]"),
+            format!("{} is led by cluster [{peer}]", named_group(name)),
         ))
     } else if state
         .operations
@@ -90,7 +91,10 @@ pub fn refusal(
     {
         Some((
             Leadership::HandingOver,
-            format!("replication group [{name}] is being handed over to cluster [{peer}]"),
+            format!(
+                "{} is being handed over to cluster [{peer}]",
+                named_group(name)
+            ),
         ))
     } else if lease.has_cluster_manager {
         None

@@ -20,8 +20,7 @@ pub struct Archive {
     pub kept_open: BTreeSet<IndexUuid>,
     /// The outcome of the last check.
     pub last_check: Option<Check>,
-    /// The last shortening of the retention in this cluster. It is not in the settings, which a
-    /// standby of 0.11 must be able to store.
+    /// The last shortening of the retention in this cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub shortening: Option<Shortening>,
 }

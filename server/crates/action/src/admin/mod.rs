@@ -26,7 +26,7 @@ mod shown_mapping;
 pub mod template_body;
 pub mod template_json;
 pub mod templates;
-pub(crate) mod token_rule;
+pub mod token_rule;
 pub mod vector_format;
 pub mod voting;
 pub mod workload;

@@ -10,7 +10,7 @@ use tandem_state::command::CreateIndex;
 /// Gives the index the rule for tokens of the release before while a follower runs that release,
 /// whose replication would stop at it.
 #[tandem_common::boxed]
-pub(crate) async fn fit_followers(services: &Services, context: &Context, index: &mut CreateIndex) {
+pub async fn fit_followers(services: &Services, context: &Context, index: &mut CreateIndex) {
     if index.mapping.token_rule() != TokenRule::FilteredSynonyms {
         return;
     }
@@ -18,5 +18,10 @@ pub(crate) async fn fit_followers(services: &Services, context: &Context, index:
     let older = followers_below(services, context, feature_level::FILTERED_SYNONYMS).await;
     if !older.is_empty() {
         index.mapping = std::mem::take(&mut index.mapping).with_token_rule(TokenRule::Revised);
+        context.warnings.extend([format!(
+            "the char filters of [{}] do not apply to its synonym rules, because a follower \
+             cluster runs an earlier release; after its upgrade, run `tandem alter` on the index",
+            index.name
+        )]);
     }
 }

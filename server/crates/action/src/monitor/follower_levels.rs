@@ -17,7 +17,7 @@ crate::requests! {
 /// Returns the UUIDs of the follower clusters that have stated only levels below this one. One that
 /// has not called is not among them, so that its outage holds nothing back.
 #[tandem_common::boxed]
-pub(crate) async fn followers_below(
+pub async fn followers_below(
     services: &Services,
     context: &Context,
     level: u32,

@@ -1,4 +1,4 @@
-//! Rehearsals and their reports.
+//! Drills and their reports.
 
 use crate::state_words::state_words;
 use serde::Deserialize;
@@ -26,7 +26,7 @@ pub struct DrillScheduleJson {
     pub ttl: String,
 }
 
-/// A rehearsal, and its report.
+/// A drill, and its report.
 #[response]
 #[derive(Clone, Debug, Deserialize)]
 #[schemars(rename = "RehearsalJson")]
@@ -80,12 +80,12 @@ pub struct WouldHaveLostJson {
     pub automatic_takeover: bool,
     pub ready: bool,
     pub problems: Vec<DrillProblemJson>,
-    /// Absent if the trials had no result.
+    /// Absent if the preflight checks had no result.
     #[serde(rename = "trials")]
     pub preflights: Option<DrillPreflightsJson>,
 }
 
-/// The trials of the readiness.
+/// The preflight checks of the readiness.
 #[response]
 #[derive(Clone, Debug, Deserialize)]
 #[schemars(rename = "RehearsalTrialsJson")]
@@ -134,7 +134,7 @@ pub struct BranchActivityJson {
 }
 
 state_words! {
-    /// The state of a rehearsal.
+    /// The state of a drill.
     DrillState {
         Opening = "opening",
         Open = "open",

@@ -59,12 +59,13 @@ pub struct FindingsJson {
     /// The differences by kind; `null` if the definitions could not be compared.
     #[serde(deserialize_with = "Option::deserialize")]
     pub definitions: Nullable<Named<DifferencesJson>>,
-    /// Absent if the trials have no result yet, and for a leader without followers outside groups.
+    /// Absent if the preflight checks have no result yet, and for a leader without followers
+    /// outside groups.
     #[serde(rename = "trials")]
     pub preflights: Option<PreflightsJson>,
 }
 
-/// The last result of the trials.
+/// The last result of the preflight checks.
 #[response]
 #[derive(Clone, Debug, Deserialize)]
 #[schemars(rename = "TrialsJson")]

@@ -6,6 +6,7 @@ use super::progress::{ShardProgress, progress};
 use crate::{Connection, backing};
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_action::admin::token_rule;
 use tandem_action::admin::vector_format;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{BLOCK_START, warnings};
@@ -126,6 +127,7 @@ pub(crate) async fn start_command(
         &index,
     );
     state.filter_synonyms_of(&mut start.index);
+    token_rule::fit_followers(services, context, &mut start.index).await;
     vector_format::choose(&mut start.index);
     Ok(StartReplication {
         own_history: true,

@@ -16,7 +16,7 @@ use tandem_api::text::non_negative;
 use tandem_common::Result;
 use tandem_common::wording::group_label;
 
-/// How much longer than the timeout of a rehearsal its response may take.
+/// How much longer than the timeout of a drill its response may take.
 const RESPONSE_MARGIN: Duration = Duration::from_secs(60);
 
 #[derive(Debug, clap::Args)]
@@ -183,7 +183,7 @@ fn has_trouble(one: &DrillJson) -> bool {
             .is_some_and(|branch| branch.left_out_count > 0)
 }
 
-/// Whether a rehearsal has ended before its readiness was known.
+/// Whether a drill has ended before its readiness was known.
 fn is_unassessed(one: &DrillJson) -> bool {
     one.status == DrillState::Ended && one.would_have_lost.is_none()
 }

@@ -11,7 +11,7 @@ use crate::words::{self, listed};
 use serde_json::{Value, json};
 use std::process::ExitCode;
 use tandem_api::replication::{BulkBegunJson, BulkTaskJson, ReplicationState};
-use tandem_common::env::clock;
+use tandem_common::poll_until;
 use tandem_common::{Error, Result};
 
 #[derive(Debug, clap::Args)]
@@ -195,13 +195,10 @@ impl Start {
         // The server ends the task after `plugins.replication.follower.bulk_poll_timeout`.
         let path = format!("{API}/_task_status/{}", segment(&task.task_id));
         let mut progress = Progress::new("start");
-        let deadline = clock::now() + self.patience.timeout;
-        let mut status: BulkTaskJson = api.poll_as(&path).await?;
-        while status.num_pending > 0 {
-            if clock::now() >= deadline {
-                return Err(Error::Timeout {
-                    reason: format!("the time is up; the start goes on, see GET {path}"),
-                });
+        let has_ended = |status: &Result<BulkTaskJson>| {
+            let Ok(status) = status else { return true };
+            if status.num_pending == 0 {
+                return true;
             }
             let done = status.num_success.saturating_add(status.num_failed as u64);
             progress.update(
@@ -209,9 +206,21 @@ impl Start {
                 done,
                 done.saturating_add(status.num_pending),
             );
-            clock::sleep(POLL_INTERVAL).await;
-            status = api.poll_as(&path).await?;
+            false
+        };
+        let status = poll_until(
+            POLL_INTERVAL,
+            self.patience.timeout,
+            || api.poll_as(&path),
+            has_ended,
+        )
+        .await?;
+        if status.num_pending > 0 {
+            return Err(Error::Timeout {
+                reason: format!("the time is up; the start goes on, see GET {path}"),
+            });
         }
+
         for failure in &status.failed_indices {
             outcomes.failed(&failure.index, &failure.failure_reason);
         }

@@ -125,7 +125,7 @@ pub(super) async fn is_piped(arguments: &Arguments) -> Result<bool> {
         // A producer that has failed leaves an empty pipe, or a message.
         if !is_body
             && body_use == BodyUse::Limiting
-            && matches!(origin, Origin::Producer | Origin::OwnPipe)
+            && matches!(origin, Origin::Producer | Origin::EndedProducer)
         {
             return Err(Error::illegal_argument(
                 "the pipe on standard input has no JSON, and a body would change what the request does, so it is not sent; \

@@ -11,6 +11,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 use tandem_api::archive::ArchiveStatusJson;
 use tandem_common::env::clock;
+use tandem_common::poll_until;
 use tandem_common::{Error, Result, units};
 
 const ARCHIVE_STATUS_TIMEOUT: Duration = Duration::from_secs(5);
@@ -125,26 +126,35 @@ async fn warn_if_archive_is_encrypted(api: &Api, repository: &str) {
 /// Waits for the snapshot to finish. Returns it, and its entry of `_status` if available.
 async fn wait(api: &Api, path: &str, shown: &str) -> Result<(Value, Value)> {
     let mut progress = Progress::new(shown);
-    let deadline = clock::now() + WORK_WAIT_MAX;
-    while clock::now() < deadline {
+    let observe = || async {
         let snapshot = api.poll(path).await?["snapshots"][0].clone();
         // `_status` may fail: it needs its own permission, and is rejected for a snapshot with very
         // many shards.
-        let status = api
+        let statuses = api
             .get(&format!("{path}/_status"))
             .await
-            .unwrap_or_default()["snapshots"][0]
-            .clone();
+            .unwrap_or_default();
+        Ok((snapshot, statuses["snapshots"][0].clone()))
+    };
+    let has_ended = |seen: &Result<(Value, Value)>| {
+        let Ok((snapshot, status)) = seen else {
+            return true;
+        };
         if snapshot["state"] != "IN_PROGRESS" {
-            return Ok((snapshot, status));
+            return true;
         }
-        let (done, total) = copied(&status);
+        let (done, total) = copied(status);
         progress.update(Unit::Bytes, done, total);
-        clock::sleep(POLL_INTERVAL).await;
+        false
+    };
+
+    let (snapshot, status) = poll_until(POLL_INTERVAL, WORK_WAIT_MAX, observe, has_ended).await?;
+    if snapshot["state"] == "IN_PROGRESS" {
+        return Err(Error::Timeout {
+            reason: format!("{shown} is still running"),
+        });
     }
-    Err(Error::Timeout {
-        reason: format!("{shown} is still running"),
-    })
+    Ok((snapshot, status))
 }
 
 fn name_at(wall_millis: i64) -> String {

@@ -1,7 +1,7 @@
 //! The memory limit of this process, and its use of huge pages.
 
 use crate::log;
-use procfs_core::{FromRead as _, Meminfo, ProcessCGroup, ProcessCGroups};
+use procfs_core::{FromRead as _, ProcessCGroup, ProcessCGroups};
 use std::path::Path;
 
 /// The memory that is assumed if the machine does not report it.
@@ -19,8 +19,8 @@ pub fn use_ordinary_pages() {
 /// The memory that this process may use: the machine's total memory, or the cgroup limit if that is
 /// lower.
 pub fn total() -> u64 {
-    let machine =
-        Meminfo::from_file("/proc/meminfo").map_or(ASSUMED_BYTES, |memory| memory.mem_total);
+    // The `/proc/meminfo` of a sandbox lacks lines without which it does not parse.
+    let machine = nix::sys::sysinfo::sysinfo().map_or(ASSUMED_BYTES, |machine| machine.ram_total());
     let groups = ProcessCGroups::from_file("/proc/self/cgroup")
         .map(|groups| groups.0)
         .unwrap_or_default();
@@ -89,7 +89,6 @@ mod tests {
 
     #[test]
     fn the_kernel_says_how_much_memory_there_is() {
-        assert!(Meminfo::from_file("/proc/meminfo").is_ok());
         assert!(total() > 1 << 20);
     }
 }

@@ -48,9 +48,11 @@ pub(super) fn last_rollover_millis(state: &ClusterState, index: &IndexMetadata) 
         .values()
         .map(|rollover| rollover.time)
         .max();
-    if recorded.is_some() || state.is_leader_index(index) {
+    if recorded.is_some() {
         return recorded;
     }
+
+    // A follower has no record, and gets none when it is promoted.
     successors(state, index)
         .iter()
         .map(|successor| successor.creation_date)

@@ -76,14 +76,31 @@ fn may_lack_restriction(access: &AccessControl, user: &User, held: &BTreeSet<Str
 
     let grants = access.authorizer.grants(&state, &access.settings, user);
     let in_every_group = User {
-        roles: lacking,
+        roles: lacking.clone(),
         ..user.clone()
     };
     let restricted = access
         .authorizer
         .grants(&state, &access.settings, &in_every_group);
-    state
+    let is_local_index_ruled = state
         .indices
         .keys()
-        .any(|name| grants.allows(&state, ANY_ACTION, name) && restricted.restricts(&state, name))
+        .any(|name| grants.allows(&state, ANY_ACTION, name) && restricted.restricts(&state, name));
+
+    // The indices of other clusters are not known here, so their patterns decide.
+    let has_remote_pattern = |name: &String| {
+        let entries = document
+            .roles
+            .get(name)
+            .into_iter()
+            .flat_map(|role| &role.index_permissions);
+        entries
+            .flat_map(|entry| &entry.index_patterns)
+            .any(|pattern| pattern.contains(':'))
+    };
+    let reads_every_cluster =
+        grants.covers("indices:data/read/search", "*:*") && restricted.may_restrict("remote:*");
+    is_local_index_ruled
+        || reads_every_cluster
+        || held.iter().chain(&lacking).any(has_remote_pattern)
 }

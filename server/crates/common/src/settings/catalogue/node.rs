@@ -8,7 +8,7 @@ settings! {
     ALL in Node;
     /// A node joins only a cluster of this name.
     CLUSTER_NAME: String = "cluster.name", "tandem", Text;
-    /// The name of the node. Default: the host name; on a data folder from before feature level 7,
+    /// The name of the node. Default: the host name; on a data folder that has always had it,
     /// the start of the node id.
     NODE_NAME: String = "node.name", "", Text;
     /// How often the node probes a disk that seems healthy. OpenSearch's default is 60s.

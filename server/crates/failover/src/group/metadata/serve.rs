@@ -139,7 +139,7 @@ pub async fn answer_watch_group(
             position: lineage::write(state.position().as_ref()),
             alone_after: alone_after::offered(&state, &group)?,
             fingerprint: fingerprint(&state, &group, &indices, &drill_prefixes),
-            drill_prefixes,
+            rehearsal_prefixes: drill_prefixes,
             partner: partner(&state, &group, &indices)
                 .unwrap_or_default()
                 .to_owned(),

@@ -155,7 +155,7 @@ pub(super) async fn watch(
     )?;
 
     alone_after::take(services, &group.name, &response.alone_after).await?;
-    prefixes::take(services, &group.name, &response.drill_prefixes).await?;
+    prefixes::take(services, &group.name, &response.rehearsal_prefixes).await?;
 
     if response.fingerprint == cursor.seen {
         return Ok(None);
