@@ -115,6 +115,12 @@ fn a_new_user_inherits_nothing_from_a_deleted_one() {
         !has_role(&ann, "readall"),
         "a change for another user gives nothing"
     );
+    let whole = json!([{"op": "replace", "path": "/users", "value": ["ann", "bob", "eve"]}]);
+    node.must(200, "PATCH", &mapping, Some(&whole));
+    assert!(
+        !has_role(&ann, "readall"),
+        "nor does a list that repeats the name"
+    );
     let files = json!({"rolesmapping": {"readall": {"users": ["ann", "bob"]}}});
     let imported = node.must(200, "POST", &api("import"), Some(&files));
     assert!(
@@ -151,6 +157,10 @@ fn a_change_that_leaves_no_administrator_is_refused() {
         &api("import"),
         Some(&json!({"rolesmapping": {"all_access": mistyped}})),
     );
+
+    let usual = json!({"internalusers": {"admin": {"reserved": true, "backend_roles": ["admin"]}}});
+    node.must(200, "POST", &api("import"), Some(&usual));
+    node.must(200, "POST", &api("export"), None);
 
     let deputy = user(&node, "deputy", &["all_access"]);
     node.must(200, "PUT", &mapping, Some(&mistyped));
@@ -204,6 +214,13 @@ fn a_disabled_person_cannot_sign_in() {
     for value in [json!("false"), json!(false), json!("FALSE")] {
         assert_eq!(who(&ann), "ann");
         set_enabled(200, "ann", value);
+        assert_eq!(who(&ann), "401");
+        node.must(
+            200,
+            "PUT",
+            &api("internalusers/ann"),
+            Some(&json!({"backend_roles": ["sales"]})),
+        );
         assert_eq!(who(&ann), "401");
         set_enabled(200, "ann", json!("true"));
     }

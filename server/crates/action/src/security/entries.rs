@@ -275,7 +275,7 @@ impl Kind {
                     .into_iter()
                     .flatten()
                     .filter(|(_, value)| !value.is_null());
-                let user = InternalUser {
+                let mut user = InternalUser {
                     hash: hash_of(settings, name, body, document.users.get(name))?,
                     backend_roles: list("backend_roles"),
                     roles: list("opendistro_security_roles"),
@@ -285,8 +285,9 @@ impl Kind {
                     description,
                     flags,
                 };
-                if !document.users.contains_key(name) {
-                    document.note_new_user(name);
+                match document.users.get(name) {
+                    Some(before) => users::keep_standing(name, before, &mut user),
+                    None => document.note_new_user(name),
                 }
                 insert(&mut document.users, name, user)
             }

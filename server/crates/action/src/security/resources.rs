@@ -4,7 +4,7 @@
 use super::caller::Caller;
 use super::edit::{Edited, Mode, edit};
 use super::entries::{FORMER_USERS, OWN_FIELDS};
-use super::shape::{invalid, items, texts};
+use super::shape::{invalid, texts};
 use super::{Kind, LiveTokens, Refusal, Reply, document, service_accounts};
 use crate::Services;
 use json_patch::PatchOperation;
@@ -398,7 +398,8 @@ impl Patch {
                 continue;
             }
             match parts.next().as_deref() {
-                Some("users") => listed.extend(items(value).chain([value])),
+                // A whole list may only repeat the name, beside that of somebody else.
+                Some("users") => listed.push(value),
                 Some(OWN_FIELDS) => return,
                 _ => {}
             }

@@ -1,7 +1,7 @@
 //! The end of an internal user's access: its deletion, with its API tokens, and its disabling.
 
 use super::Refusal;
-use super::bootstrap::ADMIN;
+use super::bootstrap::{ADMIN, ADMIN_LEVEL_ROLE};
 use tandem_common::env::clock;
 use tandem_common::feature_level;
 use tandem_state::ClusterState;
@@ -60,6 +60,20 @@ pub(super) fn delete(
     }
     document.remove_user(name);
     Ok(())
+}
+
+/// Keeps what a save that does not mention it must not change: a disabled person stays out, and
+/// `admin` keeps the admin level, without which it could not repair itself.
+pub(super) fn keep_standing(name: &str, before: &InternalUser, saved: &mut InternalUser) {
+    if before.is_disabled_person() && !saved.attributes.contains_key("enabled") {
+        saved.disable();
+    }
+
+    let has_admin_level =
+        |user: &InternalUser| user.roles.iter().any(|role| role == ADMIN_LEVEL_ROLE);
+    if name == ADMIN && has_admin_level(before) && !has_admin_level(saved) {
+        saved.roles.insert(0, ADMIN_LEVEL_ROLE.to_owned());
+    }
 }
 
 /// Refuses to disable `admin`, on which a standby and a restored cluster rely, and a person whom an
