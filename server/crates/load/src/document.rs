@@ -90,8 +90,10 @@ impl<'a> Document<'a> {
         let outer = members(text).ok_or("it is not strict JSON")?;
         let inner = outer.get(SOURCE).and_then(|source| members(source.get()));
         let has_source = inner.is_some();
-        let mut document = Self::default();
-        document.index = outer.get(INDEX).copied().and_then(id_of);
+        let mut document = Self {
+            index: outer.get(INDEX).copied().and_then(id_of),
+            ..Self::default()
+        };
         let is_hit = has_source || outer.contains_key(INDEX);
         let is_data =
             |name: &String| !name.starts_with('_') && !OF_THE_SEARCH.contains(&name.as_str());

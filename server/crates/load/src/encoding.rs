@@ -2,13 +2,15 @@
 //! [`charset::guess`].
 //!
 //! The Latin code pages are too alike to be guessed, as `£12` reads as `Ł12`. So a guess of one
-//! other than windows-1252 is a question.
+//! other than windows-1252 is a question, and so is any guess that the file gives cause to doubt.
+//! No encoding is ever taken in place of the guess.
 
 use super::decoder::MALFORMED;
 use super::{Question, shown};
-use encoding_rs::{DecoderResult, Encoding, ISO_2022_JP, WINDOWS_1252};
+use encoding_rs::{DecoderResult, Encoding, ISO_2022_JP, UTF_8, WINDOWS_1252};
 use oem_cp::code_table::DECODING_TABLE_CP_MAP;
 use oem_cp::code_table_type::TableType;
+use std::collections::BTreeSet;
 use tandem_common::{Error, Result, budget, charset};
 
 /// The Latin code pages that `chardetng` can answer, apart from windows-1252.
@@ -21,6 +23,7 @@ const AMBIGUOUS_LATIN: [&str; 7] = [
     "ISO-8859-4",
     "ISO-8859-13",
 ];
+const UNUSED_IN_WINDOWS_1252: [u8; 5] = [0x81, 0x8d, 0x8f, 0x90, 0x9d];
 /// How many cells are searched for an example of what an encoding gives.
 const EXAMPLE_CELLS_MAX: usize = 1_000;
 
@@ -123,34 +126,79 @@ fn decode_standard(encoding: &'static Encoding, mut bytes: &[u8], text: &mut Str
     }
 }
 
-/// Returns the guessed encoding, with a question if it is ambiguous; `None` for ASCII.
+/// Returns the guessed encoding, with a question if it is in doubt; `None` for ASCII.
 pub(crate) fn guess(bytes: &[u8]) -> Option<(&'static Encoding, Option<Question>)> {
     let guessed = charset::guess(bytes)?;
-    if !AMBIGUOUS_LATIN.contains(&guessed.name()) {
-        return Some((guessed, None));
-    }
-
-    let candidates = [guessed, WINDOWS_1252];
-    let cells = bytes
+    let cells: Vec<&[u8]> = bytes
         .split(|byte| b"\r\n\t,;\"".contains(byte))
-        .filter(|cell| !cell.is_ascii());
-    let mut readings = cells
+        .filter(|cell| !cell.is_ascii())
         .take(EXAMPLE_CELLS_MAX)
-        .map(|cell| candidates.map(|encoding| encoding.decode_without_bom_handling(cell).0));
-    let text = match readings.find(|[as_guessed, as_western]| as_guessed != as_western) {
-        Some([as_guessed, as_western]) => {
-            format!(
-                "its encoding is not certain: a cell is {} in {}, and {} in windows-1252",
-                shown(&as_guessed),
-                guessed.name(),
-                shown(&as_western)
-            )
-        }
+        .collect();
+    let Some(rival) = rival_of(guessed, &cells) else {
+        return Some((guessed, None));
+    };
+
+    let candidates = [FileEncoding::Standard(guessed), rival];
+    let mut readings = cells.iter().map(|cell| {
+        candidates.map(|encoding| {
+            let mut text = String::new();
+            encoding.decode(cell, &mut text);
+            text
+        })
+    });
+    let names = candidates.map(FileEncoding::name);
+    let text = match readings.find(|[as_guessed, as_rival]| as_guessed != as_rival) {
+        Some([as_guessed, as_rival]) => format!(
+            "its encoding is not certain: a cell is {} in {}, and {} in {}",
+            shown(&as_guessed),
+            names[0],
+            shown(&as_rival),
+            names[1]
+        ),
         None => format!(
-            "its encoding is not certain: it may be {}, windows-1252 or another Latin code page",
-            guessed.name()
+            "its encoding is not certain: it may be {}, {} or another code page",
+            names[0], names[1]
         ),
     };
-    let choices = candidates.map(|encoding| ("encoding", encoding.name()));
+    let choices = names.each_ref().map(|name| ("encoding", name.as_str()));
     Some((guessed, Some(Question::new(text, choices))))
+}
+
+/// Returns the encoding to offer beside a guess that is in doubt. `cells` are those beyond ASCII.
+fn rival_of(guessed: &'static Encoding, cells: &[&[u8]]) -> Option<FileEncoding> {
+    if guessed == UTF_8 {
+        return None;
+    }
+
+    // One damaged byte rules UTF-8 out for the guess, and every row would be garbled.
+    let valid_cells = cells
+        .iter()
+        .filter(|cell| str::from_utf8(cell).is_ok())
+        .count();
+    if valid_cells * 2 >= cells.len() {
+        return Some(FileEncoding::Standard(UTF_8));
+    }
+
+    let high_bytes: BTreeSet<u8> = cells
+        .iter()
+        .copied()
+        .flatten()
+        .copied()
+        .filter(|byte| !byte.is_ascii())
+        .collect();
+    if guessed == WINDOWS_1252 {
+        if UNUSED_IN_WINDOWS_1252
+            .iter()
+            .any(|byte| high_bytes.contains(byte))
+        {
+            return FileEncoding::by_label("cp850").ok();
+        }
+        return None;
+    }
+
+    // One or two signs say too little: `µg` is also a Chinese character.
+    if high_bytes.len() <= 2 || AMBIGUOUS_LATIN.contains(&guessed.name()) {
+        return Some(FileEncoding::Standard(WINDOWS_1252));
+    }
+    None
 }

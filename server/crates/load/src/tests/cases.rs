@@ -262,6 +262,25 @@ fn an_encoding_is_guessed_unless_it_is_an_ambiguous_latin_one() {
 }
 
 #[test]
+fn a_guess_that_would_garble_the_file_is_a_question() {
+    let damaged = [
+        "a,n\n".as_bytes(),
+        "Müller Köln,1\n".repeat(20).as_bytes(),
+        b"M\xc3,2\n",
+    ]
+    .concat();
+    let doses = [b"a,n\n".as_slice(), &b"5 \xb5g,1\n".repeat(300)].concat();
+    let dos = b"a,n\nM\x81ller Gr\x94\xe1e,1\nK\x94ln,2\n".to_vec();
+    for (file, encoding) in [(damaged, "UTF-8"), (doses, "windows-1252"), (dos, "")] {
+        let question = load(&file).unwrap_err();
+        assert!(
+            question.contains(&format!("--encoding {encoding}")),
+            "{question}"
+        );
+    }
+}
+
+#[test]
 fn one_cell_does_not_cost_its_row() {
     let numbers = format!(
         "street,house,n\n{}Elm,12a,n.a.\nOak\n",
