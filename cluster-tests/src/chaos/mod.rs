@@ -216,7 +216,13 @@ fn round(
     let told = nemesis::inject(cluster, fault, &index, limit, random);
     let healed = Instant::now();
     let nodes = nodes_of(cluster);
+    // After a harmless fault nothing has to recover under load, and a crowd that saturates the
+    // machine would only keep the health requests from being answered within their timeout.
+    let closed = fault
+        .is_harmless()
+        .then(|| shared.gate.write().unwrap_or_else(PoisonError::into_inner));
     let green = survey::green(&nodes, GREEN_LIMIT);
+    drop(closed);
     let to_green = healed.elapsed();
     let gap = shared.take_gap();
     let mut violations = Vec::new();

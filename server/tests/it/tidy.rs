@@ -65,7 +65,7 @@ const PURE: [&str; 10] = [
 ];
 
 /// How often the product builds JSON with `json!` instead of a type. This number may only fall.
-const JSON_MACROS: usize = 783;
+const JSON_MACROS: usize = 782;
 
 pub(crate) fn server() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))

@@ -16,9 +16,7 @@ impl SearchSource {
     /// Returns the place of `_shard_doc` in the sort, and the lowest value of the shard at
     /// `position`.
     fn shard_doc(&self, position: usize) -> Option<(usize, i64)> {
-        if self.pit.is_none() {
-            return None;
-        }
+        self.pit.as_ref()?;
         let key = self.sort.iter().position(|spec| spec.field == SHARD_DOC)?;
         Some((key, i64::try_from(position).ok()? << DOC_BITS))
     }
