@@ -282,6 +282,7 @@ fn a_standby_of_the_earlier_release_admits_no_former_user_and_takes_a_copy_witho
         "/synonyms",
         Some(&json!({"settings": {"number_of_replicas": 0, "analysis": analysis}})),
     );
+    leader.must(201, "PUT", "/synonyms/_doc/1", Some(&json!({})));
     eventually(LIMIT, "the standby has the index with synonyms", || {
         status_of("disabled", "synonyms") == 200
     });

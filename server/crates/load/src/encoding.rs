@@ -197,7 +197,8 @@ fn rival_of(guessed: &'static Encoding, cells: &[&[u8]]) -> Option<FileEncoding>
     }
 
     // One or two signs say too little: `µg` is also a Chinese character.
-    if high_bytes.len() <= 2 || AMBIGUOUS_LATIN.contains(&guessed.name()) {
+    let has_few_signs = high_bytes.len() <= 2 && high_bytes.iter().all(|byte| *byte >= 0xa0);
+    if has_few_signs || AMBIGUOUS_LATIN.contains(&guessed.name()) {
         return Some(FileEncoding::Standard(WINDOWS_1252));
     }
     None
