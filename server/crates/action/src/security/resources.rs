@@ -317,7 +317,8 @@ impl View {
             let before = self
                 .changeable(document, self.kind, name)?
                 .ok_or_else(|| self.kind.not_found(name))?;
-            let mut after = patch.apply(before)?;
+            let mut after = patch.apply(before.clone())?;
+            enable_if_removed(&before, &mut after);
             patch.renew_listed_users(None, &mut after);
             return self.put(document, name, after).map(|_| ());
         }
@@ -331,11 +332,30 @@ impl View {
         }
         for (name, entry) in after.as_object_mut().into_iter().flatten() {
             patch.renew_listed_users(Some(name), entry);
+            if let Some(former) = before.get(name.as_str()) {
+                enable_if_removed(former, entry);
+            }
             if before.get(name.as_str()) != Some(&*entry) {
                 self.put(document, name, entry.clone())?;
             }
         }
         Ok(())
+    }
+}
+
+/// A patch that removes the attribute `enabled` of a disabled person means to enable them, unlike a
+/// save that merely omits it.
+fn enable_if_removed(before: &Value, after: &mut Value) {
+    let has = |attribute: &str, value: &str| {
+        let text = before["attributes"][attribute].as_str().unwrap_or_default();
+        text.eq_ignore_ascii_case(value)
+    };
+    if !has("enabled", "false") || has("service", "true") {
+        return;
+    }
+
+    if let Some(attributes) = after.get_mut("attributes").and_then(Value::as_object_mut) {
+        attributes.entry("enabled").or_insert("true".into());
     }
 }
 
