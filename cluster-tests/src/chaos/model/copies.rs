@@ -58,7 +58,7 @@ impl Director<'_> {
         self.account_for(&hit, response)
     }
 
-    /// The record still names the follower as an heir. The leader may be lost at the same time, or
+    /// The record still names the follower as an in-sync standby. The leader may be lost at the same time, or
     /// soon afterwards.
     pub(super) fn put_follower_back(&mut self) -> Checked {
         let leader = self.leader;

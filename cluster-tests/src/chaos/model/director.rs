@@ -309,7 +309,7 @@ impl<'a> Director<'a> {
         self.await_lead(&candidates)
     }
 
-    /// Waits until one cluster leads and the other is an heir.
+    /// Waits until one cluster leads and the other is an in-sync standby.
     pub(super) fn settle(&mut self) -> Checked {
         let operator = self.operator;
         let candidates = [self.leader, self.leader.other()];

@@ -31,7 +31,7 @@ impl Director<'_> {
         let follower = self.leader.other();
         let witness = Region::Witness;
         let lease = self.plan.lease();
-        // A leader that continues alone removes the follower from the heirs, so no cluster takes
+        // A leader that continues alone removes the follower from the in-sync standbys, so no cluster takes
         // over.
         let usually = if self.plan.mode == Mode::Alone {
             Takeover::Possible

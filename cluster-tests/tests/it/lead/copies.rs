@@ -48,7 +48,7 @@ fn await_refusal(node: &TestNode, words: &str) {
     assert_eq!(failover(node)["takeover"]["eligible"], false);
 }
 
-/// Requires that a follower whose leader is lost is not called an heir, and that its promotion does
+/// Requires that a follower whose leader is lost is not called an in-sync standby, and that its promotion does
 /// not claim to be complete.
 fn assert_promoted_with_a_warning(node: &TestNode) {
     const WARNING: &str = "may lack acknowledged writes";

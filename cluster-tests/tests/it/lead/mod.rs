@@ -96,7 +96,7 @@ fn secured_clusters_switch_the_lead_there_and_back_and_switch_failover_off() {
 #[test]
 fn a_leader_without_a_quorum_stops_until_an_operator_decides() {
     let mut regions = Regions::start();
-    // The follower is not an heir, so it never takes over.
+    // The follower is not an in-sync standby, so it never takes over.
     regions.put_group(false, json!({"lease": "1s"}));
     write_eventually(&regions.sides[0], 0);
     regions.witness.kill();

@@ -65,13 +65,13 @@ fn wait_until_promoted(node: &TestNode) {
     );
 }
 
-/// Starts the lost side again, and waits until it is an heir.
+/// Starts the lost side again, and waits until it is an in-sync standby.
 fn rejoin(regions: &mut Regions, lost: usize) {
     regions.sides[lost].restart();
     assert_eq!(regions.leader_with_heir(), 1 - lost);
 }
 
-/// Makes a planned switch, and waits until the old leader is an heir.
+/// Makes a planned switch, and waits until the old leader is an in-sync standby.
 fn switch_to(regions: &Regions, side: usize) {
     regions.sides[side].must(200, "POST", &format!("{GROUP}/_promote"), None);
     assert_eq!(regions.leader_with_heir(), side);

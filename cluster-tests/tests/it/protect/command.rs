@@ -288,7 +288,7 @@ fn the_dry_run_of_a_group_names_all_that_is_missing() {
             .unwrap()
             .clone()
     };
-    // Two connections, and the three consents for the way back.
+    // Two connections, and the three consents for a failback.
     assert_eq!(missing().len(), 5, "{:?}", missing());
     at(west, &format!("remote add east {}", east.seed())).ends_with(0);
     at(west, &format!("remote add w {}", witness.seed())).ends_with(0);

@@ -151,7 +151,7 @@ bugs! {
     /// A version conflict is answered before the operation that causes it is confirmed.
     ConflictNotConfirmed,
     /// A leader acknowledges writes without its follower before a quorum of voters has stored the
-    /// shorter list of heirs.
+    /// shorter list of in-sync standbys.
     AloneBeforeHeirs,
     /// A voter takes every incarnation of a contender for the same.
     CopiesTrusted,

@@ -92,7 +92,7 @@ pub enum Step {
     Follow,
     /// Waits until it is close behind.
     CatchUp,
-    /// Waits until a synchronous group is complete and, with failover, this cluster is an heir.
+    /// Waits until a synchronous group is complete and, with failover, this cluster is an in-sync standby.
     Protect,
     /// The leader takes no more writes.
     StopWrites,

@@ -27,10 +27,10 @@ pub struct Synchronous {
     pub(crate) noted: BTreeMap<IndexUuid, NotedPart>,
     /// The resized and restored indices of synchronous groups that the follower has yet to copy,
     /// and that have taken no write. The follower has all acknowledged writes without them, so it
-    /// stays an heir.
+    /// stays an in-sync standby.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) unwritten: BTreeSet<IndexUuid>,
-    /// As `unwritten`, whether or not the follower is an heir. Such an index waits for no copy, so
+    /// As `unwritten`, whether or not the follower is an in-sync standby. Such an index waits for no copy, so
     /// if it is strict, it takes its first write only when the follower follows it.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) fenced: BTreeSet<IndexUuid>,

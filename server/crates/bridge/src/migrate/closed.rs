@@ -117,7 +117,7 @@ pub(super) async fn close_counterparts(work: &mut Work<'_>) -> Result<()> {
     close_there(work, &open, "closing the indices that are closed here").await
 }
 
-/// Closes old indices. Amazon's service may not allow it. That must not close the way back, so a
+/// Closes old indices. Amazon's service may not allow it. That must not rule out a rollback, so a
 /// refusal is only noted, under `subject`.
 #[tandem_common::boxed]
 pub(super) async fn close_there(

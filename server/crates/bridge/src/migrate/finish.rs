@@ -1,4 +1,4 @@
-//! The step that closes the way back.
+//! The step that rules out a rollback.
 //!
 //! Afterwards nothing can tell that an old index has taken the write of another client. So the
 //! pushes end only without `doubts`.

@@ -1,4 +1,4 @@
-//! A migration: the move from OpenSearch or Elasticsearch to this cluster, and the way back.
+//! A migration: the move from OpenSearch or Elasticsearch to this cluster, and the rollback.
 //!
 //! A request checks what it can and changes the phase in the cluster state. The rest runs as a
 //! workflow (`phases`).

@@ -1,4 +1,4 @@
-//! The steps that take the way back.
+//! The steps that roll back.
 //!
 //! All that can be refused or can fail comes before the first request that opens the old cluster.
 //! Until then a rollback retreats. From then on it keeps trying, because this cluster cannot know

@@ -361,7 +361,7 @@ fn ask() -> Result<&'static str> {
     })
 }
 
-/// Plans again. Readiness does not try everything that the way back needs, such as the leader's
+/// Plans again. Readiness does not try everything that a failback needs, such as the leader's
 /// connection to a standby without a witness.
 async fn left_undone(clusters: &[Cluster], choices: &Choices) -> Result<Vec<String>> {
     let shares = Shares::plan(clusters, introductions(clusters).await?, choices).await?;

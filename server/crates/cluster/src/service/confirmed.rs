@@ -353,7 +353,7 @@ struct Wait<'a> {
 
 impl Wait<'_> {
     /// A restored or resized index has documents that the follower has yet to copy. Until it has,
-    /// it must not be an heir, unless the index has taken no write.
+    /// it must not be an in-sync standby, unless the index has taken no write.
     async fn for_copies(&self, before: &ClusterState) -> Result<()> {
         let group = self.group;
         let peer = &self.group.peer.uuid;

@@ -41,7 +41,7 @@ impl ClusterService {
     }
 
     /// Waits briefly while [`Self::check_lead`] would fail for a transient reason, such as a change
-    /// of the heirs. The caller must run the check afterwards, together with its other conditions.
+    /// of the in-sync standbys. The caller must run the check afterwards, together with its other conditions.
     pub fn wait_for_in_sync<'a>(
         &'a self,
         context: &'a Context,
@@ -60,7 +60,7 @@ impl ClusterService {
             .map_err(|(_, error)| error)
     }
 
-    /// Checks that this node still holds the lead over an index, regardless of the heirs.
+    /// Checks that this node still holds the lead over an index, regardless of the in-sync standbys.
     ///
     /// # Errors
     /// The block [`tandem_state::lead::LEAD_BLOCK`].
@@ -102,7 +102,7 @@ impl ClusterService {
         }))
     }
 
-    /// Waits until the cluster `follower` can no longer be elected as an heir of the group of
+    /// Waits until the cluster `follower` can no longer be elected as an in-sync standby of the group of
     /// `index`.
     ///
     /// # Errors

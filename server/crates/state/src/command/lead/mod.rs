@@ -173,7 +173,7 @@ fn check_group(state: &ClusterState, record: &Record) -> Result<()> {
     )))
 }
 
-/// Only a follower that has every acknowledged write may become an heir. It may have fallen behind
+/// Only a follower that has every acknowledged write may become an in-sync standby. It may have fallen behind
 /// since the holder checked.
 fn check_in_sync(state: &ClusterState, record: &Record) -> Result<()> {
     let other = &record.other(&state.cluster_uuid).uuid;
@@ -194,7 +194,7 @@ fn check_in_sync(state: &ClusterState, record: &Record) -> Result<()> {
 }
 
 /// Pauses a follower index whose primary was forced onto a stale or empty copy, if its group has
-/// failover. This cluster may still be listed as an heir, and the pause keeps it from standing for
+/// failover. This cluster may still be listed as an in-sync standby, and the pause keeps it from standing for
 /// election.
 pub(super) fn pause_after_data_loss(state: &mut ClusterState, index: &str, facts: &Facts) {
     if state
