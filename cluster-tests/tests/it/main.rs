@@ -73,6 +73,7 @@ mod shard_sizes;
 mod sign_in;
 mod snapshots;
 mod standby;
+mod stop;
 mod stored;
 mod streams;
 mod synchronous;

@@ -8,6 +8,7 @@ use tandem_action::ask::ask;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Context, Error, ErrorClass, NodeId, Result, Settings};
 use tandem_following::api::{self, StartRequest};
+use tandem_following::drain::Drain;
 use tandem_following::promote::{Promoted, PromotedShard};
 use tandem_following::shard_loop::ShardWork;
 use tandem_following::status::{Lag, StatusDetails, SyncingDetails};
@@ -220,6 +221,16 @@ impl Source for RestSource {
             shards: shards.iter().map(reported).collect(),
             ..Promoted::default()
         }
+    }
+
+    async fn catch_up(
+        &self,
+        services: &CcrServices,
+        context: &Context,
+        index: &str,
+        drain: Drain,
+    ) -> bool {
+        follower::catch_up(services, context, index, drain).await
     }
 
     /// Adds what the leader has written since the drain.

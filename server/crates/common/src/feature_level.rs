@@ -147,3 +147,5 @@ pub const FILTERED_SYNONYMS: u32 = 14;
 pub const REQUIRED_PIPELINES: u32 = 14;
 /// The cluster state keeps an event until its channel has taken it.
 pub const UNSENT_EVENTS: u32 = 14;
+/// A paused follower fails if its first copy can never be completed.
+pub const FAILED_WHILE_PAUSED: u32 = 14;

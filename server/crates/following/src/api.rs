@@ -7,7 +7,7 @@ pub use super::reports::{
 };
 pub use super::services::StartRequest;
 pub use super::status::status;
-use super::{CcrServices, inquiry, lineage, names, overrides, retired, roles, rules};
+use super::{CcrServices, catch_up, inquiry, lineage, names, overrides, retired, roles, rules};
 use std::time::Duration;
 use tandem_action::admin::create_index;
 use tandem_action::ask::ask;
@@ -229,6 +229,16 @@ pub(crate) fn member_refusal(index: &str, group: &Group, verb: &str) -> Error {
     ))
 }
 
+/// Stops replication, once the follower has what it can still get from its leader.
+///
+/// # Errors
+/// It has not caught up in time, and goes on following; as [`stop_at_once`].
+#[tandem_common::boxed]
+pub async fn stop(services: &CcrServices, context: &Context, index: &str) -> Result<()> {
+    catch_up::before_stop(services, context, &[index.to_owned()]).await?;
+    stop_at_once(services, context, index).await
+}
+
 /// Stops replication. The follower keeps its data and becomes a regular index with its own history,
 /// also if it was retired. Works without the leader.
 ///
@@ -236,7 +246,7 @@ pub(crate) fn member_refusal(index: &str, group: &Group, verb: &str) -> Error {
 /// No replication is in progress; the index is in a group; its leader waits for it; it did not
 /// become writable in time (it still will).
 #[tandem_common::boxed]
-pub async fn stop(services: &CcrServices, context: &Context, index: &str) -> Result<()> {
+pub async fn stop_at_once(services: &CcrServices, context: &Context, index: &str) -> Result<()> {
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
     if !state.indices.contains_key(index)

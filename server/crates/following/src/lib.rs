@@ -17,6 +17,7 @@ mod autofollow;
 pub mod bulk;
 mod bulk_tasks;
 pub mod calls;
+pub mod catch_up;
 pub mod changes;
 pub mod definitions;
 pub mod drain;

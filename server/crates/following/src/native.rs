@@ -9,8 +9,8 @@ use crate::services::StartRequest;
 use crate::shard_loop::ShardWork;
 use crate::verify::VerifyShard;
 use crate::{
-    CcrServices, Source, analysis, api, definitions, leader, lineage, mapping_trial, overrides,
-    promote, resync, status,
+    CcrServices, Source, analysis, api, catch_up, definitions, leader, lineage, mapping_trial,
+    overrides, promote, resync, status,
 };
 use std::time::Duration;
 use tandem_action::admin::create_index;
@@ -319,6 +319,16 @@ impl Source for Native {
         drain
             .run(|| promote::observe(services, context, index), is_behind)
             .await
+    }
+
+    async fn catch_up(
+        &self,
+        services: &CcrServices,
+        context: &Context,
+        index: &str,
+        drain: Drain,
+    ) -> bool {
+        catch_up::with_native_leader(services, context, index, drain).await
     }
 
     /// Both sides may have advanced since the last poll, so only the fork shows exactly what was

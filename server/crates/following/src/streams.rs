@@ -6,7 +6,7 @@
 use crate::api::{self, StartRequest};
 use crate::calls::CALL_LIMIT;
 use crate::rules::{self, RuleRequest};
-use crate::{CcrServices, roles};
+use crate::{CcrServices, catch_up, roles};
 use tandem_common::{Context, Error, Result, join_in_batches};
 use tandem_proto::history::WatchIndicesRequest;
 use tandem_state::command::{Command, PauseFollowRule, PutFollowRule};
@@ -173,8 +173,10 @@ async fn set_paused(
 #[tandem_common::boxed]
 pub async fn stop(services: &CcrServices, context: &Context, name: &str) -> Result<()> {
     let indices = followers(&services.cluster.state(), name);
+    // If one backing index is behind, all go on following.
+    catch_up::before_stop(services, context, &indices).await?;
     for index in indices {
-        api::stop(services, context, &index).await?;
+        api::stop_at_once(services, context, &index).await?;
     }
     Ok(())
 }

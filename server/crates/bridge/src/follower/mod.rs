@@ -32,7 +32,7 @@ mod verify;
 
 pub(crate) use poller::lists;
 pub use progress::{ShardProgress, drain, progress};
-pub(crate) use progress::{known_progress, leader_ends, summary};
+pub(crate) use progress::{catch_up, known_progress, leader_ends, summary};
 pub(crate) use rules::list;
 pub(crate) use start::{plan_resume, start, start_command};
 pub use tandem_following::verify::{Depth, VerifyOptions, verify_index as verify};

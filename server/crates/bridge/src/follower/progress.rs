@@ -14,6 +14,7 @@ use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Context, Error, ErrorClass, Result, blocking};
 use tandem_following::CcrServices;
+use tandem_following::catch_up::{SILENCE_TIMEOUT, receiving};
 use tandem_following::drain::{Drain, LOOK_INTERVAL};
 use tandem_following::sections::RestLeaderStatus;
 use tandem_following::status::{BootstrapDetails, Lag, LeaderContact, ShardStatus, SyncingDetails};
@@ -388,6 +389,51 @@ pub async fn drain(
         }
     }
     Ok(shards)
+}
+
+/// Waits until a follower has every write and delete that its leader has now, or can get no more of
+/// them. Returns `false` if the time of `drain` ends first.
+#[tandem_common::boxed]
+pub(crate) async fn catch_up(
+    services: &CcrServices,
+    context: &Context,
+    index: &str,
+    drain: Drain,
+) -> bool {
+    let mut goals: BTreeMap<u32, i64> = BTreeMap::new();
+    let mut last_heard = clock::now();
+    // The first look does not wait for the shards, because the leader may be silent.
+    let mut wait = Duration::ZERO;
+    loop {
+        if receiving(&services.cluster.state(), index).is_none() {
+            return true;
+        }
+        let Ok(shards) = collect(services, context, index, wait).await else {
+            return true;
+        };
+        for shard in shards.iter().filter(|shard| shard.leader_answered) {
+            goals.entry(shard.shard).or_insert(shard.leader_max_seq_no);
+        }
+
+        let has_reached_goal = |shard: &ShardProgress| {
+            let goal = goals.get(&shard.shard);
+            !shard.is_copying && goal.is_some_and(|goal| shard.swept >= *goal)
+        };
+        let behind: Vec<&ShardProgress> = shards
+            .iter()
+            .filter(|shard| !has_reached_goal(shard) && !shard.is_cut_off())
+            .collect();
+        if behind.iter().any(|shard| shard.leader_answered) {
+            last_heard = clock::now();
+        }
+        if behind.is_empty() || last_heard.elapsed() >= SILENCE_TIMEOUT {
+            return true;
+        }
+        if !drain.goes_on(true).await {
+            return false;
+        }
+        wait = drain.left().min(ASK_LIMIT);
+    }
 }
 
 #[tandem_common::boxed]

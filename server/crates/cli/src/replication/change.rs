@@ -235,7 +235,7 @@ impl Stop {
             "End the replication of {}, and open for writes.",
             counted(followers.len() as u64, "index")
         ));
-        plan.warnings.push("What has not arrived yet will not arrive. `promote` waits for it, and tells what is missing.".to_owned());
+        plan.warnings.push("A follower that is paused or delayed, or whose leader is silent, does not catch up first. `promote` tells what is missing.".to_owned());
         if !self.consent.is_given(&plan, output)? {
             return Ok(ExitCode::SUCCESS);
         }

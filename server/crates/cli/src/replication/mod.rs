@@ -69,7 +69,7 @@ enum Verb {
     Pause(change::Pause),
     /// Resumes paused followers
     Resume(change::Resume),
-    /// Ends replication at once; the followers become regular indices
+    /// Ends replication; the followers catch up, and become regular indices
     Stop(change::Stop),
     /// Fails over: followers catch up if their leader is reachable, and open for writes
     Promote(promote::Promote),

@@ -49,7 +49,22 @@ async fn command(
     entry: &ReplicationEntry,
     cause: Cause<'_>,
 ) -> Command {
-    if matches!(cause, Cause::Failed(_, Error::IndexNotFound { .. })) {
+    if let Cause::Failed(_, error @ Error::IndexNotFound { .. }) = cause {
+        // The other shards can never be copied, so a pause would keep an index that stays red. A
+        // group removes such a member itself.
+        let state = services.cluster.state();
+        let follower = state.index_by_uuid(&entry.follower_uuid);
+        if !entry.is_in_group() && follower.is_some_and(|one| !one.all_shards_have_started()) {
+            log::error!(index, %error, "the leader index was deleted during its first copy");
+            return Command::PauseReplication(PauseReplication {
+                follower_index: index.to_owned(),
+                state: ReplicationState::Failed,
+                reason: error.to_string(),
+                cause: None,
+                epoch: Some(entry.epoch),
+            });
+        }
+
         match take_deletion(services, index, entry).await {
             Ok(Some(abandon)) => return abandon,
             Ok(None) => {}

@@ -2,6 +2,7 @@
 //! them rather than what a leader is.
 
 use super::CcrServices;
+use crate::drain::Drain;
 use crate::reports::{Depth, Lag, Promoted, StatusDetails, SyncingDetails, VerifiedShard};
 use crate::shard_loop::ShardWork;
 use std::time::Duration;
@@ -189,8 +190,18 @@ pub trait Source: Sync {
         limit: Duration,
     ) -> Promoted;
 
-    /// Updates the checkpoints in that report once the index is open. `before` is a cluster state
-    /// in which it still followed.
+    /// Waits until a follower has what its leader has now, or can get no more of it. Returns
+    /// `false` if the time of `drain` ends first.
+    async fn catch_up(
+        &self,
+        services: &CcrServices,
+        context: &Context,
+        index: &str,
+        drain: Drain,
+    ) -> bool;
+
+    /// Updates the checkpoints in the report of a promotion once the index is open. `before` is a
+    /// cluster state in which it still followed.
     async fn complete_promotion(
         &self,
         services: &CcrServices,

@@ -244,7 +244,7 @@ impl Attempt<'_> {
                 LifecycleCommand::DeletingFollowerOf(entry.leader_uuid.clone()),
             )
             .await?;
-            tandem_following::api::stop(services, &context, &index.name).await?;
+            tandem_following::api::stop_at_once(services, &context, &index.name).await?;
         }
         delete_index::refuse_blocked(&services.cluster.state(), index)?;
         flush::before_deletion(services, &mut context, &self.present()).await;

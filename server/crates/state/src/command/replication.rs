@@ -328,16 +328,17 @@ impl PauseReplication {
         let cause = self
             .cause
             .and_then(|cause| cause.stored_at(state.feature_level));
+        let ends_paused_copy = self.ends_paused_copy(state);
         let entry = entry_of(state, &self.follower_index)?;
         if self.epoch.is_some_and(|epoch| epoch != entry.epoch) {
             return Err(stale(&self.follower_index));
         }
-        if entry.state == ReplicationState::Paused {
+        if entry.state == ReplicationState::Paused && !ends_paused_copy {
             return Err(Error::AlreadyExists {
                 reason: format!("Index {} is already paused", self.follower_index),
             });
         }
-        if !entry.state.can_become(self.state) {
+        if !entry.state.can_become(self.state) && !ends_paused_copy {
             return Err(Error::IllegalState {
                 reason: format!("Cannot pause when in {} state", entry.state.as_str()),
             });
@@ -358,6 +359,22 @@ impl PauseReplication {
             return DeleteIndex { uuids: vec![uuid] }.apply(state);
         }
         Ok(())
+    }
+
+    /// Whether the bootstrap of one shard fails after another shard has paused the follower.
+    fn ends_paused_copy(&self, state: &ClusterState) -> bool {
+        if self.state != ReplicationState::Failed
+            || state.feature_level < tandem_common::feature_level::FAILED_WHILE_PAUSED
+        {
+            return false;
+        }
+        let Some(entry) = state.replications.get(&self.follower_index) else {
+            return false;
+        };
+        let follower = state.index_by_uuid(&entry.follower_uuid);
+        entry.state == ReplicationState::Paused
+            && !entry.is_in_group()
+            && follower.is_some_and(|index| !index.all_shards_have_started())
     }
 }
 

@@ -238,6 +238,33 @@ fn a_rule_can_be_paused_and_resumed() {
 }
 
 #[test]
+fn a_bootstrap_fails_after_a_pause_only_from_its_feature_level_on() {
+    let level = tandem_common::feature_level::FAILED_WHILE_PAUSED;
+    for (level, expected) in [
+        (level - 1, ReplicationState::Paused),
+        (level, ReplicationState::Failed),
+    ] {
+        let mut state = cluster_with(&[joined(1), start_replication("f")]);
+        state.feature_level = level;
+        for next in [ReplicationState::Paused, ReplicationState::Failed] {
+            let command = PauseReplication {
+                follower_index: "f".into(),
+                state: next,
+                reason: "no".into(),
+                cause: None,
+                epoch: Some(state.replications["f"].epoch),
+            };
+            _ = Command::PauseReplication(command).apply(&mut state, &mut facts());
+        }
+        assert_eq!(state.replications["f"].state, expected);
+        assert_eq!(
+            state.indices.is_empty(),
+            expected == ReplicationState::Failed
+        );
+    }
+}
+
+#[test]
 fn a_failed_bootstrap_deletes_the_index_and_records_the_reason() {
     let mut state = cluster_with(&[joined(1), start_replication("f")]);
     let failed = PauseReplication {
