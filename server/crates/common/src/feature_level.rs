@@ -149,3 +149,5 @@ pub const REQUIRED_PIPELINES: u32 = 14;
 pub const UNSENT_EVENTS: u32 = 14;
 /// A paused follower fails if its first copy can never be completed.
 pub const FAILED_WHILE_PAUSED: u32 = 14;
+/// A refresh of search analyzers waits until a synchronous standby has the files.
+pub const AWAITED_FILES: u32 = 14;

@@ -291,11 +291,22 @@ impl Findings {
         match survey.as_ref().map(|survey| &survey.differences) {
             Ok(Ok(differences)) => {
                 for (kind, of_kind) in differences {
+                    for (path, why) in of_kind.unloadable.iter().take(NAMED_MAX) {
+                        self.add(
+                            ProblemKind::MetadataDiffers,
+                            format!(
+                                "the leader cannot load the analysis file [{path}], so it is not taken: {why}. \
+                                 Correct it on the leader's nodes, whose shards would not open with it"
+                            ),
+                        );
+                    }
                     let names: Vec<String> = of_kind
                         .missing
                         .iter()
                         .chain(&of_kind.different)
-                        .filter(|name| counts(kind, name))
+                        .filter(|name| {
+                            counts(kind, name) && !of_kind.unloadable.contains_key(*name)
+                        })
                         .cloned()
                         .collect();
                     let count = names.len()

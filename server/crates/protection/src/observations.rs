@@ -205,6 +205,8 @@ pub struct Differences {
     pub extra: Vec<String>,
     /// How many more are missing or different, whose names the caller may not see.
     pub withheld: usize,
+    /// Why the leader cannot load some of these files, by path.
+    pub unloadable: BTreeMap<String, String>,
 }
 
 /// The error for a connection that reaches another cluster than it did.

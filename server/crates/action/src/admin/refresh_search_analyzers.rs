@@ -5,9 +5,12 @@ use crate::ask::ask;
 use crate::copies::nodes_of;
 use crate::{Services, ShardsHeader};
 use std::collections::BTreeSet;
-use tandem_common::{Context, IndexUuid, NodeId, Result};
+use tandem_common::{Context, IndexUuid, NodeId, Result, feature_level};
 use tandem_state::alter::final_name;
+use tandem_state::command::Command;
+use tandem_state::command::groups::GroupCommand;
 use tandem_state::resolve::{self, IndexNames, Purpose};
+use tandem_state::standby::analysis_files_of;
 
 /// What was refreshed.
 #[derive(Debug, Default)]
@@ -22,7 +25,8 @@ pub struct Refreshed {
 /// blocked indices take it too.
 ///
 /// # Errors
-/// An index is missing or closed. Failures of single copies are reported in the header.
+/// An index is missing or closed; a synchronous standby does not confirm the files. Failures of
+/// single copies are reported in the header.
 #[tandem_common::boxed]
 pub async fn execute(
     services: &Services,
@@ -31,6 +35,7 @@ pub async fn execute(
 ) -> Result<Refreshed> {
     let state = services.cluster.state();
     let mut refreshed = Refreshed::default();
+    let mut has_read_files = false;
     for index in resolve::indices(&state, &indices, Purpose::Open)? {
         let responses = reload(services, context, &index.uuid).await;
         let header = &mut refreshed.shards;
@@ -67,11 +72,33 @@ pub async fn execute(
                 is_whole = false;
             }
         }
+        // The standby gets the files of templates too, so it may carry those of any index.
+        has_read_files |= !names.is_empty() && analysis_files_of(&index.settings).next().is_some();
         if is_whole {
             refreshed.indices.push((index.name.clone(), names));
         }
     }
+    if has_read_files {
+        wait_for_standby(services, context).await?;
+    }
     Ok(refreshed)
+}
+
+/// Waits until a synchronous standby has the files as they are now, as for any other definition.
+async fn wait_for_standby(services: &Services, context: &Context) -> Result<()> {
+    let state = services.cluster.state();
+    let Some(group) = state.standby_group() else {
+        return Ok(());
+    };
+    if group.awaited_metadata().is_none() || state.feature_level < feature_level::AWAITED_FILES {
+        return Ok(());
+    }
+    let command = GroupCommand::FilesChanged(group.name.clone());
+    services
+        .cluster
+        .submit(context, Command::Group(Box::new(command)))
+        .await?;
+    Ok(())
 }
 
 /// Returns what each node of an index has answered.

@@ -96,6 +96,8 @@ calls! {
     GetStandbyDigests(role: String) -> Definitions, "StandbyDigests";
     /// The same for the templates without their filters that name nodes.
     GetTemplateDigests(role: String) -> Digests, "TemplateDigests";
+    /// Why it cannot load these analysis files, for the standby with this `leader_cluster_role`.
+    GetUnloadableFiles(role: String, paths: BTreeSet<String>) -> BTreeMap<String, String>, "UnloadableFiles";
     /// The preflight checks of its settings and connections, for the standby with this
     /// `leader_cluster_role`.
     GetNeeds(role: String) -> BTreeSet<Preflight>, "Needs";

@@ -3,6 +3,7 @@
 use super::{change, full_disk, handover, rebuilt, switch};
 use crate::admin::prerequisites;
 use crate::election::replaced_leader;
+use crate::group::metadata::loading;
 use crate::group::{force_merge, standby, synchronous};
 use crate::observe::readiness::{self, preflights};
 use crate::peers::calls::{self, Call, Replacement, Request as _, Status};
@@ -112,6 +113,12 @@ async fn answer(
             let group = standby_group(services, context, state, caller, &role)?;
             calls::GetStandbyDigests::reply(
                 &standby::definitions(state, group).await?.without_contents(),
+            )
+        }
+        Call::GetUnloadableFiles(role, paths) => {
+            let group = standby_group(services, context, state, caller, &role)?;
+            calls::GetUnloadableFiles::reply(
+                &loading::unloadable_files(services, state, group, paths).await?,
             )
         }
         Call::GetNeeds(role) => {

@@ -8,6 +8,7 @@
 
 mod awaited;
 mod compare;
+pub(crate) mod loading;
 #[cfg(test)]
 pub(crate) mod modelled;
 mod plan;

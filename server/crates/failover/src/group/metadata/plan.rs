@@ -172,6 +172,8 @@ pub(super) async fn plan(
     if let Some(definitions) = &there.definitions {
         roles::require_definitions(services, context, group.rule.roles.as_ref())?;
         plan.standby = standby::plan(state, group, definitions, &plan.command.taken);
+        // What a file is judged by may change with this command.
+        plan.standby.is_deferred |= there.has_refused_files;
         plan.command.definitions = std::mem::take(&mut plan.standby.changes);
     }
 

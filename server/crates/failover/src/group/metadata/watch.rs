@@ -2,12 +2,12 @@
 
 use super::super::{alone_after, leader_calls};
 use super::compare::needs_repair;
-use super::prefixes;
+use super::{loading, prefixes};
 use crate::group::standby;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::{IndexUuid, Result};
+use tandem_common::{IndexUuid, Result, Settings};
 use tandem_following::resync::has_seen_restore;
 use tandem_following::{CcrServices, leader, lineage, roles};
 use tandem_proto::history::ShardRef;
@@ -52,6 +52,8 @@ pub(super) struct LeaderState {
     pub(super) followed_from_here: Vec<IndexUuid>,
     /// Its definitions, if this cluster is its standby.
     pub(super) definitions: Option<Definitions>,
+    /// Whether those have this cluster's copy in the place of a file that does not load.
+    pub(super) has_refused_files: bool,
     /// As [`Group::leaders_partner`].
     pub(super) partner: Option<String>,
 }
@@ -160,7 +162,8 @@ pub(super) async fn watch(
     if response.fingerprint == cursor.seen {
         return Ok(None);
     }
-    Ok(Some(LeaderState {
+    let mut there = LeaderState {
+        has_refused_files: false,
         version: response.version,
         position: lineage::read(&response.position),
         fingerprint: response.fingerprint,
@@ -178,7 +181,30 @@ pub(super) async fn watch(
             .into_iter()
             .map(IndexUuid)
             .collect(),
-    }))
+    };
+    if let Some(definitions) = &mut there.definitions {
+        let settings = settings_of(state, &there.indices);
+        there.has_refused_files =
+            loading::keep_loadable_files(services, state, &settings, definitions).await?;
+    }
+    Ok(Some(there))
+}
+
+/// Returns the settings of the leader's indices. It sends none that a follower has already. Pure.
+fn settings_of(state: &ClusterState, indices: &[LeaderIndex]) -> Vec<Arc<Settings>> {
+    let followers: BTreeMap<&IndexUuid, &IndexUuid> = state
+        .replications
+        .values()
+        .map(|entry| (&entry.leader_uuid, &entry.follower_uuid))
+        .collect();
+    let settings = |listed: &LeaderIndex| {
+        let index = match &listed.metadata {
+            Some(sent) => sent,
+            None => state.index_by_uuid(followers.get(&listed.uuid)?)?,
+        };
+        Some(Arc::clone(&index.settings))
+    };
+    indices.iter().filter_map(settings).collect()
 }
 
 fn read(index: wire::GroupIndex) -> Result<LeaderIndex> {

@@ -1,10 +1,10 @@
 //! The analysis files of a standby group: the leader reads them from its node, and the standby's
 //! nodes find them in the cluster state.
 
-use std::cell::RefCell;
+use crate::group::metadata::loading::{FILE_BYTES_MAX, build, incoming_file};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use tandem_analysis::{AnalyzerRegistry, FileCopy, has_word_file, read_word_file, set_file_copies};
+use tandem_analysis::{FileCopy, has_word_file, read_word_file, set_file_copies};
 use tandem_cluster::ClusterService;
 use tandem_common::{Error, Result, Settings, blocking, log};
 use tandem_state::ClusterState;
@@ -12,21 +12,14 @@ use tandem_state::definitions::{Definitions, Kind};
 use tandem_state::groups::Group;
 use tandem_state::standby::analysis_files_of;
 
-/// The largest file that is carried.
-const FILE_BYTES_MAX: u64 = 8 << 20;
 /// The limit on all files together. They are part of the standby's cluster state.
 const TOTAL_BYTES_MAX: u64 = 16 << 20;
-
-thread_local! {
-    /// The copies that a command is about to store, while this thread checks an index with them.
-    static INCOMING: RefCell<BTreeMap<String, Arc<str>>> = const { RefCell::new(BTreeMap::new()) };
-}
 
 /// Lets the analyzers of this process read the copies in the cluster state.
 pub fn offer_file_copies(cluster: &ClusterService) {
     let states = cluster.watch();
     set_file_copies(Box::new(move |path| {
-        if let Some(text) = INCOMING.with_borrow(|incoming| incoming.get(path).cloned()) {
+        if let Some(text) = incoming_file(path) {
             return Some(FileCopy {
                 text,
                 outdated_after_millis: i64::MAX,
@@ -63,22 +56,13 @@ pub(crate) async fn check_with_copies(settings: Settings, there: &Definitions) -
             None if has_word_file(path) => return Ok(false),
             None => {
                 return Err(Error::illegal_argument(format!(
-                    "the analysis file [{path}] is missing: the leader cannot read it, or it is too large to be carried"
+                    "the analysis file [{path}] is missing: the leader cannot load it, or it is too large to be carried"
                 )));
             }
         }
     }
 
     blocking::run(move || build(&settings, incoming).map(|()| true)).await
-}
-
-/// Builds the analyzers with the `incoming` files. Blocks.
-fn build(settings: &Settings, incoming: BTreeMap<String, Arc<str>>) -> Result<()> {
-    INCOMING.set(incoming);
-    let built = AnalyzerRegistry::new(settings);
-    INCOMING.take();
-    built?;
-    Ok(())
 }
 
 /// Reads the files that the members and the templates name. Blocks. A file that is too large or

@@ -4,7 +4,9 @@
 use super::ASK_LIMIT;
 use super::Differences;
 use crate::group::standby;
-use crate::peers::calls::{GetDigests, GetStandbyDigests, GetTemplateDigests, call};
+use crate::peers::calls::{
+    GetDigests, GetStandbyDigests, GetTemplateDigests, GetUnloadableFiles, call,
+};
 use std::collections::BTreeMap;
 use tandem_common::Result;
 use tandem_following::CcrServices;
@@ -65,7 +67,17 @@ pub(super) async fn compare(
                     .any(|other| other.name == one.name && other.kind == plural(&one.kind))
         });
     }
-    Ok(by_kind(found))
+
+    let mut all = by_kind(found);
+    if let Some(files) = all.get_mut(&plural(Kind::AnalysisFile.name())) {
+        let differing = [&files.missing, &files.different, &files.extra];
+        let paths = differing.into_iter().flatten().cloned().collect();
+        let asked = GetUnloadableFiles(role.to_owned(), paths);
+        // Release 0.13 does not know this call. The files are then named without a reason.
+        let reasons = call(services, leader, asked, ASK_LIMIT).await;
+        files.unloadable = reasons.unwrap_or_default();
+    }
+    Ok(all)
 }
 
 /// Sorts differences by kind. The progress of lifecycle policies is left out, because it changes
@@ -128,7 +140,7 @@ mod tests {
                 missing,
                 different,
                 extra,
-                withheld: 0
+                ..Differences::default()
             }
         );
         assert_eq!(

@@ -211,6 +211,7 @@ fn differences_json(
         different,
         extra,
         withheld,
+        ..
     }: Differences,
 ) -> DifferencesJson {
     DifferencesJson {

@@ -71,3 +71,13 @@ pub(super) fn go_alone(state: &mut ClusterState, group: &str) -> Result<()> {
     }
     Ok(())
 }
+
+/// Records a change of metadata that is not in the cluster state. The files are read for each
+/// version that the follower gets, so it has them once it confirms this one.
+pub(super) fn note_changed_files(state: &mut ClusterState, group: &str) -> Result<()> {
+    let version = state.version + 1;
+    if let Some(part) = &mut state.group_mut(group)?.confirmed {
+        part.changed = version;
+    }
+    Ok(())
+}

@@ -62,6 +62,8 @@ pub enum GroupCommand {
     ConfirmMetadata(ConfirmMetadata),
     /// Stops counting on the follower of this group to have every acknowledged change of metadata.
     MetadataAlone(String),
+    /// Has the standby of this group confirm the analysis files anew. Needs feature level 14.
+    FilesChanged(String),
     /// Opens the stores of these closed indices, so that they can be compared and replicated.
     KeepOpen(Vec<IndexUuid>),
     /// Keeps these hidden indices in the group whose follower has them. Needs feature level 11.
@@ -93,6 +95,7 @@ impl GroupCommand {
             GroupCommand::TakeMetadata(command) => command.apply(&mut changed, facts),
             GroupCommand::ConfirmMetadata(command) => command.apply(&mut changed),
             GroupCommand::MetadataAlone(group) => confirm::go_alone(&mut changed, group),
+            GroupCommand::FilesChanged(group) => confirm::note_changed_files(&mut changed, group),
             GroupCommand::KeepReplicated(indices) => {
                 changed.keep_replicated(indices);
                 Ok(())

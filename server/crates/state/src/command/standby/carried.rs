@@ -3,6 +3,7 @@
 //! result.
 
 use crate::command::archive::ArchiveCommand;
+use crate::command::groups::GroupCommand;
 use crate::command::lifecycle::LifecycleCommand;
 use crate::command::security::SecurityCommand;
 use crate::command::snapshots::{PolicyCommand, SnapshotCommand};
@@ -33,6 +34,9 @@ impl Command {
             Command::Ingest(_) => named("ingest pipelines"),
             Command::Workload(_) => named("workload groups"),
             Command::Channel(_) => named("notification channels"),
+            Command::Group(command) if matches!(**command, GroupCommand::FilesChanged(_)) => {
+                named("analysis files")
+            }
             Command::Archive(command)
                 if matches!(**command, ArchiveCommand::Start(_) | ArchiveCommand::Stop) =>
             {
