@@ -181,6 +181,67 @@ fn a_former_leader_replays_its_lost_writes_in_the_new_one() {
 }
 
 #[test]
+fn a_replay_keeps_external_versions() {
+    let old = TestNode::start(NODE, "versions-old");
+    let new = TestNode::start(NODE, "versions-new");
+    let write = |node: &TestNode, status: u16, id: &str, version: u32, text: &str| {
+        let path = format!("/o/_doc/{id}?version={version}&version_type=external");
+        node.must(status, "PUT", &path, Some(&json!({"text": text})));
+    };
+    for id in ["changed", "same"] {
+        write(&old, 201, id, 10, "both");
+    }
+    follow(&old, &new, "o", "o");
+    level(&new, "o", 1);
+    new.must(
+        200,
+        "POST",
+        "/_plugins/_replication/_promote",
+        Some(&json!({"indices": ["o"]})),
+    );
+    write(&old, 200, "changed", 500, "old");
+    write(&old, 200, "same", 500, "both");
+    write(&old, 201, "created", 500, "old");
+    follow(&new, &old, "o", "o");
+    eventually(LIMIT, "the resync is done", || {
+        replication_status(&old, "o")["tandem"]["delta"]["state"] == "done"
+    });
+
+    assert_eq!(
+        replay(&old, "o/_replay", &json!({"conflicts": "overwrite"})),
+        [3, 0, 0, 0, 0]
+    );
+    for id in ["changed", "same", "created"] {
+        assert_eq!(
+            new.must(200, "GET", &format!("/o/_doc/{id}"), None)["_version"],
+            500
+        );
+        write(&new, 409, id, 499, "stale");
+    }
+}
+
+#[test]
+fn ci_a_deleted_document_stays_a_conflict_when_the_history_is_trimmed() {
+    let mut node = TestNode::start(NODE, "lost-trimmed");
+    node.must(201, "PUT", "/o/_doc/erased", Some(&json!({})));
+    node.must(200, "DELETE", "/o/_doc/erased", None);
+    save(&node, "o", &[("erased".to_owned(), 1, Some(json!({})))]);
+    for id in ["a", "b"] {
+        node.must(201, "PUT", &format!("/o/_doc/{id}"), Some(&json!({})));
+        node.must(200, "POST", "/o/_flush", None);
+        node.kill();
+        node.restart();
+    }
+    node.must(
+        200,
+        "GET",
+        "/_cluster/health/o?wait_for_status=yellow",
+        None,
+    );
+    assert_eq!(replay(&node, "o/_replay", &json!({})), [0, 0, 0, 1, 0]);
+}
+
+#[test]
 fn files_of_earlier_releases_are_replayed_into_data_streams_and_other_indices() {
     let node = TestNode::start(NODE, "lost-files");
     node.must(

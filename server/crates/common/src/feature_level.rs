@@ -147,7 +147,16 @@ pub const FILTERED_SYNONYMS: u32 = 14;
 pub const REQUIRED_PIPELINES: u32 = 14;
 /// The cluster state keeps an event until its channel has taken it.
 pub const UNSENT_EVENTS: u32 = 14;
+/// A replayed write keeps its version.
+pub const REPLAYED_VERSIONS: u32 = 14;
+/// A leader notes its changes of users and tokens, and a rejoin records whether the failover was
+/// lossy.
+pub const TRACKED_LOSSES: u32 = 14;
+/// Every group that forwards writes refuses them on a replaced leader, unless it opts out.
+pub const REPLACED_BY_DEFAULT: u32 = 14;
 /// A paused follower fails if its first copy can never be completed.
 pub const FAILED_WHILE_PAUSED: u32 = 14;
 /// A refresh of search analyzers waits until a synchronous standby has the files.
 pub const AWAITED_FILES: u32 = 14;
+/// A drill names its test users.
+pub const TEST_USERS: u32 = 14;

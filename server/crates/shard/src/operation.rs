@@ -61,6 +61,13 @@ pub enum Condition {
     External(i64),
     /// The given version must be at least the current version, and replaces it.
     ExternalOrEqual(i64),
+    /// A write that a failover has lost is repeated. Needs feature level 14.
+    Replayed {
+        /// As [`Self::IfSeqNo`]; `None` if the document must not exist.
+        replaces: Option<(SeqNo, PrimaryTerm)>,
+        /// The version that the write had, which may be external. It gets no lower one.
+        version: i64,
+    },
     /// The document is copied from another index with this version, which replaces any other. No
     /// other node can ask for it.
     #[serde(skip)]

@@ -293,6 +293,9 @@ impl Chain {
             | Condition::ExternalOrEqual(version)
             | Condition::Copied(version) => version,
             Condition::Restored { version, .. } => version,
+            Condition::Replayed { version, .. } => {
+                before.unwrap_or(0).saturating_add(1).max(version)
+            }
             Condition::None | Condition::IfSeqNo { .. } => before.unwrap_or(0).saturating_add(1),
         };
         self.predecessor = Some(Predecessor { position, version });

@@ -24,7 +24,8 @@ pub struct ConditionalWrite {
     pub source: Option<Bytes>,
     /// The last operation on the document; `None` if it must not exist.
     pub replaces: Option<(SeqNo, PrimaryTerm)>,
-    /// The version that [`recreate`] gives the document; by default that of a new one.
+    /// The version that [`recreate`] gives the document, and the lowest that [`execute`] does. The
+    /// latter needs feature level 14.
     pub version: Option<i64>,
 }
 
@@ -167,6 +168,10 @@ fn item_of(
         }
     };
     let condition = match (replaces, observed) {
+        (_, None) if version.is_some() => Condition::Replayed {
+            replaces,
+            version: version.unwrap_or(1),
+        },
         (Some((seq_no, primary_term)), _) => Condition::IfSeqNo {
             seq_no,
             primary_term,

@@ -120,6 +120,16 @@ pub(super) fn decide(
             _,
         ) => given,
         (Condition::Restored { version, .. }, _) => version,
+        (Condition::Replayed { replaces, version }, _) => {
+            let plain = match replaces {
+                Some((seq_no, primary_term)) => Condition::IfSeqNo {
+                    seq_no,
+                    primary_term,
+                },
+                None => Condition::None,
+            };
+            decide(kind, plain, present)?.version.max(version)
+        }
         (Condition::None, current) => current.map_or(1, |current| current.saturating_add(1)),
     };
 

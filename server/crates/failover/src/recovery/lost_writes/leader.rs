@@ -10,12 +10,12 @@ use crate::peers::calls::{CALL_LIMIT, ReplayLost, call};
 use crate::peers::replay::{Batch, Conflict, Current, LostWrite, Mode, Outcome, Verdict};
 use crate::peers::{describe, forwarded_user, retry_once};
 use bytes::Bytes;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_action::ask::ask;
 use tandem_action::write::replay::{self, ConditionalWrite, ReplayRequest};
 use tandem_common::settings::catalogue::ALLOWED_FORWARDERS;
-use tandem_common::{Context, Error, PrimaryTerm, Result, SeqNo, Subject, pattern};
+use tandem_common::{Context, Error, PrimaryTerm, Result, SeqNo, Subject, feature_level, pattern};
 use tandem_following::{CcrServices, roles};
 use tandem_indices::ShardKey;
 use tandem_indices::history::guard::{CHANGES, Follower};
@@ -257,9 +257,16 @@ async fn on_shard(
     };
     let chosen: Vec<usize> = (0..outcomes.len()).filter(is_chosen).collect();
     let results = if batch.mode == Mode::Write && !chosen.is_empty() {
+        let level = services.cluster.state().feature_level;
         let writes = chosen
             .iter()
-            .map(|position| conditional(&writes[*position], outcomes[*position].current.as_ref()))
+            .map(|position| {
+                conditional(
+                    &writes[*position],
+                    outcomes[*position].current.as_ref(),
+                    level,
+                )
+            })
             .collect();
         let request = ReplayRequest {
             index: Arc::clone(index),
@@ -303,13 +310,13 @@ async fn on_shard(
     Ok(outcomes)
 }
 
-fn conditional(write: &LostWrite, current: Option<&Current>) -> ConditionalWrite {
+fn conditional(write: &LostWrite, current: Option<&Current>, level: u32) -> ConditionalWrite {
     ConditionalWrite {
         id: write.id.clone(),
         routing: write.routing.clone(),
         source: write.source.clone().map(Bytes::from),
         replaces: current.map(|current| (SeqNo(current.seq_no), PrimaryTerm(current.primary_term))),
-        version: None,
+        version: (level >= feature_level::REPLAYED_VERSIONS).then_some(write.version),
     }
 }
 
@@ -371,8 +378,8 @@ pub(super) async fn compare_here(
     Ok(outcomes)
 }
 
-/// Makes a conflict of each lost creation whose id the leader has deleted since the fork, as far as
-/// its history still shows that.
+/// Makes a conflict of each lost creation, unless the leader's whole history since the fork shows no
+/// deletion of its id.
 #[tandem_common::boxed]
 async fn find_deletions(
     shard: &IndexShard,
@@ -393,23 +400,33 @@ async fn find_deletions(
     let Some(mut from) = creations.iter().map(|(_, first, _)| *first).min() else {
         return Ok(());
     };
+    let end = shard.history().global_checkpoint;
+    let mut deletions: BTreeMap<String, SeqNo> = BTreeMap::new();
+    // Every operation from here to `from` has been read.
+    let mut read_since = from;
+    let ids: BTreeSet<&str> = creations.iter().map(|(id, ..)| *id).collect();
     for _ in 0..HISTORY_READS_MAX {
-        let history = shard.history();
-        from = from.max(history.lowest_retained);
-        if from > history.global_checkpoint {
+        let lowest_retained = shard.history().lowest_retained;
+        if lowest_retained > from {
+            from = lowest_retained;
+            read_since = lowest_retained;
+        }
+        if from > end {
             break;
         }
-        let mut deletions: BTreeMap<String, SeqNo> = BTreeMap::new();
         for operation in shard.operations(from, HISTORY_READ_BYTES).await? {
             from = operation.seq_no.next();
-            if operation.kind == LoggedKind::Delete {
+            if operation.kind == LoggedKind::Delete && ids.contains(operation.id.as_str()) {
                 deletions.insert(operation.id, operation.seq_no);
             }
         }
-        for (id, first, outcome) in &mut creations {
-            if deletions.get(*id).is_some_and(|seq_no| *seq_no >= *first) {
-                outcome.verdict = Verdict::Conflict(Conflict::Deleted);
-            }
+    }
+
+    for (id, first, outcome) in creations {
+        let is_history_whole = first >= read_since && from > end;
+        let is_deleted = deletions.get(id).is_some_and(|seq_no| *seq_no >= first);
+        if is_deleted || !is_history_whole {
+            outcome.verdict = Verdict::Conflict(Conflict::Deleted);
         }
     }
     Ok(())

@@ -6,30 +6,35 @@ use tandem_shard::Lineage;
 
 /// `current` has its source, and `lineage` is that of its shard.
 pub(super) fn judge(write: &LostWrite, current: Option<&Current>, lineage: &Lineage) -> Verdict {
+    let range = fork_range(&write.fork, lineage);
     let Some(current) = current else {
+        // The index was made anew, so the history that would show a deletion is gone.
+        let lacks_history = matches!(write.fork, ForkPoint::At(_)) && range.is_none();
         return match write {
             LostWrite {
                 is_deletion: true, ..
             } => Verdict::Present,
-            LostWrite { is_new: true, .. } => Verdict::Ready,
+            LostWrite { is_new: true, .. } if !lacks_history => Verdict::Ready,
             _ => Verdict::Conflict(Conflict::Deleted),
         };
     };
-    if write
+
+    // A later op term below the fork shows that the leader has itself lost operations there.
+    let is_unchanged = range.is_some_and(|(earliest, _)| {
+        current.seq_no <= earliest && current.primary_term <= write.primary_term
+    });
+    let has_same_source = write
         .source
         .as_ref()
         .zip(current.source.as_ref())
-        .is_some_and(|(saved, source)| is_saved_form(saved, source))
-    {
+        .is_some_and(|(saved, source)| is_saved_form(saved, source));
+    // A write may have raised only the external version.
+    let lacks_version = is_unchanged && current.version < write.version;
+    if has_same_source && !lacks_version {
         return Verdict::Present;
     }
-    match fork_range(&write.fork, lineage) {
-        // A later op term below the fork shows that the leader has itself lost operations there.
-        Some((earliest, _))
-            if current.seq_no <= earliest && current.primary_term <= write.primary_term =>
-        {
-            Verdict::Ready
-        }
+    match range {
+        _ if is_unchanged => Verdict::Ready,
         Some((_, latest)) if current.seq_no > latest => Verdict::Conflict(Conflict::Changed),
         _ => Verdict::Conflict(Conflict::Unknown),
     }
