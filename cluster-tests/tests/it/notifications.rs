@@ -17,13 +17,13 @@ type Received = (String, String);
 
 /// Records requests. It redirects `/moved?URL` to that URL, fails the first request to `/flaky`,
 /// and takes all others.
-struct Receiver {
+pub(crate) struct Receiver {
     address: String,
     received: Arc<Mutex<Vec<Received>>>,
 }
 
 impl Receiver {
-    fn start() -> Self {
+    pub(crate) fn start() -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let receiver = Self {
             address: listener.local_addr().unwrap().to_string(),
@@ -38,11 +38,11 @@ impl Receiver {
         receiver
     }
 
-    fn url(&self, path: &str) -> String {
+    pub(crate) fn url(&self, path: &str) -> String {
         format!("http://{}{path}", self.address)
     }
 
-    fn allowed(&self) -> String {
+    pub(crate) fn allowed(&self) -> String {
         format!("notifications.webhook.allowlist={}", self.address)
     }
 
@@ -61,11 +61,11 @@ impl Receiver {
         find().unwrap()
     }
 
-    fn gets_json(&self, path: &str, part: &str) -> Value {
+    pub(crate) fn gets_json(&self, path: &str, part: &str) -> Value {
         serde_json::from_str(&self.gets(path, part).1).unwrap()
     }
 
-    fn count(&self, path: &str) -> usize {
+    pub(crate) fn count(&self, path: &str) -> usize {
         self.received
             .lock()
             .unwrap()
@@ -107,7 +107,7 @@ fn answer(mut stream: &TcpStream, received: &Mutex<Vec<Received>>) -> Option<()>
     .ok()
 }
 
-fn channel(node: &TestNode, id: &str, kind: &str, definition: &Value) {
+pub(crate) fn channel(node: &TestNode, id: &str, kind: &str, definition: &Value) {
     node.must(200, "POST", CONFIGS, Some(&json!({"config_id": id, "config": {"name": id, "config_type": kind, kind: definition}})));
 }
 

@@ -4,6 +4,7 @@ mod capacity;
 mod certificates;
 mod command;
 mod contexts;
+mod duties;
 mod erasure;
 mod fallback;
 mod handover;

@@ -160,3 +160,5 @@ pub const FAILED_WHILE_PAUSED: u32 = 14;
 pub const AWAITED_FILES: u32 = 14;
 /// A drill names its test users.
 pub const TEST_USERS: u32 = 14;
+/// A switchover or rejoin between the two clusters of a pair needs no full administrator.
+pub const PAIR_OPERATORS: u32 = 14;

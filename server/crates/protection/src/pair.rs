@@ -69,10 +69,12 @@ impl Member<'_> {
     }
 }
 
-/// Returns the status of a cluster that is in no pair.
+/// Returns the status of a cluster that is in no pair. `silent_leaders` are the connections through
+/// which it follows indices, and that do not answer.
 pub fn without_pair(
     state: &ClusterState,
     archive: ArchiveReport,
+    silent_leaders: &[String],
     reader: Reader,
 ) -> ProtectionStatus {
     let here = &state.cluster_name;
@@ -86,6 +88,10 @@ pub fn without_pair(
         Some([one, other]) => {
             message = format!("{here} is the witness of {} and {}, and has no standby of its own", one.name, other.name);
             "Ask one of those two for the status of their pair: `tandem dr status`, with its --context or --url.".to_owned()
+        }
+        None if !silent_leaders.is_empty() => {
+            message = format!("{here} is in no pair, and follows indices of {}, which does not answer", silent_leaders.join(" and "));
+            "See `tandem replication status`. If that leader is lost, `tandem replication promote` opens its followers for writes.".to_owned()
         }
         None if !state.global_blocks().is_empty() => {
             "It is read-only, as a former standby is. `tandem protect`, with the leader first, makes it a standby again.".to_owned()

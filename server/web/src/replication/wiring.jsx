@@ -140,7 +140,7 @@ function Connection({ connection: { site, alias, info, target }, model, open }) 
       title: `Remove the connection ${alias}`,
       text: users.length
         ? `${plural(users.length, "follower")} in ${site.name} will pause until it is back.`
-        : `No follower in ${site.name} uses it.`,
+        : `No follower in ${site.name} uses it. A connection that a pair needs, to its other cluster or its witness, cannot be removed.`,
       submit: "Remove the connection",
       act: () => site.cluster.put("/_cluster/settings", { persistent: connectionSettings(alias), transient: connectionSettings(alias) }),
     });

@@ -59,10 +59,10 @@ pub async fn update(
     context: &Context,
     body: Value,
 ) -> Result<ClusterSettingsResponse> {
-    change(services, context, body, true).await
+    change(services, context, body, Origin::Request).await
 }
 
-/// As [`update`], also in a read-only cluster.
+/// As [`update`], also in a read-only cluster, and for the connections of a pair.
 ///
 /// # Errors
 /// As [`update`].
@@ -71,7 +71,15 @@ pub async fn update_despite_block(
     context: &Context,
     body: Value,
 ) -> Result<ClusterSettingsResponse> {
-    change(services, context, body, false).await
+    change(services, context, body, Origin::Protect).await
+}
+
+/// Who changes the settings.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Origin {
+    Request,
+    /// The set-up of a pair.
+    Protect,
 }
 
 #[tandem_common::boxed]
@@ -79,7 +87,7 @@ async fn change(
     services: &Services,
     context: &Context,
     body: Value,
-    obeys_block: bool,
+    origin: Origin,
 ) -> Result<ClusterSettingsResponse> {
     let section = |name: &str| -> Result<Settings> {
         match body.get(name) {
@@ -99,7 +107,7 @@ async fn change(
             .iter()
             .chain(transient.iter())
             .all(|(key, _)| blocks.contains(&key));
-    if obeys_block && !lifts {
+    if origin == Origin::Request && !lifts {
         resolve::refuse_read_only(&services.cluster.state())?;
     }
     for (settings, name) in [(&persistent, "persistent"), (&transient, "transient")] {
@@ -142,6 +150,9 @@ async fn change(
         )?;
     }
     services.remotes.test_changed(&state, &proposed).await?;
+    if origin == Origin::Request {
+        super::pair_connections::check(services, &state, &proposed).await?;
+    }
     certificates::check_settings(services, context, &effective).await?;
     let command = UpdateClusterSettings {
         persistent: persistent.clone(),

@@ -13,6 +13,7 @@ pub mod delete_index;
 pub mod dictionaries;
 pub mod get_index;
 pub mod open_close;
+mod pair_connections;
 pub mod publish;
 pub mod put_mapping;
 pub mod put_settings;

@@ -20,13 +20,15 @@ const NAMES_MAX: usize = 10;
 
 /// Something that an operator wants to know.
 #[derive(Debug)]
-pub(crate) struct Event {
+pub struct Event {
     /// Its name, for programs.
-    pub(crate) kind: &'static str,
-    pub(crate) title: &'static str,
-    pub(crate) text: String,
+    pub kind: &'static str,
+    /// A few words for people.
+    pub title: &'static str,
+    /// What has happened, in sentences.
+    pub text: String,
     /// An object with the names and reasons of the text.
-    pub(crate) details: Value,
+    pub details: Value,
 }
 
 impl Event {
@@ -61,7 +63,7 @@ impl Event {
     }
 
     /// Sends it to the channels of events, in the background.
-    pub(crate) fn publish(&self, services: &Services) {
+    pub fn publish(&self, services: &Services) {
         for id in BTreeSet::from_iter(EVENT_CHANNELS.get(&services.cluster_settings())) {
             outbox::add(services, id, self.body(services));
         }
@@ -163,15 +165,29 @@ fn between(before: &ClusterState, after: &ClusterState) -> Vec<Event> {
     for group in before.groups.values().filter(|group| promoted(&group.name)) {
         let name = &group.name;
         let leader = &group.peer.name;
+        let promotions = after
+            .promotions
+            .history
+            .iter()
+            .filter(|promotion| promotion.group.as_ref() == Some(name));
+        let promotion = promotions.max_by_key(|promotion| promotion.number);
+        let is_lossless = promotion
+            .and_then(|promotion| promotion.cost)
+            .is_some_and(|cost| cost.is_lossless);
+        let loss = if is_lossless {
+            "No acknowledged write was lost."
+        } else {
+            "Acknowledged writes may be missing; the former leader sets them aside when it rejoins."
+        };
         let text = format!(
-            "This cluster has taken over {} from [{leader}], and takes its writes.",
+            "This cluster has taken over {} from [{leader}], and takes its writes. {loss}",
             named_group(name)
         );
         events.push(Event {
             kind: "takeover",
             title: "A group was taken over",
             text,
-            details: json!({"group": name, "former_leader": leader}),
+            details: json!({"group": name, "former_leader": leader, "lossless": is_lossless}),
         });
     }
     if !opened.is_empty() {

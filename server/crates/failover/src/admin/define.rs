@@ -6,10 +6,12 @@ use crate::group::leader_calls::{Purpose, tell};
 use crate::group::standby;
 use crate::group::{UPDATE, alone_after, metadata, publish, require_whole, submit};
 use crate::observe::readiness;
+use crate::peers::losses;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::admin::publish::await_applied;
 use tandem_common::env::clock;
+use tandem_common::feature_level;
 use tandem_common::wording::named_group;
 use tandem_common::{Context, Error, Result, log};
 use tandem_following::rules::{self, RuleRequest};
@@ -42,6 +44,8 @@ pub struct GroupRequest {
     /// Whether `cluster.blocks.read_only` is lifted once the group is stored. A write that was
     /// acknowledged before that would be lost.
     pub lifts_read_only: bool,
+    /// The cluster that a switchover or rejoin makes the leader, if one of them puts the group.
+    pub turns_to: Option<Peer>,
 }
 
 /// What has become of the existing indices that a group covers.
@@ -96,6 +100,7 @@ async fn define(
     let keeps_failover = request.keeps_failover;
     let keeps_alone_after = request.keeps_alone_after;
     let lifts_read_only = request.lifts_read_only;
+    let turns_to = request.turns_to.clone();
     let mut group = checked(request)?;
     let state = services.cluster.state();
     let before = state.groups.get(&group.name).map(Arc::as_ref);
@@ -112,7 +117,10 @@ async fn define(
         resolve::refuse_read_only(&state)?;
     }
     group.rule = Arc::new(rule);
-    standby::check_request(services, context, &group)?;
+    match &turns_to {
+        Some(peer) => standby::check_turn(services, context, &group, peer)?,
+        None => standby::check_request(services, context, &group)?,
+    }
     state.check_room_for(&group)?;
 
     if !source.takes_part_in_groups() {
@@ -144,6 +152,9 @@ async fn define(
     // The leader only checks the group now. It is announced there once it is stored here.
     let leader = tell(services, context, &group, Purpose::Check).await?;
     check_direction(before, &group, &leader)?;
+    let common_level = state.feature_level.min(leader.leader_level);
+    group.options.takes_writes_if_replaced &=
+        group.options.forward_writes && common_level >= feature_level::REPLACED_BY_DEFAULT;
 
     if extent == Extent::Whole {
         group.options.alone_after =
@@ -183,6 +194,10 @@ async fn define(
         moves_members,
         ..PutGroup::default()
     };
+    if extent == Extent::Whole {
+        put.loss =
+            losses::settle_with_leader(services, &state, &group, leader.leader_level).await?;
+    }
     if followed.is_none_or(|followed| !followed.has_members_of(&group) && !followed.is_paused()) {
         // The command moves the members before it applies the plan, so the plan must see them
         // moved.
@@ -285,9 +300,9 @@ pub(super) fn checked(request: GroupRequest) -> Result<Group> {
             "forward_requests needs [forward_writes] and [standby]: only a standby has the users and the cluster metadata of its leader",
         ));
     }
-    if options.refuse_writes_if_replaced && !options.forward_requests {
+    if options.refuse_writes_if_replaced && !options.forward_writes {
         return Err(Error::invalid_request(
-            "refuse_writes_if_replaced needs [forward_requests]: only the clusters of a pair watch each other",
+            "refuse_writes_if_replaced needs [forward_writes]",
         ));
     }
 
@@ -313,6 +328,7 @@ fn check_options(source: &dyn Source, options: &GroupOptions) -> Result<()> {
         forward_requests,
         refuse_stale_reads,
         refuse_writes_if_replaced,
+        takes_writes_if_replaced: _,
         failover,
         standby,
     } = options;

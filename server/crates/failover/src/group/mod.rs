@@ -20,6 +20,7 @@ pub(crate) mod node_condition;
 mod point_task;
 pub(crate) mod progress;
 pub mod promote;
+pub(crate) mod reconnect;
 mod rejoin;
 pub mod requests;
 mod serve;

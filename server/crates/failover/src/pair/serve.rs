@@ -18,7 +18,7 @@ use tandem_security::{access, forwarded};
 use tandem_state::groups::Peer;
 
 /// The permission of the routes.
-const PROTECT: Action = Action("cluster:admin/plugins/replication/protect");
+pub(crate) const PROTECT: Action = Action("cluster:admin/plugins/replication/protect");
 
 /// Serves `Region.Operate`.
 ///

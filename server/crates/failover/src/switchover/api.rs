@@ -2,7 +2,7 @@
 //! cluster.
 
 use super::plan::{self, OperationRequest, Submitted};
-use super::{change, submit};
+use super::{change, operator, submit};
 use crate::group::standby;
 use std::sync::Arc;
 use tandem_action::workflow;
@@ -35,6 +35,8 @@ pub async fn submit_request(
     };
     let state = services.cluster.read_index(context).await?;
     resolve::refuse_read_only(&state)?;
+    let operator = operator::context_for(services, context, &state, &request);
+    let context = operator.as_ref().unwrap_or(context);
     if let Some(running) = attached(services, context, &state, &request)? {
         return Ok(stored(running));
     }
@@ -240,7 +242,7 @@ pub(super) fn require_steps(
     if let Scope::Group(definition) = &operation.scope
         && definition.group.options.standby
     {
-        standby::check_request(services, context, &definition.group)?;
+        standby::check_turn(services, context, &definition.group, &operation.peer)?;
         standby::check_cluster(services, &services.cluster.state(), &operation.peer)?;
     }
 

@@ -142,6 +142,7 @@ async fn put_group(
             keeps_failover,
             keeps_alone_after,
             lifts_read_only: false,
+            turns_to: Some(operation.peer.clone()),
         },
     )
     .await?;

@@ -14,6 +14,7 @@ mod follow;
 mod full_disk;
 mod handover;
 mod left_out;
+mod operator;
 mod plan;
 mod plan_indices;
 pub(crate) mod rebuilt;

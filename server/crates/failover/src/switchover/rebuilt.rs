@@ -303,7 +303,10 @@ pub(crate) async fn replacement_blocker(
             .candidacy(name)
             .is_some_and(|candidacy| state.enforces_lead(candidacy))
     {
-        Some("it does not hold the leader lease, so that cluster may have taken over".to_owned())
+        let advice = advice_without_voters(state, name);
+        Some(format!(
+            "it does not hold the leader lease, so that cluster may have taken over{advice}"
+        ))
     } else if synchronous::is_peer_connected(services, &Context::background(ACTION), group).await {
         Some("that cluster is following it".to_owned())
     } else {
@@ -390,7 +393,12 @@ pub(super) async fn replace(
             )
             .await?;
         }
-        election::configure(services, &Context::background(ACTION), name, None).await?;
+        let ended = election::configure(services, &Context::background(ACTION), name, None).await;
+        if let Err(Error::Timeout { reason }) = ended {
+            let reason = reason + &advice_without_voters(state, name);
+            return Err(Error::Timeout { reason });
+        }
+        ended?;
     }
 
     // A cluster that has just started on old data applies `ReplacePeer` without revoking, which
@@ -428,6 +436,18 @@ pub(super) async fn replace(
         log::warn!(witness = record.terms.witness.name, lost = lost.uuid, %error, "the witness may still trust the replaced cluster");
     }
     Ok(())
+}
+
+/// Returns a sentence to append for a pair's leader whose standby and witness are both gone.
+fn advice_without_voters(state: &ClusterState, group: &str) -> String {
+    if group != tandem_api::protection::PAIR_GROUP {
+        return String::new();
+    }
+    format!(
+        ". If the former standby and witness are both lost for good, run `tandem dr lead-alone \
+         --accept-two-leaders` at {} first",
+        state.cluster_name
+    )
 }
 
 #[cfg(test)]

@@ -28,5 +28,7 @@ pub fn start(services: &CcrServices) {
     election::replaced_leader::start(services);
     drill::start(services);
     group::start(services);
+    group::reconnect::start(services);
+    pair_status::events::start(services);
     synchronous::start(services);
 }

@@ -150,6 +150,12 @@ const DEFAULT_ROLES: &[BuiltinRole] = &[
         &[("*", "indices:admin/plugins/replication/index/status_check indices:admin/plugins/replication/index/rehearse")],
     ),
     (
+        "tandem_operator",
+        "cluster:monitor/main cluster:monitor/plugins/replication/lead cluster:admin/plugins/replication/protect
+         cluster:admin/plugins/replication/autofollow/update",
+        &[("*", "indices:admin/plugins/replication/index/status_check indices:admin/plugins/replication/index/promote")],
+    ),
+    (
         "tandem_restore",
         "cluster:monitor/main cluster:monitor/plugins/archive/status cluster:admin/plugins/archive/get cluster:admin/plugins/archive/restore",
         &[("*", "indices:admin/plugins/archive/restore indices:monitor/recovery")],

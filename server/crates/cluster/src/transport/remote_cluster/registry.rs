@@ -105,6 +105,13 @@ impl RemoteClusters {
         Ok(())
     }
 
+    /// Returns the addresses that `alias` would have with the cluster settings `proposed`; `None`
+    /// if there would be no such connection.
+    pub fn addresses_with(&self, proposed: &Settings, alias: &str) -> Option<Vec<String>> {
+        let settings = self.named_by(proposed).remove(alias)?;
+        Some(settings.addresses)
+    }
+
     /// Connects to `alias` as it would be with the cluster settings `proposed`, and returns how
     /// that cluster describes itself.
     ///

@@ -463,7 +463,7 @@ pub(crate) async fn first_plan(
     state: &ClusterState,
     group: &Group,
 ) -> Result<Plan> {
-    standby::check_request(services, context, group)?;
+    standby::check_turn(services, context, group, &group.peer)?;
     let there = list(services, state, group).await?;
     let plan = plan(services, context, (state, group), &there, true).await?;
     // Whatever cannot be compared now may well follow by delta resync later, and until then it

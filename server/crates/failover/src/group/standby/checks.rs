@@ -4,7 +4,7 @@
 use tandem_action::Services;
 use tandem_action::security::caller::require_full_admin;
 use tandem_common::settings::catalogue::DUAL_MODE;
-use tandem_common::{Context, Error, Result};
+use tandem_common::{Context, Error, Result, feature_level};
 use tandem_following::roles;
 use tandem_state::groups::{Group, GroupOptions, Peer};
 use tandem_state::standby::OWN_ADMINISTRATOR;
@@ -34,7 +34,27 @@ pub(crate) fn check_request(services: &Services, context: &Context, group: &Grou
     if !group.options.standby {
         return Ok(());
     }
-    require_full_admin(services, context, "the option [standby]")?;
+    require_full_admin(services, context, "creating or repointing a standby")?;
+    roles::require_definitions(services, context, group.rule.roles.as_ref())
+}
+
+/// As [`check_request`], for a change of the leader. Between the two clusters of an existing pair it
+/// shares nothing new, so it needs no full administrator.
+pub(crate) fn check_turn(
+    services: &Services,
+    context: &Context,
+    group: &Group,
+    peer: &Peer,
+) -> Result<()> {
+    let state = services.cluster.state();
+    let is_same_pair = state
+        .standby_group()
+        .is_some_and(|pair| pair.name == group.name && pair.peer.uuid == peer.uuid);
+    // An older node that becomes the cluster manager would refuse the steps after the promotion.
+    let is_upgraded = state.feature_level >= feature_level::PAIR_OPERATORS;
+    if !group.options.standby || !is_same_pair || !is_upgraded {
+        return check_request(services, context, group);
+    }
     roles::require_definitions(services, context, group.rule.roles.as_ref())
 }
 

@@ -10,7 +10,7 @@ mod files;
 mod serve;
 mod take;
 
-pub(crate) use checks::{check_cluster, check_options, check_request};
+pub(crate) use checks::{check_cluster, check_options, check_request, check_turn};
 pub(crate) use files::check_with_copies;
 pub use files::{offer_file_copies, read_files};
 pub(crate) use serve::{Offer, check_caller};

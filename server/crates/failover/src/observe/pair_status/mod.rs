@@ -1,5 +1,6 @@
 //! Collects the reports of both clusters of a pair, for its status.
 
+pub(crate) mod events;
 mod polled;
 
 pub use polled::last_polled;
@@ -10,6 +11,7 @@ use super::silence;
 use crate::observe::readiness;
 use crate::peers::{self, calls, calls::GetSiteReport};
 use futures::future::BoxFuture;
+use std::collections::BTreeSet;
 use std::sync::OnceLock;
 use std::time::Duration;
 use tandem_api::protection::{ProtectionState, ProtectionStatus};
@@ -73,9 +75,36 @@ pub async fn get(services: &CcrServices, context: &Context) -> ProtectionStatus 
         None => pair::without_pair(
             &services.cluster.state(),
             archive_report(services).await,
+            &silent_leaders(services).await,
             reader,
         ),
     }
+}
+
+/// Returns the connections through which this cluster follows indices, and that do not answer.
+#[tandem_common::boxed]
+async fn silent_leaders(services: &CcrServices) -> Vec<String> {
+    let state = services.cluster.state();
+    let aliases: BTreeSet<&String> = state
+        .replications
+        .values()
+        .map(|entry| &entry.leader_alias)
+        .collect();
+    let mut asked = Vec::new();
+    for remote in aliases
+        .into_iter()
+        .filter_map(|alias| services.remotes.get(&state, alias).ok())
+    {
+        asked.push(async move {
+            let answer = peers::identify(services, &remote, CONNECT_TIMEOUT).await;
+            answer.is_err().then(|| remote.alias().to_owned())
+        });
+    }
+    tandem_common::join_all(asked)
+        .await
+        .into_iter()
+        .flatten()
+        .collect()
 }
 
 fn combine(

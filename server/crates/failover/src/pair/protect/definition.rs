@@ -17,7 +17,7 @@ use tandem_state::standby::OWN_ADMINISTRATOR;
 use tandem_state::trust::DEFAULT_REMOTE_ROLE;
 use tandem_state::{ClusterState, FollowRule, UseRoles};
 
-const FOLLOWER_ROLE: &str = "cross_cluster_replication_follower_full_access";
+pub(crate) const FOLLOWER_ROLE: &str = "cross_cluster_replication_follower_full_access";
 /// How long a write waits for the standby if writes are to continue. The official clients give up
 /// after 10 s.
 const ALONE_AFTER: Duration = Duration::from_secs(5);

@@ -14,6 +14,7 @@ mod request;
 mod room;
 mod tiers;
 
+pub(crate) use definition::FOLLOWER_ROLE;
 pub use introduction::{Facts, Introduction, introduce};
 pub use request::{Request, WithoutStandby};
 
