@@ -173,3 +173,22 @@ fn ci_a_first_copy_fails_if_its_leader_index_is_deleted_after_one_shard_has_arri
     let health = follower.must(200, "GET", "/_cluster/health", None);
     assert_eq!(health["status"], "green");
 }
+
+#[test]
+fn a_stop_reads_what_a_rest_leader_has_written_since_the_last_poll() {
+    let leader = TestNode::start(NODE, "stop-leader");
+    create(&leader, 2);
+    let connection = vec![
+        "cluster.remote.leader.mode=rest".to_owned(),
+        format!("cluster.remote.leader.url={}", leader.url()),
+        "cluster.remote.leader.poll_interval=10m".to_owned(),
+    ];
+    let mut follower = TestNode::new(NODE, "stop-follower", "stop-follower", connection);
+    follower.restart();
+    start(&follower);
+    await_status(&follower, "SYNCING");
+
+    write(&leader, 1_000, None);
+    follower.must(200, "POST", STOP, None);
+    assert_eq!(count(&follower), 1_000);
+}
