@@ -118,6 +118,37 @@ fn standby_of_everything() -> [TestNode; 2] {
 }
 
 #[test]
+fn ci_a_drill_without_test_users_keeps_changes_of_definitions_from_the_leader() {
+    let [mut east, west] = standby_of_everything();
+    west.must(400, "POST", DRILL, Some(&json!({"test_users": ["app"]})));
+    let id = open(&west)["id"].take();
+    let pipeline = json!({"processors": []});
+    for (method, target, body) in [
+        ("PUT", "/_ingest/pipeline/stamp", Some(&pipeline)),
+        ("DELETE", "/_index_template/day", None),
+    ] {
+        let refused = west.must(503, method, target, body).to_string();
+        assert!(
+            refused.contains(id.as_str().unwrap()) && refused.contains("[east]"),
+            "{refused}"
+        );
+    }
+    east.must(404, "GET", "/_ingest/pipeline/stamp", None);
+    east.must(200, "GET", "/_index_template/day", None);
+    east.must(200, "PUT", "/_ingest/pipeline/stamp", Some(&pipeline));
+    west.must(200, "PUT", "/real", None);
+
+    west.must(200, "DELETE", DRILL, None);
+    west.must(200, "DELETE", "/_ingest/pipeline/stamp", None);
+
+    // The real application needs its definitions after a failover.
+    open(&west);
+    east.kill();
+    west.must(200, "POST", &format!("{GROUP}/_promote"), None);
+    west.must(200, "PUT", "/_ingest/pipeline/stamp", Some(&pipeline));
+}
+
+#[test]
 fn ci_nothing_that_a_test_application_does_leaves_its_branch() {
     let [east, west] = standby_of_everything();
     west.must(403, "PUT", "/.app/_doc/1", Some(&json!({})));

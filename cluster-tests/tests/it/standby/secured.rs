@@ -520,3 +520,61 @@ fn ci_deleted_definitions_are_restored_in_either_cluster_by_whoever_may_create_t
     west.must(200, "POST", &restore(&west, "of-west"), None);
     assert!(signs_in(&west, "of-west"));
 }
+
+#[test]
+fn ci_the_test_user_of_a_drill_changes_no_definitions_before_or_after_a_failover() {
+    let [mut east, west] = start(TestNode::secure);
+    pair(&east, &west);
+    allow(&east, &west);
+    for (node, other) in [(&east, "west"), (&west, "east")] {
+        let leader = json!({"allowed_forwarders": [other], "allowed_request_forwarders": [other]});
+        set(node, &json!({"plugins.replication.leader": leader}));
+    }
+    let roles = [
+        "cross_cluster_replication_leader_full_access",
+        "cross_cluster_replication_forwarder",
+    ];
+    set_remote_roles(&east, &west, &roles);
+    set_remote_roles(&west, &east, &roles);
+    put_user(&east, "tester", "all_access");
+    put_user(&east, "shop", "all_access");
+    put(&east, "/shop-a", &json!({}));
+    let mut group = under(FOLLOWER_ROLE, "east");
+    group["forward_writes"] = json!(true);
+    group["forward_requests"] = json!(true);
+    west.must(200, "PUT", GROUP, Some(&group));
+    protected(&east, &west, &["shop-a"]);
+
+    let drill = format!("{GROUP}/_rehearsal");
+    west.must(400, "POST", &drill, Some(&json!({"test_users": ["test*"]})));
+    let opened = west.must(
+        200,
+        "POST",
+        &drill,
+        Some(&json!({"test_users": ["tester"]})),
+    );
+    assert_eq!(opened["test_users"], json!(["tester"]));
+    let put_as = |user: &str, target: &str, body: Value| {
+        let client = west.client_as(user, PASSWORD);
+        client.json("PUT", target, Some(&body)).unwrap().0
+    };
+    let put_pipeline = |user: &str| {
+        let target = format!("/_ingest/pipeline/of-{user}");
+        put_as(user, &target, json!({"processors": []}))
+    };
+    assert_eq!([put_pipeline("tester"), put_pipeline("shop")], [403, 200]);
+    east.must(404, "GET", "/_ingest/pipeline/of-tester", None);
+
+    east.kill();
+    promote(&west);
+    assert_eq!([put_pipeline("tester"), put_pipeline("shop")], [403, 200]);
+    let setting = json!({"persistent": {"search.max_buckets": 7}});
+    assert_eq!(put_as("tester", "/_cluster/settings", setting), 403);
+    assert_eq!(
+        put_as("tester", "/rehearsal-shop-a/_doc/1", json!({"new": 1})),
+        201
+    );
+
+    west.must(200, "DELETE", &drill, None);
+    assert_eq!(put_pipeline("tester"), 200);
+}

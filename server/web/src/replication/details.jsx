@@ -24,7 +24,7 @@ export function FollowerDetails({ model, follower: opened, history, fleet, open,
   const stop = () =>
     open(ConfirmDialog, {
       title: `Stop following ${index}`,
-      text: `${index} keeps its documents and takes writes in ${site.name}. It does not catch up first, and ${leader.name} is left as it is.`,
+      text: `${index} keeps its documents and takes writes in ${site.name}. It catches up first, unless it is paused or ${leader.name} is silent. ${leader.name} is left as it is.`,
       submit: "Stop following",
       act: () => site.cluster.post(`${own}/_stop`, {}, PATIENT),
     });

@@ -76,8 +76,10 @@ export function Rehearsals({ model, open }) {
 const isRunningOf = (rehearsal, group) => rehearsal.group === group.name && !rehearsal.ended_at;
 
 /** Returns the sentences of a report. @param {Site} site @param {Rehearsal} rehearsal */
-function report(site, { group, user, started_at, opened_in_millis = 0, expires_at, ended_at, reason, branch, would_have_lost, tried }) {
+function report(site, rehearsal) {
+  const { group, user, started_at, opened_in_millis = 0, expires_at, ended_at, reason, branch, would_have_lost, tried } = rehearsal;
   const lines = [`Group ${group} in ${site.name}, started on ${dateTime(started_at)}${user ? ` by ${user}` : ""}.`];
+  if (rehearsal.test_users) lines.push(`Test users: ${rehearsal.test_users.join(", ")}.`);
   if (branch && opened_in_millis) {
     const { writes, gets, shard_searches } = tried.total;
     lines.push(
@@ -106,8 +108,12 @@ function loss({ acknowledged_writes, leader_reachable, lag_known, lag_operations
 function OpenDialog({ group, onChanged, onClose }) {
   const [prefix, setPrefix] = useState("rehearsal-");
   const [ttl, setTtl] = useState("1h");
+  const [users, setUsers] = useState("");
   const start = async () => {
-    await group.site.cluster.post(API + path`/_group/${group.name}/_rehearsal`, { prefix: prefix.trim(), ttl: ttl.trim() }, PATIENT);
+    const names = users.split(",").map((name) => name.trim());
+    const testUsers = names.filter(Boolean);
+    const body = { prefix: prefix.trim(), ttl: ttl.trim(), ...(testUsers.length > 0 && { test_users: testUsers }) };
+    await group.site.cluster.post(API + path`/_group/${group.name}/_rehearsal`, body, PATIENT);
     toast(`The branch of ${group.name} is open in ${group.site.name}`);
     onChanged();
   };
@@ -116,9 +122,12 @@ function OpenDialog({ group, onChanged, onClose }) {
       <p>
         The branch has the indices, aliases and data streams of the group at one consistent point. Nothing that is written to it leaves it.
       </p>
-      <p>Only indices are isolated. A standby forwards changes of templates and pipelines to its leader.</p>
+      <p>Test users cannot change templates or pipelines. Without any, a standby forwards no such change during the drill.</p>
       <Field label="Prefix" hint="The test application puts it before every name">
         <input autofocus required value={prefix} onInput={(event) => setPrefix(event.currentTarget.value)} />
+      </Field>
+      <Field label="Test users" hint="The users of the test application, separated by commas">
+        <input value={users} onInput={(event) => setUsers(event.currentTarget.value)} />
       </Field>
       <Field label="Time to live" hint="Then the branch is deleted, and its report stays">
         <input required value={ttl} onInput={(event) => setTtl(event.currentTarget.value)} />

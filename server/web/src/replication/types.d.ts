@@ -106,6 +106,7 @@ export type Rehearsal = {
   status: "opening" | "open" | "ended" | "failed";
   reason?: string;
   user?: string;
+  test_users?: string[];
   started_at: string;
   opened_in_millis?: number;
   expires_at?: string;

@@ -24,6 +24,7 @@ pub struct DrillScheduleJson {
     pub next_at: String,
     pub prefix: String,
     pub ttl: String,
+    pub test_users: Option<Vec<String>>,
 }
 
 /// A drill, and its report.
@@ -42,6 +43,8 @@ pub struct DrillJson {
     /// What it waits for, or why it has ended.
     pub reason: Option<String>,
     pub user: Option<String>,
+    /// The users who may change no definitions while it runs.
+    pub test_users: Option<Vec<String>>,
     pub scheduled: bool,
     pub started_at: String,
     pub opened_in_millis: Option<i64>,

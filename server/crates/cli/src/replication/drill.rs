@@ -89,16 +89,25 @@ pub(crate) struct Terms {
     /// How long it may take to open
     #[arg(long, default_value = "30s", value_name = "TIME", value_parser = parse_time)]
     open_within: Duration,
+    /// A user of the test application, who may then change no templates, pipelines or other
+    /// definitions; can be repeated
+    #[arg(long = "test-user", value_name = "NAME")]
+    test_users: Vec<String>,
 }
 
 impl Terms {
     fn body(&self) -> Value {
         let time = |time: Duration| format!("{}ms", time.as_millis());
-        Value::from_iter([
+        let mut body = Value::from_iter([
             ("prefix", self.prefix.clone()),
             ("ttl", time(self.ttl)),
             ("timeout", time(self.open_within)),
-        ])
+        ]);
+        // Release 0.13 refuses the key.
+        if !self.test_users.is_empty() {
+            body["test_users"] = Value::from(self.test_users.clone());
+        }
+        body
     }
 }
 
@@ -118,10 +127,13 @@ impl Drill {
                     "Point the test application at the names that begin with {}. Afterwards: {end}",
                     terms.prefix
                 ));
-                page.toned(
-                    Tone::Warning,
-                    "Only indices are isolated. A standby forwards changes of templates and pipelines to its leader.",
-                );
+                if terms.test_users.is_empty() {
+                    page.toned(
+                        Tone::Warning,
+                        "Without --test-user, a standby forwards nobody's changes of templates and pipelines during the drill, and takes the \
+                         test application's after a failover.",
+                    );
+                }
                 output.print(&opened, &page);
             }
             Drill::End(group) => {
@@ -242,6 +254,9 @@ fn report(one: &DrillJson) -> Page {
         one.id, one.leader, one.status
     ));
     page.line(&format!("Started at {}{by}.", one.started_at));
+    if let Some(names) = &one.test_users {
+        page.line(&format!("Test users: {}.", names.join(", ")));
+    }
     if let Some(took) = one.opened_in_millis
         && let Some(branch) = &one.branch
     {

@@ -122,6 +122,10 @@ impl ClusterService {
                 .indices
                 .extend(tandem_state::command::changed_by(&self.state(), &command).0)
         });
+        // Only a request has a user, so this is not part of applying the command.
+        if command.carried_definitions(&self.state()).is_some() {
+            self.state().drills.refuse_test_user(&context.subject)?;
+        }
         let guarded = guarded::indices(&self.state(), &command);
         for index in &guarded {
             self.wait_for_lead(context, index).await?;

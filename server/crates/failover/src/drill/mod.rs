@@ -15,13 +15,14 @@ pub use schedule::{delete_schedule, put_schedule};
 
 use crate::group;
 use crate::observe::readiness;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::admin::publish::publish;
 use tandem_action::workflow;
 use tandem_common::env::clock;
 use tandem_common::wording::named_group;
-use tandem_common::{Action, Context, Error, Result, Subject, ids};
+use tandem_common::{Action, Context, Error, Result, Subject, feature_level, ids};
 use tandem_following::{CcrServices, roles};
 use tandem_security::access;
 use tandem_state::ClusterState;
@@ -35,6 +36,10 @@ const ACTION: Action = Action("internal:replication/rehearsal");
 const TTL_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
 /// The longest time to open. The followers keep their history meanwhile.
 const TIMEOUT_MAX: Duration = Duration::from_secs(600);
+/// The most test users of a drill. Each report keeps their names in the cluster state.
+const TEST_USERS_MAX: usize = 50;
+/// The longest name of one.
+const USER_NAME_BYTES_MAX: usize = 512;
 /// How long the leader may take to list its names. One that is away does not prevent a drill.
 const LIST_LIMIT: Duration = Duration::from_secs(2);
 /// How long a request waits for a commit to reach all nodes.
@@ -49,6 +54,8 @@ pub struct DrillRequest {
     pub ttl: Duration,
     /// How long it may take to open.
     pub timeout: Duration,
+    /// The users of the test application.
+    pub test_users: BTreeSet<String>,
 }
 
 impl Default for DrillRequest {
@@ -57,6 +64,7 @@ impl Default for DrillRequest {
             prefix: DEFAULT_PREFIX.to_owned(),
             ttl: Duration::from_secs(3600),
             timeout: Duration::from_secs(30),
+            test_users: BTreeSet::new(),
         }
     }
 }
@@ -215,6 +223,7 @@ async fn terms_of(
         prefix,
         ttl,
         timeout,
+        test_users,
     } = request;
     if ttl.is_zero() || ttl > TTL_MAX || timeout.is_zero() || timeout > TIMEOUT_MAX {
         return Err(Error::illegal_argument(
@@ -224,6 +233,7 @@ async fn terms_of(
     let state = services.cluster.state();
     let (group, _) = group::get(services, context, name)?;
     state.followed_group(name)?;
+    check_test_users(&state, context, &test_users)?;
     if !access::may_open_branch(&services.access, context, &prefix) {
         // Whoever may read the branch reads every document of the group.
         group::require_whole(
@@ -264,7 +274,38 @@ async fn terms_of(
         timeout,
         pattern: group.local_pattern(),
         user,
+        test_users,
     })
+}
+
+/// Refuses names that would protect nothing, since they lift the refusal of everybody's changes.
+/// They need not exist: a directory or a token may bring the user.
+fn check_test_users(
+    state: &ClusterState,
+    context: &Context,
+    names: &BTreeSet<String>,
+) -> Result<()> {
+    if names.is_empty() {
+        return Ok(());
+    }
+    if !matches!(context.subject, Subject::User(_)) {
+        return Err(Error::illegal_argument(
+            "[test_users] needs security: without it, a request has no user",
+        ));
+    }
+    if state.feature_level < feature_level::TEST_USERS {
+        return Err(Error::illegal_argument(
+            "[test_users] cannot be used until every node of this cluster is upgraded",
+        ));
+    }
+    let is_invalid =
+        |name: &String| name.is_empty() || name.len() > USER_NAME_BYTES_MAX || name.contains('*');
+    if names.len() > TEST_USERS_MAX || names.iter().any(is_invalid) {
+        return Err(Error::illegal_argument(format!(
+            "[test_users] takes at most {TEST_USERS_MAX} names of 1 to {USER_NAME_BYTES_MAX} bytes, and no patterns"
+        )));
+    }
+    Ok(())
 }
 
 async fn leader_uses(services: &CcrServices, group: &Group, prefix: &str) -> bool {

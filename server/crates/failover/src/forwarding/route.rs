@@ -156,6 +156,7 @@ async fn change(
                 .await
             {
                 Ok(Ok(remote)) => {
+                    refuse_during_drill(&services.cluster.state(), group, purpose)?;
                     match send_change(services, context, (&remote, group), call.clone(), until)
                         .await?
                     {
@@ -179,6 +180,25 @@ async fn change(
         }
         clock::sleep(PAUSE).await;
     }
+}
+
+/// Refuses to forward a change of a definition that may come from the application of a drill. The
+/// real application repeats it at the leader's address. Pure.
+fn refuse_during_drill(state: &ClusterState, group: &Group, purpose: &Purpose) -> Result<()> {
+    if purpose.indices.is_some() {
+        return Ok(());
+    }
+    let Some(drill) = state.drills.without_test_users() else {
+        return Ok(());
+    };
+    let id = &drill.id;
+    let leader = &group.peer.name;
+    Err(Error::UnavailableShards {
+        reason: format!(
+            "drill [{id}] runs in this cluster and names no test users, so no change of a definition is forwarded; nothing was done. \
+             If it is meant for production, send it to the leader [{leader}]"
+        ),
+    })
 }
 
 /// A call to a lost leader may hang, so it is given up as soon as this cluster is promoted.

@@ -90,6 +90,9 @@ pub(crate) fn serve(
     {
         return Box::pin(future::ready(Err(error)));
     }
+    if let Err(error) = purpose::refuse_test_user(&app.services.cluster.state(), &call) {
+        return Box::pin(future::ready(Err(error)));
+    }
     if origin.is_forwarded || app.services.cluster.state().relaying_group().is_none() {
         return handler(app, call);
     }

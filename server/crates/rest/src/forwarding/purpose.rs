@@ -117,6 +117,14 @@ pub(super) fn is_forwarded(action: &str) -> bool {
         || ON_A_TASK.contains(&action)
 }
 
+/// Refuses a change of a definition by a test user of a drill, before it can be forwarded.
+pub(super) fn refuse_test_user(state: &ClusterState, call: &Call) -> Result<()> {
+    if !DEFINITIONS.contains(&call.context.action.0) {
+        return Ok(());
+    }
+    state.drills.refuse_test_user(&call.context.subject)
+}
+
 /// Returns what a request is about; `None` if it runs here in any case.
 pub(super) fn of(app: &App, origin: &Origin, call: &Call) -> Option<Purpose> {
     let action = call.context.action.0;

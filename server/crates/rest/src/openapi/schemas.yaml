@@ -365,8 +365,8 @@ PairRemoval: {accept_data_loss: boolean, accept_two_leaders: boolean}
 RestoreRetired: {index: string, include_aliases: boolean}
 PurgeRetired: {pattern!: string, ids: [string]}
 AloneAfter: {alone_after!: time}
-Rehearsal: {prefix: string, ttl: time, timeout: time}
-RehearsalSchedule: {schedule!: object, prefix: string, ttl: time, timeout: time}
+Rehearsal: {prefix: string, ttl: time, timeout: time, test_users: [string]}
+RehearsalSchedule: {schedule!: object, prefix: string, ttl: time, timeout: time, test_users: [string]}
 Failover: {mode: = automatic observe, witnesses: [string], lease: time, max_loss: time, rejoin: boolean}
 PromoteGroup: {at: string|integer, moment: integer, before_deletion_of: index, seq_no: {$name: integer}, indices: Indices, accept_two_leaders: boolean, push_back: boolean, versions: = sequence keep}
 ArchiveRestore:

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::settings::catalogue::BRANCH_PREFIX;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, Subject};
 
 /// The prefix of a drill whose request names none.
 pub const DEFAULT_PREFIX: &str = "rehearsal-";
@@ -45,6 +45,10 @@ pub struct Terms {
     pub pattern: String,
     /// That user; `None` without security.
     pub user: Option<String>,
+    /// The users of the test application, who may change no definitions while the drill runs. Set
+    /// only from level 14 on.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub test_users: BTreeSet<String>,
 }
 
 /// Drills that begin by themselves.
@@ -153,6 +157,37 @@ impl Drills {
     /// Iterates over the drills that have not ended.
     pub fn running(&self) -> impl Iterator<Item = &Arc<Drill>> {
         self.all.iter().filter(|one| one.is_running())
+    }
+
+    /// Refuses a change of definitions by a test user. They belong to no branch, so the change would
+    /// be real, whichever cluster leads.
+    ///
+    /// # Errors
+    /// `forbidden`, if a running drill names the user.
+    pub fn refuse_test_user(&self, subject: &Subject) -> Result<()> {
+        let Subject::User(user) = subject else {
+            return Ok(());
+        };
+        let name = &user.name;
+        let Some(drill) = self
+            .running()
+            .find(|drill| drill.terms.test_users.contains(name))
+        else {
+            return Ok(());
+        };
+        Err(Error::Forbidden {
+            reason: format!(
+                "[FORBIDDEN] [{name}] is a test user of drill [{}], and cannot change templates, pipelines or other definitions: they \
+                 belong to no branch",
+                drill.id
+            ),
+        })
+    }
+
+    /// Returns a running drill whose application cannot be told from the real one.
+    pub fn without_test_users(&self) -> Option<&Arc<Drill>> {
+        self.running()
+            .find(|drill| drill.terms.test_users.is_empty())
     }
 
     /// Looks up a drill.

@@ -7,6 +7,7 @@ use crate::replication::request::CHANGE;
 use crate::{App, Call};
 use http::Method;
 use serde_json::{Map, Value};
+use std::collections::BTreeSet;
 use tandem_api::problem::ProblemKind;
 use tandem_api::replication::{
     BranchActivityJson, BranchJson, DrillFailedPreflightJson, DrillJson, DrillPreflightsJson,
@@ -58,7 +59,7 @@ pub(crate) fn routes() -> Vec<Route> {
 fn read_request(call: &Call) -> Result<(DrillRequest, Option<Value>)> {
     let wrong = || {
         Error::illegal_argument(
-            "the body may only have the text [prefix], the times [ttl] and [timeout], and [schedule]",
+            "the body may only have the text [prefix], the times [ttl] and [timeout], the list of names [test_users], and [schedule]",
         )
     };
 
@@ -77,6 +78,12 @@ fn read_request(call: &Call) -> Result<(DrillRequest, Option<Value>)> {
             }
             ("timeout", Value::String(time)) => {
                 request.timeout = parse_time(time, key)?.unwrap_or_default()
+            }
+            ("test_users", Value::Array(names)) => {
+                for name in names {
+                    let name = name.as_str().ok_or_else(wrong)?;
+                    request.test_users.insert(name.to_owned());
+                }
             }
             ("schedule", Value::Object(_)) => schedule = Some(value.clone()),
             _ => return Err(wrong()),
@@ -136,6 +143,7 @@ async fn list(app: App, call: Call) -> Result<Json<DrillsJson>> {
         next_at: iso_time(next_millis),
         prefix: terms.prefix,
         ttl: format_time(terms.ttl),
+        test_users: test_users_json(&terms.test_users),
     };
 
     Json::ok(&DrillsJson {
@@ -155,6 +163,10 @@ async fn get(app: App, call: Call) -> Result<Json<DrillJson>> {
 async fn forget(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     drill::forget(&app.services, &call.context, call.value("id")).await?;
     Json::acknowledged()
+}
+
+fn test_users_json(names: &BTreeSet<String>) -> Option<Vec<String>> {
+    (!names.is_empty()).then(|| names.iter().cloned().collect())
 }
 
 fn drill_json(app: &App, call: &Call, drill: &Drill) -> DrillJson {
@@ -185,6 +197,7 @@ fn drill_json(app: &App, call: &Call, drill: &Drill) -> DrillJson {
         ended_by: ended_by.map(str::to_owned),
         reason: Some(drill.detail.clone()).filter(|detail| !detail.is_empty()),
         user: drill.terms.user.clone(),
+        test_users: test_users_json(&drill.terms.test_users),
         scheduled: drill.is_scheduled,
         started_at: iso_time(drill.started_millis),
         opened_in_millis: drill
