@@ -177,6 +177,7 @@ fn ci_the_events_tell_of_a_silent_leader_the_loss_of_a_failover_and_renewed_prot
     );
 
     at(&clusters.west, "dr failover --yes").ends_with(0);
+    at(&clusters.west, "dr maintenance off").ends_with(0);
     assert_eq!(
         receiver.gets_json("/pair", "takeover")["details"]["lossless"],
         true
