@@ -131,7 +131,7 @@ must 200 '"count":5100'
 
 say "West is promoted"
 ask "$west" POST /_plugins/_replication/_promote '{"pattern":"*"}'
-must 200 '"acknowledged":true' '"leader":"unreachable"' '"missing_operations":0'
+must 200 '"acknowledged":true' '"leader":"unreachable"' '"missing_operations":null'
 ask "$west" DELETE /_plugins/_replication/_autofollow '{"leader_alias":"east","name":"all"}'
 must 200 '"acknowledged":true'
 ask "$west" POST /_aliases '{"actions":[{"add":{"index":"orders","alias":"orders-write","is_write_index":true}}]}'

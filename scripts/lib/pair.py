@@ -1,6 +1,7 @@
 """Two clusters that `tandem protect` has made leader and standby, and the changes of their lead."""
 
 import subprocess
+from typing import Any
 
 from . import Failure
 from .client import PROBLEMS
@@ -11,6 +12,12 @@ GROUP = f"{REPLICATION}/_group/standby"
 STATUS = f"{REPLICATION}/_protection/_status"
 # A pause before each look, where looking costs the clusters something.
 PAUSE_SECONDS = 0.25
+
+
+def is_protected_but_for_lost_writes(status: dict[str, Any]) -> bool:
+    """Lost writes degrade a pair until a person has dealt with them, although its standby has the leader's data."""
+    serious = {problem["kind"] for problem in status.get("problems", []) if problem["severity"] != "note"}
+    return status.get("state") == "protected" or (status.get("state") == "degraded" and serious == {"lost_writes"})
 
 
 class Pair:

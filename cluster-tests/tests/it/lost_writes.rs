@@ -221,23 +221,18 @@ fn a_replay_keeps_external_versions() {
 }
 
 #[test]
-fn ci_a_deleted_document_stays_a_conflict_when_the_history_is_trimmed() {
-    let mut node = TestNode::start(NODE, "lost-trimmed");
-    node.must(201, "PUT", "/o/_doc/erased", Some(&json!({})));
-    node.must(200, "DELETE", "/o/_doc/erased", None);
-    save(&node, "o", &[("erased".to_owned(), 1, Some(json!({})))]);
-    for id in ["a", "b"] {
-        node.must(201, "PUT", &format!("/o/_doc/{id}"), Some(&json!({})));
-        node.must(200, "POST", "/o/_flush", None);
-        node.kill();
-        node.restart();
+fn a_deleted_document_stays_a_conflict_without_its_history() {
+    let node = TestNode::start(NODE, "lost-trimmed");
+    for id in ["erased", "kept"] {
+        node.must(201, "PUT", &format!("/source/_doc/{id}"), Some(&json!({})));
     }
-    node.must(
-        200,
-        "GET",
-        "/_cluster/health/o?wait_for_status=yellow",
-        None,
-    );
+    node.must(200, "DELETE", "/source/_doc/erased", None);
+
+    // A clone has the documents and no history, as an index has once its history is trimmed.
+    let block = |is_blocked: bool| json!({"settings": {"index.blocks.write": is_blocked}});
+    node.must(200, "PUT", "/source/_settings", Some(&block(true)));
+    node.must(200, "PUT", "/source/_clone/o", Some(&block(false)));
+    save(&node, "o", &[("erased".to_owned(), 1, Some(json!({})))]);
     assert_eq!(replay(&node, "o/_replay", &json!({})), [0, 0, 0, 1, 0]);
 }
 

@@ -8,7 +8,7 @@ from typing import Any
 
 from lib.client import PROBLEMS, call
 from lib.clusters import ADMIN
-from lib.pair import GROUP, STATUS
+from lib.pair import GROUP, STATUS, is_protected_but_for_lost_writes
 from lib.processes import Child
 
 from . import network
@@ -108,4 +108,4 @@ class Sites:
         return next((site for site in self.regions if site.poll(f"{GROUP}/_leader").get("leads")), None)
 
     def is_protected(self) -> bool:
-        return all(site.poll(STATUS).get("state") == "protected" for site in self.regions)
+        return all(is_protected_but_for_lost_writes(site.poll(STATUS)) for site in self.regions)

@@ -12,7 +12,7 @@ from bench_faults import network
 from lib import Failure
 from lib.client import call
 from lib.clusters import ADMIN, LIMIT_SECONDS, Cluster, awaited
-from lib.pair import PAUSE_SECONDS, STATUS, Pair, leads
+from lib.pair import PAUSE_SECONDS, STATUS, Pair, is_protected_but_for_lost_writes, leads
 from lib.processes import Node
 
 from .workplace import Workplace
@@ -121,7 +121,7 @@ class Sites(Pair):
 
         def is_protected() -> bool:
             for region in (self.leader, self.standby):
-                if (status := region.call("GET", STATUS))["state"] != "protected":
+                if not is_protected_but_for_lost_writes(status := region.call("GET", STATUS)):
                     raise Failure(f"{region.name}: {status['headline']}")
             return leads(self.leader)
 

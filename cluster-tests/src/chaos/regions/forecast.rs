@@ -6,7 +6,7 @@ use super::operator::{Answer, GROUP, Operator};
 use serde_json::Value;
 
 /// Times and reasons are filtered out, because two runs of a seed must get identical responses.
-const PAIR_STATUS: &str = "/_plugins/_replication/_protection/_status?filter_path=state,leader.name,data_loss.extent,failover.would_happen,problems.kind";
+const PAIR_STATUS: &str = "/_plugins/_replication/_protection/_status?filter_path=state,leader.name,data_loss.extent,failover.would_happen,problems.kind,problems.severity";
 const EVENTS: &str =
     "/_plugins/_replication/_protection/_status?filter_path=events.leader,events.lossless";
 
@@ -61,7 +61,7 @@ impl Operator<'_> {
     }
 
     /// Succeeds if the follower is ready, and both clusters of a pair call it protected under this
-    /// leader.
+    /// leader, but for lost writes.
     pub(in crate::chaos) fn is_green(self, leader: Region) -> Answer<()> {
         let readiness = self.send(
             leader.other(),
@@ -77,7 +77,9 @@ impl Operator<'_> {
         }
         for region in Region::CANDIDATES {
             let status = self.send(region, "GET", PAIR_STATUS, None)?;
-            if status["state"] != "protected" || status["leader"]["name"] != leader.name() {
+            if !is_protected_but_for_lost_writes(&status)
+                || status["leader"]["name"] != leader.name()
+            {
                 return Err(format!("{} says {status}", region.name()));
             }
         }
@@ -96,4 +98,13 @@ impl Operator<'_> {
             .and_then(|event| event["lossless"].as_bool())
             .ok_or_else(|| format!("{} does not tell of its failover: {status}", leader.name()))
     }
+}
+
+/// Lost writes degrade a pair until a person has dealt with them, which nobody does during a run.
+fn is_protected_but_for_lost_writes(status: &Value) -> bool {
+    let problems = status["problems"].as_array().into_iter().flatten();
+    let mut serious = problems.filter(|problem| problem["severity"] != "note");
+    status["state"] == "protected"
+        || (status["state"] == "degraded"
+            && serious.all(|problem| problem["kind"] == "lost_writes"))
 }

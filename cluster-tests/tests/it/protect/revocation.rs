@@ -205,7 +205,7 @@ fn ci_a_revocation_holds_without_certificates_and_after_a_switchover() {
 }
 
 #[test]
-fn ci_the_printed_command_repeats_the_revocation_of_a_token_that_a_failover_has_lost() {
+fn ci_a_rejoin_repeats_the_revocations_that_a_failover_has_lost() {
     let mut clusters = Clusters::start(TestNode::secure);
     let token = json!({"name": "app", "cluster_permissions": ["cluster_monitor"]});
     let (_, token) = clusters
@@ -228,9 +228,27 @@ fn ci_the_printed_command_repeats_the_revocation_of_a_token_that_a_failover_has_
             .unwrap()
             .status
     };
+    let set_password = |node: &TestNode, status: u16, user: &str, password: &str| {
+        let body = json!({"password": format!("a long {password} password, 1A")});
+        node.must(
+            status,
+            "PUT",
+            &format!("{API}/internalusers/{user}"),
+            Some(&body),
+        );
+    };
+    for user in ["deleted", "renewed", "contested"] {
+        set_password(&clusters.east, 201, user, "first");
+    }
     let operator = Operator::protecting(&clusters, "--async");
 
     clusters.west.kill();
+    clusters
+        .east
+        .must(200, "DELETE", &format!("{API}/internalusers/deleted"), None);
+    for user in ["renewed", "contested"] {
+        set_password(&clusters.east, 200, user, "eastern");
+    }
     clusters.east.must(
         200,
         "DELETE",
@@ -242,26 +260,45 @@ fn ci_the_printed_command_repeats_the_revocation_of_a_token_that_a_failover_has_
     operator
         .shell("tandem dr failover --yes --context west")
         .ends_with(0);
+    set_password(&clusters.west, 200, "contested", "western");
     clusters.east.restart();
     operator
         .shell("tandem replication rejoin --group standby --yes --context east")
         .ends_with(0);
     operator.wait_until_protected();
-    assert_eq!([&clusters.east, &clusters.west].map(status_at), [200, 200]);
 
-    let printed = operator
-        .shell("tandem dr lost-writes definitions --context east")
-        .printed;
-    let remedy = printed
-        .lines()
-        .find_map(|line| line.trim().strip_prefix("delete:"))
-        .unwrap();
-    operator
-        .shell(remedy)
-        .ends_with(0)
-        .says(&["is deleted again"]);
     assert_eq!([&clusters.east, &clusters.west].map(status_at), [401, 401]);
-    operator
-        .shell("tandem dr lost-writes definitions --context east")
-        .says(&["No definition was given up"]);
+    for (user, password, status) in [
+        ("deleted", "first", 401),
+        ("renewed", "first", 401),
+        ("renewed", "eastern", 200),
+        ("contested", "western", 200),
+    ] {
+        for node in [&clusters.east, &clusters.west] {
+            let request = Request {
+                method: "GET".into(),
+                target: "/_plugins/_security/authinfo".into(),
+                headers: Vec::new(),
+                body: None,
+                chunked: false,
+            };
+            let client = node.client_as(user, &format!("a long {password} password, 1A"));
+            assert_eq!(
+                client.send(&request).unwrap().status,
+                status,
+                "{user} {password}"
+            );
+        }
+    }
+    let listed = clusters
+        .east
+        .must(200, "GET", crate::lost_writes::LOST, None)["definitions"]
+        .take();
+    let names: Vec<_> = listed
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|one| &one["name"])
+        .collect();
+    assert_eq!(names, ["contested"]);
 }

@@ -14,7 +14,7 @@ fn status(node: &TestNode) -> Value {
     node.must(200, "GET", STATUS, None)
 }
 
-/// Leaves out the note about lost writes, which the metrics lack and the doctor gives for each
+/// Leaves out the note about lost writes, which the metrics may lack and the doctor gives for each
 /// index.
 fn kinds(status: &Value) -> BTreeSet<&str> {
     status["problems"]
@@ -122,6 +122,7 @@ fn agree(nodes: &[&TestNode], state: &str, problems: &[&str]) -> Value {
                 line.strip_prefix("tandem_protection_problem{kind=\"")?
                     .strip_suffix("\"} 1")
             });
+            let samples = samples.filter(|kind| *kind != "lost_writes");
             has_state_metric(&metrics, state)
                 && samples.collect::<BTreeSet<_>>() == kinds(&status)
                 && metrics.contains("tandem_protection_data_loss_seconds +Inf")

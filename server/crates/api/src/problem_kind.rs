@@ -268,8 +268,10 @@ table! {
     DiskFailing = "disk_failing".about(Cluster).public().cause();
     ReadOnly = "read_only".about(Cluster).cause();
 
-    // Notes
+    /// A warning after a lossy failover, and otherwise a note.
     LostWrites = "lost_writes".about(Cluster);
+
+    // Notes
     DeletionsNotReplicated = "deletions_not_replicated".about(Cluster).public();
     RetiredIndex = "retired_index".about(Cluster).doctor(Warning);
     /// While indices change sides, they seem to exist only in the standby.

@@ -59,7 +59,7 @@ fn pair_problems(facts: &Facts, pair: &ProtectionStatus, lag_max: Duration, repo
         let is_local = problem.cluster == pair.answered_by;
         // Other checks tell the same of this cluster, for each node, index or follower.
         let is_told = match &problem.kind {
-            ProblemKind::LostWrites => is_local,
+            ProblemKind::LostWrites => is_local && super::lost_writes::has_pending(facts),
             ProblemKind::ReadOnly => is_local && report.has("block"),
             ProblemKind::DiskFull => is_local && report.has("disk"),
             ProblemKind::LeaderUnavailable => is_local && report.has("red_index"),

@@ -183,7 +183,8 @@ fn advise_on_space(facts: &Facts, report: &mut Report) {
     let has_retired = facts
         .readiness
         .as_ref()
-        .is_some_and(|readiness| !readiness.retired.is_empty());
+        .is_some_and(|readiness| !readiness.retired.is_empty())
+        && super::lost_writes::pending_retired(facts).is_empty();
     if has_deleted || has_retired {
         report.advise("Deleted and retired indices take space here. A purge frees it only here, and they can then no longer be restored:");
     }

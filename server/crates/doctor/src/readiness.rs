@@ -68,7 +68,7 @@ pub(super) fn check(facts: &Facts, report: &mut Report) {
         }
     }
     if facts.replication.pair.is_none() {
-        leftovers(readiness, report);
+        leftovers(facts, readiness, report);
     }
 }
 
@@ -134,7 +134,7 @@ fn missing(facts: &Facts, subject: &ReadinessSubject<'_>, report: &mut Report) {
     }
 }
 
-fn leftovers(readiness: &ReadinessJson, report: &mut Report) {
+fn leftovers(facts: &Facts, readiness: &ReadinessJson, report: &mut Report) {
     let in_standbys = readiness
         .standbys
         .iter()
@@ -149,10 +149,12 @@ fn leftovers(readiness: &ReadinessJson, report: &mut Report) {
         report.add(Warning, "only_in_standby", stranded);
         report.advise("Nothing replicates them. Copy what you need to the leader, or name them in the group's filters.exclude_index.");
     }
+    let with_lost_writes = super::lost_writes::pending_retired(facts);
     let retired: Vec<&str> = readiness
         .retired
         .iter()
         .map(|one| one.index.as_str())
+        .filter(|index| !with_lost_writes.contains(index))
         .collect();
     if !retired.is_empty() {
         report.add(

@@ -19,6 +19,14 @@ pub(crate) fn leader_changes(state: &ClusterState, group: &Group) -> Vec<LeaderC
     records.map(|record| describe(&here, record)).collect()
 }
 
+/// Whether the last promotion of a group in this cluster is proven to have kept every acknowledged
+/// write.
+pub fn was_promoted_losslessly(state: &ClusterState, group: &Group) -> bool {
+    leader_changes(state, group)
+        .last()
+        .is_some_and(|change| change.lossless)
+}
+
 fn describe(leader: &str, record: &Promotion) -> LeaderChange {
     let (kind, how) = match record.occasion.cause {
         Cause::Takeover => (LeaderChangeKind::AutomaticFailover, "took over"),

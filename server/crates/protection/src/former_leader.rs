@@ -3,7 +3,7 @@
 use crate::events::clock_time;
 use crate::problems::ProblemList;
 use crate::site::{SiteReport, SiteRole};
-use tandem_api::problem::Severity::{Critical, Warning};
+use tandem_api::problem::Severity::{Critical, Note, Warning};
 use tandem_api::problem::{Problem, ProblemKind, Subject};
 use tandem_api::protection::{LeaderChange, LeaderChangeKind, ProtectionStatus};
 use tandem_api::text::{AFTER_LOSSLESS_PROMOTION, counted};
@@ -129,6 +129,7 @@ pub(crate) fn explain_set_aside_writes(
         .problems
         .iter_mut()
         .filter(|problem| problem.kind == ProblemKind::LostWrites && problem.cluster == former)
+        .filter(|problem| problem.severity == Note)
     {
         problem.message = format!(
             "{former} has set aside {} that nobody has replayed or discarded",

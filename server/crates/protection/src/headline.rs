@@ -33,6 +33,14 @@ pub(crate) fn add(mut status: ProtectionStatus, background: Background<'_>) -> P
         .unwrap_or_else(|| (Phase::Steady, steady(&status)));
     status.phase = Some(phase);
     status.headline = headline;
+
+    // No other problem and no phase may push lost writes out of the headline.
+    let reports = background.leader.into_iter().chain(background.standby);
+    for sentence in reports.filter_map(|report| report.lost_writes.as_ref()) {
+        if !status.headline.contains(sentence) {
+            status.headline = format!("{}. {sentence}.", status.headline.trim_end_matches('.'));
+        }
+    }
     status
 }
 

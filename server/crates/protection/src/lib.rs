@@ -26,6 +26,7 @@ mod former_leader;
 mod headline;
 pub mod labels;
 pub mod leadership;
+pub mod lost_writes;
 mod merge;
 pub mod observations;
 pub mod pair;
@@ -36,6 +37,8 @@ pub mod replica;
 pub mod site;
 mod split_aliases;
 pub mod sync;
+
+pub use events::was_promoted_losslessly;
 
 use election::{LeadStatus, Takeover};
 use findings::Findings;

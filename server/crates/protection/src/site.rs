@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use tandem_api::problem::Severity::{Critical, Note, Unknown, Warning};
 use tandem_api::problem::{Problem, ProblemKind};
 use tandem_api::protection::{ArchiveSummary, DataLoss, LeaderChange, LossExtent, PAIR_GROUP};
-use tandem_api::text::{counted, quoted};
+use tandem_api::text::quoted;
 use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
 use tandem_state::groups::{Group, HELD_PREFIX};
 use tandem_state::operations::Kind;
@@ -71,6 +71,9 @@ pub struct SiteReport {
     /// discarded.
     #[serde(default)]
     pub(crate) set_aside_writes: u64,
+    /// The sentence about those that a lossy failover has lost.
+    #[serde(default)]
+    pub(crate) lost_writes: Option<String>,
     /// Whether an operator has made it lead without the voters, who may then have elected the other
     /// cluster in good faith.
     #[serde(default)]
@@ -202,6 +205,7 @@ pub fn report(
             && state.has_automatic_failover(group)
             && !is_forced,
         set_aside_writes: 0,
+        lost_writes: None,
         was_forced: state.leads.forced_off(&group.name).is_some(),
         is_failover_off: !state.has_automatic_failover(group),
         leader_silence: problems::leader_silence(group, seen, &assessment),
@@ -296,28 +300,6 @@ impl SiteReport {
         self.problems
             .iter()
             .any(|problem| problem.kind == ProblemKind::LeaderUnavailable)
-    }
-
-    /// Adds the note about writes that this cluster has set aside.
-    pub fn add_lost_writes(&mut self, state: &ClusterState, group: &Group, pending: u64) {
-        if pending == 0 {
-            return;
-        }
-        self.set_aside_writes = pending;
-        let here = ClusterLabels::new(state, &group.peer).here;
-        let mut list = ProblemList::new(&here);
-        let message = format!(
-            "{here} has set aside {} that nobody has replayed or discarded",
-            counted(pending, "lost write")
-        );
-        list.add(
-            Note,
-            ProblemKind::LostWrites,
-            &message,
-            "Look at them, then replay them into the leader or discard them.",
-        );
-        list.command(&here, "dr lost-writes", None);
-        self.problems.extend(list.found);
     }
 }
 
@@ -460,6 +442,7 @@ fn add_notes(
 
     let retired: Vec<String> = state
         .retired_indices()
+        .filter(|(_, retired)| !retired.has_lost_writes)
         .map(|(_, retired)| retired.index.clone())
         .collect();
     if !retired.is_empty() {
@@ -476,7 +459,10 @@ fn add_notes(
             &message,
             "Restore what you need of them, and purge the rest.",
         );
-        list.command(here, "dr undelete purge '*' --retired", Some(&cost));
+        // The pattern would also delete lost writes.
+        if state.retired_with_lost_writes().next().is_none() {
+            list.command(here, "dr undelete purge '*' --retired", Some(&cost));
+        }
     }
 
     if let Some(record) = state.leads.forced_off(&group.name)

@@ -38,6 +38,8 @@ pub mod last_readiness;
 pub mod lead;
 pub mod lifecycle;
 pub mod lineage;
+pub mod lossy_rejoins;
+pub mod lost_credentials;
 pub mod lost_parts;
 pub mod migration;
 pub mod name_fence;
@@ -157,6 +159,15 @@ pub struct ClusterState {
     /// The definitions of a standby group that were deleted and can be restored. They hold secrets.
     #[serde(default, skip_serializing_if = "deleted::DeletedDefinitions::is_empty")]
     pub deleted_definitions: Arc<deleted::DeletedDefinitions>,
+    /// The users and tokens that this cluster has changed as the leader of a standby.
+    #[serde(
+        default,
+        skip_serializing_if = "lost_credentials::CredentialChanges::is_empty"
+    )]
+    pub credential_changes: Arc<lost_credentials::CredentialChanges>,
+    /// The rejoins whose lost writes may still wait for a person, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lossy_rejoins: Vec<lossy_rejoins::LossyRejoin>,
     /// The retired indices, and the deleted ones that can be restored.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub retired: BTreeMap<IndexUuid, Arc<retired::Retired>>,

@@ -41,6 +41,9 @@ pub struct Retired {
     /// Whether it was deleted here, and is kept only until the archive has its last writes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub awaits_archive: bool,
+    /// Whether a rejoin after a lossy failover has retired it, and nobody has discarded its writes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_lost_writes: bool,
 }
 
 impl Retired {

@@ -15,7 +15,8 @@ import { PATIENT } from "./requests.js";
  * @typedef {{id: string, type: string, name: string, deletion?: boolean, conflict: boolean, current_digest?: string, differs: string[],
  *   lost?: unknown, current?: unknown}} LostDefinition
  */
-/** @typedef {{indices: LostIndex[], definitions: LostDefinition[], failures: NodeFailure[]}} LostListing */
+/** @typedef {{id: string, index: string, reason: string, pending?: boolean}} LostRetired */
+/** @typedef {{indices: LostIndex[], retired?: LostRetired[], definitions: LostDefinition[], failures: NodeFailure[]}} LostListing */
 /** @typedef {{_seq_no: number, _source?: object}} Version */
 /** @typedef {{_id: string, status: string, conflict?: string, error?: {reason: string}, lost: Version | null, current?: Version}} LostWrite */
 /** @typedef {{counts: Record<string, number>, silent: Set<string>}} Total */

@@ -10,7 +10,7 @@ import { outcomeOf, STATES, toTheEnd } from "./lost.js";
 import { API } from "./model.js";
 import { PATIENT } from "./requests.js";
 
-/** @import { LostDefinition, LostIndex, LostWrite, NodeFailure, Total } from "./lost.js" */
+/** @import { LostDefinition, LostIndex, LostRetired, LostWrite, NodeFailure, Total } from "./lost.js" */
 /** @import { DialogProps, PageProps, Site } from "./types.js" */
 /** @typedef {DialogProps & {site: Site, lost: LostIndex}} IndexProps */
 /**
@@ -20,16 +20,19 @@ import { PATIENT } from "./requests.js";
 
 const PAGE_ROWS = 20;
 
-/** @param {LostIndex} lost */
+/** @param {{index: string}} lost */
 const routeOf = (lost) => API + path`/_lost_writes/${lost.index}`;
 
 /** @param {PageProps} props */
 export function LostWrites({ model, open }) {
   const [limit, setLimit] = useState(PAGE_ROWS);
   const rows = model.sites.flatMap((site) => {
-    const { indices = [], definitions = [] } = site.answers.lost ?? {};
+    const { indices = [], retired = [], definitions = [] } = site.answers.lost ?? {};
     return [
       ...indices.map((lost) => <IndexRow key={`${site.id} index ${lost.index}`} site={site} lost={lost} open={open} />),
+      ...retired
+        .filter(({ pending }) => pending)
+        .map((lost) => <RetiredRow key={`${site.id} ${lost.id}`} site={site} lost={lost} open={open} />),
       ...definitions.map((lost) => <DefinitionRow key={`${site.id} ${lost.id}`} site={site} lost={lost} open={open} />),
     ];
   });
@@ -92,6 +95,42 @@ function IndexRow({ site, lost, open }) {
         ))}
       </div>
     </li>
+  );
+}
+
+/** @param {{site: Site, lost: LostRetired, open: PageProps["open"]}} props */
+function RetiredRow({ site, lost, open }) {
+  return (
+    <li class="group">
+      <div class="grow">
+        <strong>{lost.index}</strong> <Badge tone="warn">unknown number</Badge>
+        <small class="below">
+          in {site.name}, retired whole: {lost.reason}. To get its writes back, restore it under Retired indices.
+        </small>
+      </div>
+      <Button
+        small
+        aria-label={`Discard the lost writes of the retired index ${lost.index} in ${site.name}`}
+        disabled={!site.isLive}
+        onClick={() => open(DiscardRetiredDialog, { site, lost })}
+      >
+        Discard…
+      </Button>
+    </li>
+  );
+}
+
+/** @param {DialogProps & {site: Site, lost: LostRetired}} props */
+function DiscardRetiredDialog({ site, lost, onChanged, onClose }) {
+  const discard = async () => {
+    await toTheEnd(site.cluster, `${routeOf(lost)}/_discard`, {});
+    toast(`Discarded the lost writes of ${lost.index}`);
+    onChanged();
+  };
+  return (
+    <FormDialog title={`Discard the lost writes of ${lost.index}`} submit="Discard" onSubmit={discard} onClose={onClose}>
+      <p>This marks all lost writes of this name as not wanted. The retired index stays, and can still be restored.</p>
+    </FormDialog>
   );
 }
 
@@ -218,7 +257,10 @@ function DiscardDialog({ site, lost, onChanged, onClose }) {
   };
   return (
     <FormDialog title={`Discard the lost writes of ${lost.index}`} submit="Discard" onSubmit={discard} onClose={onClose}>
-      <p>This marks {plural(lost.pending, "lost write")} as not wanted. The files stay until they are purged.</p>
+      <p>
+        This marks {plural(lost.pending, "lost write")} as not wanted, and those in a retired index of this name. The files stay until they
+        are purged.
+      </p>
     </FormDialog>
   );
 }

@@ -7,6 +7,7 @@
 
 pub mod channels;
 pub mod events;
+pub mod lost_writes;
 mod message;
 mod outbox;
 pub(crate) mod preflight;

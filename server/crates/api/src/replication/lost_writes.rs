@@ -27,6 +27,9 @@ pub struct LostRetiredJson {
     pub reason: String,
     pub retired_at: String,
     pub advice: String,
+    /// Whether a lossy failover has led to it, and nobody has discarded its writes.
+    #[serde(default)]
+    pub pending: bool,
 }
 
 /// The documents of an index that have a lost write. Copies on several nodes count once.

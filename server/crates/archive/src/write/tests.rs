@@ -67,6 +67,7 @@ fn delete(state: &mut ClusterState, at_millis: i64) {
         awaits: Vec::new(),
         switch: None,
         awaits_archive: true,
+        has_lost_writes: false,
     };
     state.retired.insert(key().0, Arc::new(deleted));
     Arc::make_mut(&mut state.archive).config = Some(config());

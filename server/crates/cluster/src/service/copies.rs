@@ -175,7 +175,7 @@ impl ClusterService {
         // this one.
         let is_new = self.state().feature_level >= feature_level::INCARNATIONS && !self.is_member();
         let is_restart_of_one = is_new
-            && self.state().group_that_asks_standby().is_some()
+            && self.state().groups_that_ask_standby().next().is_some()
             && self.have_all_others_kept_running().await;
         Ok(is_new.then_some(NewIncarnation {
             id: self.node.session.0,

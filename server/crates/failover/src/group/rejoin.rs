@@ -4,7 +4,7 @@
 use super::leader_calls::{Purpose, tell};
 use super::{metadata, submit};
 use crate::group::standby;
-use crate::peers;
+use crate::peers::{self, losses};
 use std::sync::Arc;
 use tandem_common::security::{User, UserKind};
 use tandem_common::wording::named_group;
@@ -75,12 +75,14 @@ pub(crate) async fn follow_again(
         name: leader.cluster_name,
     };
 
+    let loss = losses::settle_with_leader(services, &state, &group, leader.leader_level).await?;
     let plan = metadata::first_plan(services, context, &state, &group).await?;
     metadata::prepare(services, &state, &group, &plan).await?;
     let put = PutGroup {
         group: group.clone(),
         replaces: Some(before.epoch),
         metadata: Some(Box::new(plan.command)),
+        loss,
         ..PutGroup::default()
     };
     submit(services, context, GroupCommand::Put(put))

@@ -9,8 +9,9 @@ use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
+use tandem_common::settings::catalogue::ALLOWED_FORWARDERS;
 use tandem_common::wording::named_group;
-use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, Subject};
+use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, Subject, pattern};
 use tandem_following::{CcrServices, lineage, names};
 use tandem_indices::history::guard::{Follower, VALIDATE};
 use tandem_proto::region as wire;
@@ -98,10 +99,13 @@ pub async fn answer_take_point(
             )
             .await?;
         }
-        // A leader stores a group only if it is synchronous, has failover or a standby, or was
-        // stored before.
+        // A leader stores a group only if it is synchronous, has failover or a standby, stops a
+        // replaced leader, or was stored before.
         purpose @ (Purpose::Check | Purpose::Announce)
-            if !response.follows_caller && (is_announced || constrains_leader(&group)) =>
+            if !response.follows_caller
+                && (is_announced
+                    || constrains_leader(&group)
+                    || stops_replaced_leader(&state, &group, &follower)) =>
         {
             if group.options.standby {
                 standby::check_caller(services, &state, &group, &follower)?;
@@ -156,6 +160,24 @@ pub(super) fn follows_caller(state: &ClusterState, asked: &Group) -> bool {
             .groups
             .get(&asked.name)
             .is_some_and(|own| own.is_followed() && own.peer.uuid == asked.peer.uuid)
+}
+
+/// Whether this cluster must know a group in order to refuse its writes after a promotion. Only a
+/// follower that may forward writes can cause that. A group whose name or indices another one has
+/// here goes on unknown to this cluster.
+fn stops_replaced_leader(state: &ClusterState, group: &Group, follower: &Follower<'_>) -> bool {
+    let names_follower = |allowed: &String| {
+        pattern::matches(allowed, &group.peer.name) || pattern::matches(allowed, &group.peer.uuid)
+    };
+    let may_forward = ALLOWED_FORWARDERS.get(state).iter().any(names_follower);
+    let has_room = !state.groups.contains_key(&group.name)
+        && state
+            .adopted(group)
+            .is_ok_and(|adopted| state.check_room_for(&adopted).is_ok());
+    state.refuses_writes_if_replaced(group)
+        && may_forward
+        && has_room
+        && follower.require(VALIDATE, &group.rule.pattern).is_ok()
 }
 
 fn constrains_leader(group: &Group) -> bool {

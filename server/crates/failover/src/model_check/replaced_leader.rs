@@ -53,7 +53,7 @@ struct Scene {
 impl World {
     /// The background task of a leader that reaches its standby.
     pub(super) fn ask_standby(&mut self, site: Site) -> Option<()> {
-        self.sites[site].group_that_asks_standby()?;
+        self.sites[site].groups_that_ask_standby().next()?;
         let standby = self.sites[other(site)].clone();
         self.is_linked().then(|| self.ask(site, Some(&standby)))?
     }
@@ -62,7 +62,7 @@ impl World {
     /// nothing is stored.
     fn ask(&mut self, site: Site, answering: Option<&ClusterState>) -> Option<()> {
         let state = &self.sites[site];
-        let group = state.group_that_asks_standby()?;
+        let group = state.groups_that_ask_standby().next()?;
         let view = answering.map(|answering| rebuilt::view(answering, &identity(site), GROUP));
         let is_called = self.is_linked() && self.followed_group(other(site)).is_some();
         let calls = if is_called {

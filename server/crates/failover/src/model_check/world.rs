@@ -156,6 +156,7 @@ impl World {
             ..Default::default()
         };
         options.refuse_writes_if_replaced = setup.guard == Guard::AsksStandby;
+        options.takes_writes_if_replaced = !options.refuse_writes_if_replaced;
         if setup.acknowledgement == Acknowledgement::FallsBack {
             options.alone_after = options
                 .alone_after

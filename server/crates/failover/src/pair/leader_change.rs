@@ -254,7 +254,7 @@ async fn plan_failover(
         {
             plan.warnings.push(format!("Neither {former} nor the witness is reachable, so the vote will fail. See --accept-two-leaders."));
         }
-    } else if group.options.refuse_writes_if_replaced && !status.failover.automatic {
+    } else if state.refuses_writes_if_replaced(group) && !status.failover.automatic {
         plan.warnings.push(format!(
             "{former} refuses writes once it has asked {here} and heard that {here} leads. While it cannot reach {here}, both clusters may \
              take writes. When it starts, it holds writes for up to 5 s to ask."

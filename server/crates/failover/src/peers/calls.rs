@@ -22,6 +22,8 @@ use tandem_proto::region as wire;
 use tandem_state::command::standby::RestoreDefinition;
 use tandem_state::definitions::{Definitions, Digests};
 use tandem_state::groups::{GroupOptions, Peer};
+use tandem_state::lossy_rejoins::FailoverLoss;
+use tandem_state::lost_credentials::Revocation;
 use tandem_state::operations::{Definition, Operation, Outcome, Scope};
 use tandem_state::promotions::Report;
 use tandem_state::{LeaderVersions, UseRoles};
@@ -120,6 +122,9 @@ calls! {
     /// Where the shards of a group have forked from those of the caller, which this cluster has
     /// replaced.
     GetForks(group: String) -> Forks, "Forks";
+    /// Repeats the revocations of the former leader, which is about to follow with this
+    /// `leader_cluster_role`, and tells what the failover has cost. Needs feature level 14.
+    ReportLosses(role: String, revocations: Vec<Revocation>) -> FailoverLoss, "ReportLosses";
 }
 
 /// The body of [`MergeOnStandby`].

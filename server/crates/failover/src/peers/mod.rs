@@ -4,6 +4,7 @@
 pub(crate) mod allowlists;
 pub(crate) mod calls;
 mod connections;
+pub(crate) mod losses;
 pub(crate) mod pair;
 pub(crate) mod replay;
 pub(crate) mod revocation;

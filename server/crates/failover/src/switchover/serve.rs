@@ -8,7 +8,7 @@ use crate::group::{force_merge, standby, synchronous};
 use crate::observe::readiness::{self, preflights};
 use crate::peers::calls::{self, Call, Replacement, Request as _, Status};
 use crate::peers::pair::PairCall;
-use crate::peers::split_brain;
+use crate::peers::{losses, split_brain};
 use crate::recovery::{deleted, lost_writes};
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -140,6 +140,12 @@ async fn answer(
             standby_group(services, context, state, caller, &role)?;
             calls::RestoreOnLeader::reply(
                 &deleted::restore_for_standby(services, context, command, user).await?,
+            )
+        }
+        Call::ReportLosses(role, revocations) => {
+            let group = standby_group(services, context, state, caller, &role)?;
+            calls::ReportLosses::reply(
+                &losses::answer_former_leader(services, context, state, group, revocations).await?,
             )
         }
         Call::StandbyStops(group) => calls::StandbyStops::reply(

@@ -155,7 +155,11 @@ impl Finder<'_> {
             "{peer} has replaced {here}, which refuses writes and does not follow yet; {data}"
         );
         let mut advice = format!("Let {here} rejoin as the standby.");
-        if self.seen.may_give_up_peer() {
+        if !group.options.standby {
+            advice = format!(
+                "{advice} To let {here} take writes beside {peer} instead, delete the group at {here}."
+            );
+        } else if self.seen.may_give_up_peer() {
             advice = format!(
                 "{advice} If {peer} is lost for good, `tandem dr remove` at {here} lets {here} take writes again."
             );

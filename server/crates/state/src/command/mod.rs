@@ -368,6 +368,7 @@ impl Command {
         let had_copies_as_standby =
             state.followed_standby_group().is_some() && !state.analysis_files.is_empty();
         let definitions = standby::definitions_before(state, self);
+        let security = state.noted_security();
         let removals = standby::alias_removals(state, self);
         let notes = standby::notes_of(state, self);
         let unarchived = kept_for_archive::deleted_by(state, self);
@@ -379,6 +380,9 @@ impl Command {
         }
         if let Some(before) = definitions {
             standby::keep_deleted(state, facts, &before, false);
+        }
+        if let Some(before) = security {
+            state.note_credential_changes(&before);
         }
         if let Some(removals) = removals {
             standby::note_removed_aliases(state, facts, removals);

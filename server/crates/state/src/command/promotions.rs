@@ -60,6 +60,7 @@ impl PromotionCommand {
                 let splits = &mut Arc::make_mut(&mut state.promotions).splits;
                 splits.retain(|_, split| split.peer.uuid != peer.uuid);
                 splits.extend(after.into_iter().map(|(id, split)| (id, Arc::new(split))));
+                state.note_reported_promotions(peer);
             }
             PromotionCommand::Separate(ids) => {
                 let splits = &mut Arc::make_mut(&mut state.promotions).splits;

@@ -256,6 +256,7 @@ pub(super) fn retire(
         awaits: Vec::new(),
         switch: None,
         awaits_archive: false,
+        has_lost_writes: false,
     };
     state.retired.insert(uuid.clone(), Arc::new(retired));
     Ok(())

@@ -148,9 +148,13 @@ pub struct GroupOptions {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub refuse_stale_reads: bool,
     /// Whether a leader without automatic failover refuses writes once it knows that its standby
-    /// was promoted. It needs `forward_requests`.
+    /// was promoted. It needs `forward_writes`, and is its default from feature level 14. Read it
+    /// through [`ClusterState::refuses_writes_if_replaced`].
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub refuse_writes_if_replaced: bool,
+    /// Whether that default was switched off.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub takes_writes_if_replaced: bool,
     /// Automatic failover; `None` if it is off.
     pub failover: Option<Failover>,
     /// Whether the follower is a standby of the whole cluster: it also has the leader's definitions

@@ -5,15 +5,15 @@
 //! it refuses writes until it follows, or until an operator removes the pair. No later answer ends
 //! the refusal, because that may come from an old copy of the standby.
 
-use super::Group;
+use super::{Group, Peer};
 use crate::ClusterState;
 use crate::lead::{Blocked, LEAD_BLOCK};
 use crate::standby::SAVED_OBJECTS_INDEX;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use tandem_common::Error;
 use tandem_common::error::BlockReason;
 use tandem_common::wording::named_group;
+use tandem_common::{Error, feature_level};
 
 /// What has answered at the address of the standby, with more promotions than this cluster has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -74,12 +74,54 @@ impl Group {
 }
 
 impl ClusterState {
-    /// Returns the group for which this cluster has to ask whether it was replaced. With automatic
-    /// failover, the voters tell that.
-    pub fn group_that_asks_standby(&self) -> Option<&Arc<Group>> {
-        let group = self.relaying_group().filter(|group| !group.is_followed())?;
-        let asks = group.options.refuse_writes_if_replaced && !self.has_automatic_failover(group);
-        (asks || group.promoted_standby.is_some() || group.must_ask_standby).then_some(group)
+    /// Whether the leader of a group stops its writes when it hears that its follower was promoted.
+    pub fn refuses_writes_if_replaced(&self, group: &Group) -> bool {
+        let options = &group.options;
+        if self.feature_level >= feature_level::REPLACED_BY_DEFAULT {
+            options.forward_writes
+                && (options.refuse_writes_if_replaced || !options.takes_writes_if_replaced)
+        } else {
+            options.forward_requests && options.refuse_writes_if_replaced
+        }
+    }
+
+    /// Iterates over the groups for which this cluster has to ask whether it was replaced. With
+    /// automatic failover, the voters tell that.
+    pub fn groups_that_ask_standby(&self) -> impl Iterator<Item = &Arc<Group>> {
+        self.groups.values().filter(|group| {
+            let may_ask = group.options.forward_requests
+                || self.feature_level >= feature_level::REPLACED_BY_DEFAULT;
+            if group.is_followed() || !may_ask {
+                return false;
+            }
+            let asks =
+                self.refuses_writes_if_replaced(group) && !self.has_automatic_failover(group);
+            asks || group.promoted_standby.is_some() || group.must_ask_standby
+        })
+    }
+
+    /// Stores that `peer` has replaced this cluster in the groups whose split brain the two have just
+    /// found. Outside a pair, a leader may have no connection on which to ask.
+    pub(crate) fn note_reported_promotions(&mut self, peer: &Peer) {
+        let is_split = |group: &Group| {
+            self.promotions.splits_with(peer).any(|(_, split)| {
+                !split.is_promoted_here
+                    && split.group() == Some(&group.name)
+                    && split.two_leaders_since().is_some()
+            })
+        };
+        let replaced: Vec<String> = self
+            .groups_that_ask_standby()
+            .filter(|group| !group.options.forward_requests && !group.is_replaced())
+            .filter(|group| group.peer.uuid == peer.uuid && is_split(group))
+            .map(|group| group.name.clone())
+            .collect();
+        for name in replaced {
+            if let Ok(group) = self.group_mut(&name) {
+                group.promoted_standby = Some(PromotedStandby::Successor(None));
+                group.must_ask_standby = false;
+            }
+        }
     }
 
     /// Checks that the index `name`, or a new one of that name, is in no group whose leader was or
@@ -120,15 +162,15 @@ impl ClusterState {
 
     /// Makes a leader that has been down ask its standby before it takes a write.
     pub(crate) fn ask_standby_after_start(&mut self) {
-        let Some(name) = self
-            .group_that_asks_standby()
+        let names: Vec<String> = self
+            .groups_that_ask_standby()
             .filter(|group| !group.is_replaced())
             .map(|group| group.name.clone())
-        else {
-            return;
-        };
-        if let Ok(group) = self.group_mut(&name) {
-            group.must_ask_standby = true;
+            .collect();
+        for name in names {
+            if let Ok(group) = self.group_mut(&name) {
+                group.must_ask_standby = true;
+            }
         }
     }
 }

@@ -31,7 +31,7 @@ enum Verb {
     Show(Show),
     /// Writes them in the cluster that leads; exit code 3 if conflicts remain
     Replay(Replay),
-    /// Marks them as not wanted; their files stay
+    /// Marks them as not wanted; their files and retired indices stay
     Discard {
         /// The index
         #[arg(value_parser = parse_name)]
@@ -143,10 +143,21 @@ impl Lost {
                 } else {
                     ids.len() as u64
                 };
-                let steps = vec![format!(
-                    "Discard {} of {index}. The files stay.",
-                    counted(count, "lost write")
-                )];
+                let settles_retired = ids.is_empty()
+                    && listing
+                        .retired
+                        .iter()
+                        .any(|one| one.pending && one.index == *index);
+                let mut steps = Vec::new();
+                if count > 0 || !settles_retired {
+                    steps.push(format!(
+                        "Discard {} of {index}. The files stay.",
+                        counted(count, "lost write")
+                    ));
+                }
+                if settles_retired {
+                    steps.push(format!("Discard the lost writes in the retired index {index}, whose number is unknown. The index stays."));
+                }
                 if !consent.is_given(
                     &Plan {
                         steps,
@@ -163,10 +174,15 @@ impl Lost {
                 ))
                 .await?;
                 let mut page = Page::default();
-                page.line(&format!(
-                    "{} discarded",
-                    counted(report.discarded, "lost write")
-                ));
+                if report.discarded > 0 || !settles_retired {
+                    page.line(&format!(
+                        "{} discarded",
+                        counted(report.discarded, "lost write")
+                    ));
+                }
+                if settles_retired {
+                    page.line(&format!("the lost writes in the retired index {index} are discarded; it can still be restored"));
+                }
                 Ok(finish(output, &report, &report.failures, page))
             }
             Verb::Purge {

@@ -102,6 +102,13 @@ pub(super) fn add_retired(page: &mut Page, api: &Api, listing: &LostListJson) {
             quoted(&name)
         );
         page.line(&format!("  To open it: {}", api.command(&restore)));
+        if one.pending {
+            let discard = format!("dr lost-writes discard {}", quoted(index));
+            page.line(&format!(
+                "  To keep it closed, and settle it: {}",
+                api.command(&discard)
+            ));
+        }
     }
     if !retired.is_empty() {
         page.line("No replay covers a retired index. Open it, then copy the documents that the leader lacks with _reindex.");

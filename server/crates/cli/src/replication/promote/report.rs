@@ -142,7 +142,13 @@ impl PromotionReport {
         }
         let missing = if is_exact {
             grouped(missing)
-        } else if missing == 0 && outcome.warning.is_some() {
+        } else if missing == 0
+            && (outcome.warning.is_some()
+                || outcome
+                    .shards
+                    .iter()
+                    .any(|shard| shard.missing_operations.is_none()))
+        {
             "unknown".to_owned()
         } else {
             format!("{} or more", grouped(missing))

@@ -67,21 +67,22 @@ pub(crate) fn start(services: &CcrServices) {
     let mut asking = Reconciler::restarting(&services.tasks, "ask-standby");
     services.tasks.clone().spawn("replaced-leader", async move {
         let reconcile = |state: &ClusterState| {
-            let group = state.group_that_asks_standby();
-            let is_asker =
-                group.is_some() && services.cluster.is_manager() && services.cluster.is_member();
-            let wanted = if is_asker { group } else { None };
-            let key = |group: &Group| {
-                (
-                    group.peer.uuid.clone(),
-                    group.promotions,
-                    state.incarnations.current().id,
-                )
-            };
-            asking.reconcile(wanted.map(|group| (key(group), ())), |_, ()| {
-                keep_asking(services.clone())
-            });
-            if group.is_some() {
+            let is_asker = services.cluster.is_manager() && services.cluster.is_member();
+            let mut wanted = Vec::new();
+            if is_asker {
+                for group in state.groups_that_ask_standby() {
+                    let incarnation = state.incarnations.current().id;
+                    let key = (
+                        group.name.clone(),
+                        group.peer.uuid.clone(),
+                        group.promotions,
+                        incarnation,
+                    );
+                    wanted.push((key, group.name.clone()));
+                }
+            }
+            asking.reconcile(wanted, |_, name| keep_asking(services.clone(), name));
+            if state.groups_that_ask_standby().next().is_some() {
                 clock::until_tick()
             } else {
                 Duration::from_secs(3_600)
@@ -102,7 +103,7 @@ struct Inquiry<'a> {
     view_during_hold: Option<GroupView>,
 }
 
-async fn keep_asking(services: CcrServices) {
+async fn keep_asking(services: CcrServices, name: String) {
     let mut inquiry = Inquiry {
         services: &services,
         began: clock::now(),
@@ -111,7 +112,10 @@ async fn keep_asking(services: CcrServices) {
     };
     loop {
         let state = services.cluster.state();
-        let Some(group) = state.group_that_asks_standby() else {
+        let Some(group) = state
+            .groups_that_ask_standby()
+            .find(|group| group.name == name)
+        else {
             return;
         };
         let pause = inquiry.step(&state, group).await.unwrap_or_else(|error| {
@@ -127,7 +131,8 @@ impl Inquiry<'_> {
     #[tandem_common::boxed]
     async fn step(&mut self, state: &ClusterState, group: &Group) -> Result<Duration> {
         if let Some(PromotedStandby::Successor(unreplicated)) = group.promoted_standby() {
-            if unreplicated.is_none() {
+            // Only a standby tells where its shards have forked.
+            if unreplicated.is_none() && group.options.standby {
                 let unreplicated = unreplicated::compare(self.services, state, group).await?;
                 self.store(
                     state,
@@ -163,8 +168,11 @@ impl Inquiry<'_> {
                 is_promoted.then(|| self.promoted_since.unwrap_or_else(clock::now));
         }
 
-        let is_hold_over = clock::now() >= self.began + HOLD_TIMEOUT;
-        let calls = if is_promoted {
+        // Without a connection, no answer will come.
+        let is_hold_over = clock::now() >= self.began + HOLD_TIMEOUT
+            || self.services.remotes.list(state).is_empty();
+        // Only the standby of a pair keeps calling, so no other follower can be told from its clone.
+        let calls = if is_promoted && group.options.forward_requests {
             self.standby_calls(state, group).await
         } else {
             StandbyCalls::Ended

@@ -18,7 +18,10 @@ const FIRST_POLL_WAIT: Duration = Duration::from_secs(2);
 #[derive(Default)]
 struct LastPoll(watch::Sender<Option<(Instant, Result<Reports>)>>);
 
+/// Starts that task, and the one that counts the lost writes for the status.
 pub(crate) fn start(services: &CcrServices) {
+    crate::recovery::lost_writes::start(services);
+
     let services = services.clone();
     services.tasks.clone().spawn("pair-status", async move {
         loop {

@@ -12,6 +12,7 @@ mod files;
 mod leader;
 mod nodes;
 mod parts;
+mod pending;
 mod replay;
 mod table;
 mod verdict;
@@ -25,6 +26,7 @@ pub(crate) use files::HANDLERS;
 pub(crate) use leader::answer;
 pub use nodes::NodeFailure;
 pub(crate) use parts::restore_part;
+pub(crate) use pending::start;
 pub use replay::{Item, Page, ReplayRequest, Report, Selection, discard, read, replay};
 pub use walk::Cursor;
 
@@ -142,6 +144,7 @@ pub async fn purge(
         pending = summary.counts.pending,
         "the files of lost writes are purged"
     );
+    pending::recount(services).await;
     Ok(nodes.failures)
 }
 

@@ -4,15 +4,19 @@ use super::entry::{Entry, Mark};
 use super::files::SetMarks;
 use super::nodes::{NodeFailure, Nodes};
 use super::parts::lost_fields;
+use super::pending::recount;
 use super::walk::{Cursor, ENTRIES_MAX, Walk};
 use super::{DELETE, INDEX, READ, files_of, leader, readable_files, require};
+use crate::group;
 use crate::peers::replay::{Batch, ForkPoint, LostWrite, Mode, Outcome, Overwrite, Verdict};
 use std::time::Duration;
 use tandem_action::write::replay::visible_source;
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, Result, log};
+use tandem_common::{Context, Error, IndexUuid, Result, log};
 use tandem_following::CcrServices;
 use tandem_security::access;
+use tandem_state::command::groups::{GroupCommand, LossCommand};
+use tandem_state::retired::Retired;
 use tandem_state::{ClusterState, index_names};
 
 /// A request begins no further page after this time, and returns a cursor instead.
@@ -217,13 +221,17 @@ pub async fn replay(
             "lost writes are replayed"
         );
     }
+    if !request.is_dry_run && report.next.is_none() {
+        recount(services).await;
+    }
     Ok(Report {
         failures: nodes.failures,
         ..report
     })
 }
 
-/// Marks pending writes as not wanted. Their files stay.
+/// Marks pending writes as not wanted. Their files stay. Without ids, that includes the writes in the
+/// retired indices of this name, which stay too.
 ///
 /// # Errors
 /// A permission is missing; the index has no lost writes.
@@ -237,7 +245,10 @@ pub async fn discard(
     require(services, context, index, &[READ[0], READ[1], INDEX])?;
     let mut nodes = Nodes::of(services, context);
     let mut discarded = 0u64;
-    files_of(&mut nodes, index).await?;
+    let has_retired = selection.ids.is_empty() && discard_retired(services, context, index).await?;
+    if !has_retired {
+        files_of(&mut nodes, index).await?;
+    }
     let mut walk = Walk::new(index, &selection.ids, selection.after.as_ref());
     let deadline = clock::now() + WORK_LIMIT;
     while !walk.is_done && clock::now() < deadline {
@@ -250,12 +261,38 @@ pub async fn discard(
         nodes.ask_all(SetMarks(index.to_owned(), marks)).await;
     }
     log::info!(index, discarded, "lost writes are discarded");
+    if walk.is_done {
+        recount(services).await;
+    }
     Ok(Report {
         discarded,
         next: walk.cursor(),
         failures: nodes.failures,
         ..Report::default()
     })
+}
+
+/// Settles the retired indices of a name. Returns whether there are any.
+async fn discard_retired(services: &CcrServices, context: &Context, index: &str) -> Result<bool> {
+    let state = services.cluster.state();
+    let pending: Vec<IndexUuid> = state
+        .retired_with_lost_writes()
+        .filter(|(_, retired)| retired.index == index)
+        .map(|(uuid, _)| uuid.clone())
+        .collect();
+    if !pending.is_empty() {
+        group::publish(
+            services,
+            context,
+            GroupCommand::Loss(LossCommand::DiscardRetired(pending)),
+        )
+        .await?;
+        log::info!(index, "the lost writes in a retired index are discarded");
+    }
+    let is_meant = |retired: &Retired| retired.index == index && retired.leader.is_none();
+    Ok(state
+        .retired_indices()
+        .any(|(_, retired)| is_meant(retired)))
 }
 
 async fn replay_page(
@@ -374,8 +411,9 @@ fn as_sent(
         .is_some_and(|index| index.creation_date > entry.saved_at_millis);
     if index != target || (is_younger && matches!(write.fork, ForkPoint::Before(_))) {
         write.fork = ForkPoint::Unrelated;
+        // Another index has never had the document. One that was made anew may have dropped it.
+        write.is_new = index != target;
     }
-    write.is_new |= index != target;
     write
 }
 

@@ -36,7 +36,10 @@ pub(super) fn group(call: &Call) -> Result<GroupRequest> {
             "forward_writes" => options.forward_writes = field.bool()?,
             "forward_requests" => options.forward_requests = field.bool()?,
             "refuse_stale_reads" => options.refuse_stale_reads = field.bool()?,
-            "refuse_writes_if_replaced" => options.refuse_writes_if_replaced = field.bool()?,
+            "refuse_writes_if_replaced" => {
+                options.refuse_writes_if_replaced = field.bool()?;
+                options.takes_writes_if_replaced = !options.refuse_writes_if_replaced;
+            }
             "standby" => options.standby = field.bool()?,
             "failover" => options.failover = parse_failover(&field.value)?,
             "name" => return Err(field.unknown()),

@@ -52,7 +52,11 @@ pub(super) fn group_json(group: &Group, members: Vec<String>) -> GroupJson {
         synchronous: options.synchronous,
         forward_writes: options.forward_writes,
         refuse_stale_reads: options.refuse_stale_reads.then_some(true),
-        refuse_writes_if_replaced: options.refuse_writes_if_replaced.then_some(true),
+        refuse_writes_if_replaced: if options.refuse_writes_if_replaced {
+            Some(true)
+        } else {
+            options.takes_writes_if_replaced.then_some(false)
+        },
         forward_requests: options.forward_requests.then_some(true),
         alone_after: if options.synchronous {
             options.alone_after.limit.map(exact_time)

@@ -17,6 +17,7 @@ use tandem_common::{Action, Result};
 use tandem_failover::observe::readiness;
 use tandem_following::promote::{self, PromoteRequest, Promoted, PromotedShard};
 use tandem_state::definitions::Lacks;
+use tandem_state::synchronous::PartState;
 
 const PARSER: &str = "PromoteReplicationRequestParser";
 /// The default for `drain_timeout`: how long a promotion waits for the leader's remaining
@@ -126,12 +127,18 @@ pub(crate) fn into_dry_run(mut report: PromotionJson, missing: Vec<String>) -> P
 }
 
 fn promoted_json(promoted: &Promoted) -> PromotedJson {
+    // Without the leader's answer, only a follower that its writes have waited for knows that it
+    // lacks nothing.
+    let was_in_sync = promoted
+        .synchronous
+        .as_ref()
+        .is_some_and(|sync| sync.state == PartState::Complete.as_str());
+    let is_loss_known = promoted.warning.is_none() && (promoted.leader_answered || was_in_sync);
     let shard = |shard: &PromotedShard| PromotedShardJson {
         shard_id: shard.shard_id.clone(),
         leader_checkpoint: shard.leader_checkpoint,
         follower_checkpoint: shard.follower_checkpoint,
-        missing_operations: Some(shard.missing())
-            .filter(|missing| *missing > 0 || promoted.warning.is_none()),
+        missing_operations: Some(shard.missing()).filter(|missing| *missing > 0 || is_loss_known),
         missing_from_seq_no: (shard.missing() > 0).then(|| shard.follower_checkpoint + 1),
     };
 

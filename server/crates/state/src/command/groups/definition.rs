@@ -7,6 +7,7 @@ use super::{
 };
 use crate::command::FenceRelease;
 use crate::groups::{Group, MetadataPart, Side};
+use crate::lossy_rejoins::FailoverLoss;
 use crate::pause_cause::PauseCause;
 use crate::{ClusterState, FollowRule, IndexOrigin, ReplicationEntry, ReplicationState};
 use serde::{Deserialize, Serialize};
@@ -35,6 +36,9 @@ pub struct PutGroup {
     /// [`ClusterState::move_members`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub moves_members: bool,
+    /// What the failover has cost, if this is the rejoin of a pair. Needs feature level 14.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub loss: Option<FailoverLoss>,
 }
 
 /// Deletes a group. Its members remain as independent indices.
@@ -88,6 +92,7 @@ impl PutGroup {
             .and_then(|before| before.options.failover.clone());
         group.options.alone_after = state.merged_alone_after(&self.group);
         let kept = Arc::clone(&state.deleted_definitions);
+        let retired_before: Vec<IndexUuid> = state.retired.keys().cloned().collect();
         let loses_no_definition = before.as_ref().is_some_and(|led| {
             let has_all = led
                 .awaited_metadata()
@@ -156,6 +161,12 @@ impl PutGroup {
             if loses_no_definition {
                 crate::command::standby::note_superseded(state, &kept);
             }
+        }
+        if let Some(loss) = self.loss {
+            state.note_rejoin(loss, &retired_before, facts.at_millis);
+        }
+        if self.group.options.standby {
+            state.credential_changes = Arc::default();
         }
         release_former_members(state);
         Ok(())

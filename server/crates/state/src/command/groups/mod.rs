@@ -4,6 +4,7 @@
 mod checks;
 mod confirm;
 mod definition;
+mod losses;
 mod note_point;
 mod note_standby;
 mod pause;
@@ -16,6 +17,7 @@ mod write_aliases;
 
 pub use confirm::ConfirmMetadata;
 pub use definition::{AdoptGroup, DeleteGroup, PutGroup, WithdrawGroup};
+pub use losses::LossCommand;
 pub use note_point::{NewPoint, NotePoint};
 pub use note_standby::NoteStandby;
 pub use pause::{PauseGroup, ResumeGroup};
@@ -72,6 +74,8 @@ pub enum GroupCommand {
     RemovePair(RemovePair),
     /// Stores whether the standby was promoted.
     NoteStandby(NoteStandby),
+    /// Deals with what a failover has lost.
+    Loss(LossCommand),
 }
 
 impl GroupCommand {
@@ -95,6 +99,10 @@ impl GroupCommand {
             GroupCommand::TakeMetadata(command) => command.apply(&mut changed, facts),
             GroupCommand::ConfirmMetadata(command) => command.apply(&mut changed),
             GroupCommand::MetadataAlone(group) => confirm::go_alone(&mut changed, group),
+            GroupCommand::Loss(command) => {
+                command.apply(&mut changed);
+                Ok(())
+            }
             GroupCommand::FilesChanged(group) => confirm::note_changed_files(&mut changed, group),
             GroupCommand::KeepReplicated(indices) => {
                 changed.keep_replicated(indices);

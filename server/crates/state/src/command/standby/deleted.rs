@@ -3,6 +3,7 @@
 //! The leader keeps its own, because definitions change only there. So it need not take a standby's
 //! word for what it has deleted.
 
+use crate::command::groups::{GroupCommand, LossCommand};
 use crate::command::lifecycle::LifecycleCommand;
 use crate::command::{AliasChange, Command, DeleteTemplates, Facts, PutTemplate, TemplateKind};
 use crate::definitions::{Change, Definitions, Kind, Mismatch};
@@ -119,6 +120,7 @@ pub(in crate::command) fn definitions_before(
     let may_delete = match command {
         _ if state.feature_level < feature_level::KEPT_DELETIONS => false,
         Command::RestoreDefinition(_) => true,
+        Command::Group(command) => matches!(**command, GroupCommand::Loss(LossCommand::Revoke(_))),
         Command::Lifecycle(command) if !matches!(**command, LifecycleCommand::DeletePolicy(_)) => {
             false
         }

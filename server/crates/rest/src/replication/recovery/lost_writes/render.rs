@@ -55,6 +55,7 @@ pub(super) fn lost_list_json(listing: Listing, definitions: Vec<LostDefinition>)
         index: saved.index.clone(),
         reason: saved.reason.to_string(),
         retired_at: iso_time(saved.at_millis),
+        pending: saved.has_lost_writes,
         advice: format!(
             "POST /_plugins/_replication/_retired/{id}/_restore with another name as [index], then _reindex what the leader lacks"
         ),
