@@ -522,7 +522,7 @@ fn add_unreachable(
     if is_automatic && rejoins_by_itself(state, group) {
         advice.push_str(" When it is back, it catches up by itself.");
     } else if group.promotions > 0 && !is_automatic {
-        advice.push_str(if group.options.refuse_writes_if_replaced {
+        advice.push_str(if state.refuses_writes_if_replaced(group) {
             " If it was lost as the leader, it acts as one until it reaches this cluster: keep clients away until it has rejoined."
         } else {
             " If it was lost as the leader, it still acts as one when it returns: keep clients away until it has rejoined."

@@ -3,6 +3,7 @@
 
 use crate::Services;
 use tandem_cluster::transport::RemoteCluster;
+use tandem_common::wording::PAIR_GROUP;
 use tandem_common::{Error, Result, Settings};
 use tandem_state::ClusterState;
 use tandem_state::groups::Peer;
@@ -53,7 +54,10 @@ fn needed_cluster<'a>(
     state: &'a ClusterState,
     remote: &RemoteCluster,
 ) -> Option<(&'static str, &'a Peer)> {
-    let pair = state.standby_group()?;
+    // `tandem protect` is the way round a refusal, and it takes no group that was put by hand.
+    let pair = state
+        .standby_group()
+        .filter(|group| group.name == PAIR_GROUP)?;
     if pair.is_followed() && pair.rule.leader_alias == remote.alias() {
         return Some(("leader", &pair.peer));
     }
