@@ -65,8 +65,12 @@ fn ci_an_operator_turns_a_pair_around_and_can_neither_read_nor_remove_it() {
 
     let olga = clusters.west.client_as("olga", PASSWORD);
     olga.must(403, "GET", "/orders/_doc/1", None);
-    olga.must(403, "DELETE", super::GROUP, None);
+    olga.must(403, "DELETE", &format!("{}/_failover", super::GROUP), None);
     for name in ["olga", "abe"] {
+        clusters
+            .west
+            .client_as(name, PASSWORD)
+            .must(403, "DELETE", super::GROUP, None);
         run_as(&clusters.east, name, "dr remove --yes")
             .ends_with(1)
             .says(&["needs all permissions"]);
@@ -141,6 +145,27 @@ fn ci_a_follower_resumes_when_its_connection_is_back_and_names_a_lost_leader() {
         replication_status(&follower, "orders")["status"] == "SYNCING"
     });
     level(&follower, "orders", 1);
+
+    // A person can make such a pause their own.
+    set(&follower, &json!({"cluster.remote.leader.seeds": null}));
+    write(&leader, 201, "/orders/_doc/3");
+    eventually(LIMIT, "the follower pauses again", || {
+        replication_status(&follower, "orders")["status"] == "PAUSED"
+    });
+    follower.must(
+        200,
+        "POST",
+        "/_plugins/_replication/orders/_pause",
+        Some(&json!({})),
+    );
+    set(
+        &follower,
+        &json!({"cluster.remote.leader.seeds": [leader.seed()]}),
+    );
+    assert_eq!(
+        replication_status(&follower, "orders")["reason"],
+        "User initiated"
+    );
 
     leader.kill();
     at(&follower, "dr status")

@@ -126,7 +126,7 @@ pub(crate) async fn with_native_leader(
         }
 
         let may_get_more = match described {
-            Some(Ok(response)) if can_serve(entry, &response) => {
+            Some(Ok(response)) if has_followed_index(entry, &response) => {
                 last_heard = clock::now();
                 true
             }
@@ -136,7 +136,7 @@ pub(crate) async fn with_native_leader(
                 }
                 last_heard.elapsed() < SILENCE_TIMEOUT
             }
-            // The leader is down, or its index is gone or lacks a primary. Other shards may answer.
+            // The leader is down, or its index is gone. Other shards may answer.
             Some(_) => seen.is_receiving,
         };
         if !may_get_more {
@@ -148,10 +148,11 @@ pub(crate) async fn with_native_leader(
     }
 }
 
-/// Whether the leader still has the followed index, with all its primaries.
-fn can_serve(entry: &ReplicationEntry, response: &DescribeIndexResponse) -> bool {
-    response.primaries_active
-        && leader::metadata_of(response).is_ok_and(|index| index.uuid == entry.leader_uuid)
+/// Whether the leader still has the followed index. A primary that it lacks may be back in seconds.
+fn has_followed_index(entry: &ReplicationEntry, response: &DescribeIndexResponse) -> bool {
+    leader::metadata_of(response).is_ok_and(|index| {
+        index.uuid == entry.leader_uuid && index.state == tandem_state::IndexState::Open
+    })
 }
 
 /// How far the shards of a follower have to come, and have come, by their ids.

@@ -175,7 +175,13 @@ pub async fn stop(services: &CcrServices, context: &Context, name: &str) -> Resu
     let indices = followers(&services.cluster.state(), name);
     // If one backing index is behind, all go on following.
     catch_up::before_stop(services, context, &indices).await?;
-    for index in indices {
+
+    // A rollover may have come meanwhile.
+    let mut added = followers(&services.cluster.state(), name);
+    added.retain(|index| !indices.contains(index));
+    catch_up::before_stop(services, context, &added).await?;
+
+    for index in indices.into_iter().chain(added) {
         api::stop_at_once(services, context, &index).await?;
     }
     Ok(())

@@ -161,6 +161,12 @@ impl ClusterState {
         };
         let mut found = Vec::new();
         for changed in &self.credential_changes.changed {
+            // An entry that was restored is as wanted again.
+            let present = changed.credential.digest_in(document);
+            let mut changed = Changed::clone(changed);
+            changed
+                .replaced
+                .retain(|version| Some(&version.digest) != present.as_ref());
             if changed.replaced.is_empty() {
                 continue;
             }
@@ -168,10 +174,7 @@ impl ClusterState {
                 Credential::User(name) => document.users.get(name).map(|user| user.hash.clone()),
                 Credential::Token(_) => None,
             };
-            found.push(Revocation {
-                changed: Changed::clone(changed),
-                hash,
-            });
+            found.push(Revocation { changed, hash });
         }
         found
     }

@@ -20,6 +20,10 @@ pub(super) async fn check(
         let Some((role, cluster)) = needed_cluster(state, &remote) else {
             continue;
         };
+        // A cluster that is lost for good is revoked, and nothing needs its connection.
+        if state.revoked_clusters.contains(&cluster.uuid) {
+            continue;
+        }
         let alias = remote.alias();
         let addresses = services.remotes.addresses_with(proposed, alias);
         if addresses.as_ref() == Some(&remote.settings().addresses) {

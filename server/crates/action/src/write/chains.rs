@@ -293,6 +293,7 @@ impl Chain {
             | Condition::ExternalOrEqual(version)
             | Condition::Copied(version) => version,
             Condition::Restored { version, .. } => version,
+            Condition::Replayed { version, .. } if before == Some(version) => version,
             Condition::Replayed { version, .. } => {
                 before.unwrap_or(0).saturating_add(1).max(version)
             }

@@ -10,6 +10,7 @@ use crate::peers::losses;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::admin::publish::await_applied;
+use tandem_action::security::caller::require_full_admin;
 use tandem_common::env::clock;
 use tandem_common::feature_level;
 use tandem_common::wording::named_group;
@@ -153,6 +154,17 @@ async fn define(
     let leader = tell(services, context, &group, Purpose::Check).await?;
     check_direction(before, &group, &leader)?;
     let common_level = state.feature_level.min(leader.leader_level);
+    // An older leader would refuse this only after a switchover has promoted this cluster.
+    let options = &group.options;
+    if common_level < feature_level::REPLACED_BY_DEFAULT
+        && turns_to.is_none()
+        && options.refuse_writes_if_replaced
+        && !options.forward_requests
+    {
+        return Err(Error::illegal_argument(
+            "[refuse_writes_if_replaced] needs [forward_requests] until all nodes of both clusters are upgraded",
+        ));
+    }
     group.options.takes_writes_if_replaced &=
         group.options.forward_writes && common_level >= feature_level::REPLACED_BY_DEFAULT;
 
@@ -433,6 +445,9 @@ pub async fn delete(
     let state = services.cluster.state();
     let group = state.group(name)?;
     require_whole(services, context, &state, group, UPDATE)?;
+    if group.options.standby {
+        require_full_admin(services, context, "removing a standby")?;
+    }
     resolve::refuse_read_only(&state)?;
     state.check_group_deletable(group)?;
 

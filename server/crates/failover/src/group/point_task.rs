@@ -31,6 +31,8 @@ const POINT_LIMIT: Duration = Duration::from_secs(5);
 const ROUND_LIMIT: Duration = Duration::from_secs(30);
 /// How many rounds pass before an announcement that has failed is repeated.
 const ANNOUNCE_ROUNDS: u64 = 5;
+/// How many rounds pass before a group that its leader may not have stored is announced again.
+const REANNOUNCE_ROUNDS: u64 = 60;
 /// How long rounds may fail before that is logged. An occasional invalid consistent point is
 /// normal.
 const QUIET_FAILURES: Duration = Duration::from_secs(10);
@@ -137,6 +139,12 @@ async fn run(services: CcrServices, name: String) {
         let Ok(group) = state.followed_group(&name) else {
             return;
         };
+
+        // A leader stores a group that only forwards writes once it is upgraded and allows that.
+        let only_forwards = group.options.forward_writes && !group.options.binds_leader();
+        if only_forwards && number % REANNOUNCE_ROUNDS == 0 {
+            is_announced = false;
+        }
 
         // The request that created the group has already announced it, unless it was interrupted.
         if !is_announced && number % ANNOUNCE_ROUNDS == ANNOUNCE_ROUNDS - 1 {

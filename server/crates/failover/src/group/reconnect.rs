@@ -56,6 +56,15 @@ async fn resume_all(services: &CcrServices) -> bool {
     let mut has_succeeded = true;
     for paused in reconnected(services, &services.cluster.state()) {
         let context = Context::background(ACTION);
+        if !continues_in_place(services, &context, &paused).await {
+            has_succeeded = false;
+            continue;
+        }
+        // A person may have paused it meanwhile.
+        if !reconnected(services, &services.cluster.state()).contains(&paused) {
+            continue;
+        }
+
         let resumed = match &paused {
             Paused::Index(name) => api::resume(services, &context, name, false)
                 .await
@@ -76,6 +85,33 @@ async fn resume_all(services: &CcrServices) -> bool {
         }
     }
     has_succeeded
+}
+
+/// Whether a resume would keep every copy. Only a person has one replaced.
+async fn continues_in_place(services: &CcrServices, context: &Context, paused: &Paused) -> bool {
+    let state = services.cluster.state();
+    let mut indices = Vec::new();
+    match paused {
+        Paused::Index(name) => indices.push(name.clone()),
+        Paused::Group(name) => {
+            let Some(group) = state.groups.get(name) else {
+                return false;
+            };
+            let members = state
+                .followers_of(group)
+                .into_iter()
+                .filter(|(_, entry)| entry.is_paused());
+            indices.extend(members.map(|(member, _)| member.clone()));
+        }
+    }
+
+    for index in indices {
+        let plan = api::plan_resume(services, context, &state, &index, false).await;
+        if !matches!(plan, Ok(Some(_))) {
+            return false;
+        }
+    }
+    true
 }
 
 /// Returns what has paused for want of a connection that exists now.

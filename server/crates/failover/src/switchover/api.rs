@@ -12,7 +12,7 @@ use tandem_following::promote::PROMOTE;
 use tandem_following::{CcrServices, names, roles};
 use tandem_security::access;
 use tandem_state::command::operations::{OperationCommand, Progress};
-use tandem_state::operations::{Consent, Kind, Operation, Outcome, Scope};
+use tandem_state::operations::{Consent, Kind, Operation, Outcome, Scope, Step};
 use tandem_state::{ClusterState, resolve};
 
 /// How long a consent lasts, in milliseconds.
@@ -42,7 +42,10 @@ pub async fn submit_request(
     }
 
     let begun = async {
-        let planned = plan::plan(services, context, &state, &request).await?;
+        let mut planned = plan::plan(services, context, &state, &request).await?;
+        if operator.is_some() {
+            operator::withhold_details(&mut planned);
+        }
         if request.dry_run || planned.operation.steps.is_empty() {
             return Ok(planned);
         }
@@ -242,7 +245,11 @@ pub(super) fn require_steps(
     if let Scope::Group(definition) = &operation.scope
         && definition.group.options.standby
     {
-        standby::check_turn(services, context, &definition.group, &operation.peer)?;
+        if operation.steps.contains(&Step::ReplacePeer) {
+            standby::check_request(services, context, &definition.group)?;
+        } else {
+            standby::check_turn(services, context, &definition.group, &operation.peer)?;
+        }
         standby::check_cluster(services, &services.cluster.state(), &operation.peer)?;
     }
 

@@ -4,7 +4,7 @@
 //! clusters. An operator's request names nothing but the pair, so its steps may run with more
 //! permissions than the operator has. Any other peer still needs a full administrator.
 
-use super::plan::{OperationRequest, Selection};
+use super::plan::{OperationRequest, Selection, Submitted};
 use crate::pair::PROTECT;
 use crate::pair::protect::FOLLOWER_ROLE;
 use std::sync::Arc;
@@ -55,4 +55,15 @@ pub(super) fn context_for(
         subject: Subject::User(Arc::new(acting)),
         ..context.clone()
     })
+}
+
+/// Takes out of a plan the warnings that can quote users, roles or data, since it was made with more
+/// permissions than its reader has.
+pub(super) fn withhold_details(planned: &mut Submitted) {
+    let warnings = &mut Arc::make_mut(&mut planned.operation).warnings;
+    for (kind, text) in planned.warning_types.iter().zip(warnings) {
+        if matches!(*kind, "missing" | "left_out") {
+            "Something will be missing afterwards. See `tandem dr status`; an administrator sees all details.".clone_into(text);
+        }
+    }
 }

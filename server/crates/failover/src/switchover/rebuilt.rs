@@ -352,7 +352,7 @@ fn doubt(
         .find(|(alias, peer)| peer.is_none() && !leads_elsewhere(alias))
     {
         Some(format!(
-            "nobody answers on its connection [{alias}], so that cluster may only be cut off. If it is gone, remove the connection"
+            "nobody answers on its connection [{alias}], so that cluster may only be cut off. If it is gone, remove the connection; in a pair, run `tandem protect` instead"
         ))
     } else if caller.name != lost.name
         && is_unbound_standby(group)

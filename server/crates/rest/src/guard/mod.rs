@@ -21,6 +21,8 @@ use tandem_state::resolve::{IndexNames, IndicesOptions};
 
 /// The parameter that asks whether a request would be allowed, without running it.
 const DRY_RUN: &str = "perform_permission_check";
+const GROUP_REJOIN: &str = "/_plugins/_replication/_group/{name}/_rejoin";
+const PROTECT: &str = "cluster:admin/plugins/replication/protect";
 
 /// The parts of a request that the guard checks.
 pub(crate) struct GuardedRequest<'a> {
@@ -120,6 +122,10 @@ pub(crate) fn check(asked: GuardedRequest<'_>) -> Result<Verdict> {
     }
     if at.path == "/_analyze" {
         names.names.extend(params.owned("index"));
+    }
+    // An operator may rejoin the pair. The action asks for the route's permission on any other group.
+    if at.path == GROUP_REJOIN && caller.grants.allows_cluster(PROTECT) {
+        needs.cluster.clear();
     }
     let mut missing = lacking(&needs.cluster, &|action| {
         caller.grants.allows_cluster(action)

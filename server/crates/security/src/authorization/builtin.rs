@@ -151,8 +151,7 @@ const DEFAULT_ROLES: &[BuiltinRole] = &[
     ),
     (
         "tandem_operator",
-        "cluster:monitor/main cluster:monitor/plugins/replication/lead cluster:admin/plugins/replication/protect
-         cluster:admin/plugins/replication/autofollow/update",
+        "cluster:monitor/main cluster:monitor/plugins/replication/lead cluster:admin/plugins/replication/protect",
         &[("*", "indices:admin/plugins/replication/index/status_check indices:admin/plugins/replication/index/promote")],
     ),
     (

@@ -128,7 +128,13 @@ pub(super) fn decide(
                 },
                 None => Condition::None,
             };
-            decide(kind, plain, present)?.version.max(version)
+            let next = decide(kind, plain, present)?.version;
+            // `external_gte` repeats a version, and a higher one would refuse the client's next.
+            if next == version.saturating_add(1) {
+                version
+            } else {
+                next.max(version)
+            }
         }
         (Condition::None, current) => current.map_or(1, |current| current.saturating_add(1)),
     };

@@ -333,12 +333,16 @@ impl PauseReplication {
         if self.epoch.is_some_and(|epoch| epoch != entry.epoch) {
             return Err(stale(&self.follower_index));
         }
-        if entry.state == ReplicationState::Paused && !ends_paused_copy {
+        // Such a pause would end by itself, unless a person makes it their own.
+        let keeps_pause = entry.pause_cause == Some(PauseCause::ConnectionMissing)
+            && cause == Some(PauseCause::Requested);
+        let changes_pause = ends_paused_copy || keeps_pause;
+        if entry.state == ReplicationState::Paused && !changes_pause {
             return Err(Error::AlreadyExists {
                 reason: format!("Index {} is already paused", self.follower_index),
             });
         }
-        if !entry.state.can_become(self.state) && !ends_paused_copy {
+        if !entry.state.can_become(self.state) && !changes_pause {
             return Err(Error::IllegalState {
                 reason: format!("Cannot pause when in {} state", entry.state.as_str()),
             });
