@@ -110,7 +110,14 @@ fn one_command_protects_three_secured_clusters_and_bears_repeating_after_a_takeo
         "orders",
         &[("lost".to_owned(), 1, Some(json!({"by": "east"})))],
     );
-    let replayed = apps[0].must(200, "POST", &format!("{LOST}/orders/_replay"), None);
+    // The file is made up, and the leader has no history back to its first operation.
+    let overwrite = json!({"conflicts": "overwrite"});
+    let replayed = apps[0].must(
+        200,
+        "POST",
+        &format!("{LOST}/orders/_replay"),
+        Some(&overwrite),
+    );
     assert_eq!(replayed["written"], 1, "{replayed}");
     assert_eq!(
         apps[1].must(200, "GET", "/orders/_doc/lost", None)["_source"]["by"],
