@@ -12,7 +12,13 @@ from bench_faults import network
 from lib import Failure
 from lib.client import call
 from lib.clusters import ADMIN, LIMIT_SECONDS, Cluster, awaited
-from lib.pair import PAUSE_SECONDS, STATUS, Pair, is_protected_but_for_lost_writes, leads
+from lib.pair import (
+    PAUSE_SECONDS,
+    STATUS,
+    Pair,
+    is_protected_but_for_lost_writes,
+    leads,
+)
 from lib.processes import Node
 
 from .workplace import Workplace

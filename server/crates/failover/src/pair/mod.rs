@@ -13,7 +13,6 @@ mod serve;
 mod unlink;
 
 pub use crate::peers::pair::RunMode;
-pub(crate) use serve::PROTECT;
 pub use serve::answer_operate;
 
 use crate::group;

@@ -7,18 +7,16 @@ use super::{leader_change, maintenance, removal_steps};
 use crate::group::standby;
 use crate::peers::pair::{PairCall, PairTask, RunMode};
 use crate::switchover;
+use crate::switchover::operator::PROTECT;
 use bytes::Bytes;
 use std::sync::Arc;
 use tandem_common::json::to_bytes;
-use tandem_common::{Action, Context, Error, Result, Subject};
+use tandem_common::{Context, Error, Result, Subject};
 use tandem_following::CcrServices;
 use tandem_proto::region as wire;
 use tandem_security::audit::AuditedChange;
 use tandem_security::{access, forwarded};
 use tandem_state::groups::Peer;
-
-/// The permission of the routes.
-pub(crate) const PROTECT: Action = Action("cluster:admin/plugins/replication/protect");
 
 /// Serves `Region.Operate`.
 ///

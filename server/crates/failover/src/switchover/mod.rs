@@ -14,7 +14,7 @@ mod follow;
 mod full_disk;
 mod handover;
 mod left_out;
-mod operator;
+pub(crate) mod operator;
 mod plan;
 mod plan_indices;
 pub(crate) mod rebuilt;

@@ -5,16 +5,19 @@
 //! permissions than the operator has. Any other peer still needs a full administrator.
 
 use super::plan::{OperationRequest, Selection, Submitted};
-use crate::pair::PROTECT;
-use crate::pair::protect::FOLLOWER_ROLE;
 use std::sync::Arc;
 use tandem_common::security::{User, UserKind};
-use tandem_common::{Context, Subject};
+use tandem_common::{Action, Context, Subject};
 use tandem_following::CcrServices;
 use tandem_following::promote::PROMOTE;
 use tandem_security::access::Caller;
 use tandem_state::ClusterState;
 use tandem_state::trust::DEFAULT_REMOTE_ROLE;
+
+/// The permission of the routes that operate a pair.
+pub(crate) const PROTECT: Action = Action("cluster:admin/plugins/replication/protect");
+/// The role under which the standby of a pair follows.
+pub(crate) const FOLLOWER_ROLE: &str = "cross_cluster_replication_follower_full_access";
 
 /// Returns the context in which an operator's request runs; `None` for any other request or user.
 pub(super) fn context_for(

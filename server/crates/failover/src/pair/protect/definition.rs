@@ -4,6 +4,7 @@
 use super::{GROUP, Links, Request, Share, WithoutStandby};
 use crate::admin::{self, GroupRequest};
 use crate::peers::calls::{self, Credentials, Replace, Replacement};
+use crate::switchover::operator::FOLLOWER_ROLE;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::CLUSTER_READ_ONLY;
@@ -17,7 +18,6 @@ use tandem_state::standby::OWN_ADMINISTRATOR;
 use tandem_state::trust::DEFAULT_REMOTE_ROLE;
 use tandem_state::{ClusterState, FollowRule, UseRoles};
 
-pub(crate) const FOLLOWER_ROLE: &str = "cross_cluster_replication_follower_full_access";
 /// How long a write waits for the standby if writes are to continue. The official clients give up
 /// after 10 s.
 const ALONE_AFTER: Duration = Duration::from_secs(5);

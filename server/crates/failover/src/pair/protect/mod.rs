@@ -14,7 +14,6 @@ mod request;
 mod room;
 mod tiers;
 
-pub(crate) use definition::FOLLOWER_ROLE;
 pub use introduction::{Facts, Introduction, introduce};
 pub use request::{Request, WithoutStandby};
 
